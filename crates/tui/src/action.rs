@@ -1,7 +1,7 @@
-//! The list of all actions that a key can be bound to.
+//! The actions that a key can be bound to, and the contexts in which keys are pressed.
 //!
-//! Keymap files, the footer, the palette, the help screen and the README all read it. Only actions of this list
-//! can be bound, and each must be carried out by a screen (its `ACTIONS`) or by `update`.
+//! Keymap files, the footer, the palette, the help and the README all use this list. Each [`Action`] must be handled by
+//! a screen, which lists it in its `ACTIONS`, or by `update`. Each [`KeyContext`] is a section of a keymap file.
 
 use crate::named_enum::named;
 
@@ -15,7 +15,7 @@ macro_rules! actions {
         }
 
         impl Action {
-            /// Returns the short label for the footer and the palette.
+            /// Returns the short label that the footer and the palette show, such as `roll back`.
             pub const fn label(self) -> &'static str {
                 match self { $(Self::$Variant => $label,)+ }
             }
@@ -110,7 +110,7 @@ actions! {
     ResumeRollBack, "resume-roll-back", "roll back", "Rolls back the services that an unfinished change updated.";
     ResumeKeep, "resume-keep", "keep as is", "Closes an unfinished change and keeps all services as they are.";
 
-    // The pins' text.
+    // The pin editor.
     Complete, "complete", "complete", "In the image list, completes the typed tag. In the pin editor, opens the image list.";
     SelectTag, "select-tag", "select tag", "Selects the image tag on this line, so that you can type over it. A commented-out pin is uncommented.";
     Edit, "edit", "edit", "Opens the image list for the selected pin. In the text view, starts editing.";
@@ -160,7 +160,7 @@ actions! {
     ForceQuit, "force-quit", "quit now", "Quits the console from any screen, even while you are typing. Asks first if a change is running.";
     Suspend, "suspend", "suspend", "Suspends the console until you run `fg`. Not available while a change is running.";
 
-    // Inside a text.
+    // Text editing.
     CursorLeft, "cursor-left", "left", "Moves the cursor one character left.";
     CursorRight, "cursor-right", "right", "Moves the cursor one character right.";
     CursorUp, "cursor-up", "up", "Moves the cursor one line up.";
@@ -177,7 +177,7 @@ actions! {
 }
 
 named! {
-    /// The context in which a key is pressed; each has one section in a keymap file.
+    /// The screen or dialog in which a key is pressed. Each context is one section of a keymap file.
     pub enum KeyContext {
         Fleet, "fleet", "The main screen: clusters, nodes and all services.";
         Service, "service", "One service: its tasks, labels and update policy.";
@@ -206,7 +206,8 @@ named! {
 }
 
 impl Action {
-    /// Returns its name in footer, help, palette and manual. Only the key that confirms is named by what it confirms.
+    /// Returns the action's label for the footer, help, palette and manual. A few general actions have a more specific
+    /// label in some contexts: `Open` is `choose` in the image list, for example.
     pub const fn label_in(self, context: KeyContext) -> &'static str {
         match (self, context) {
             (Self::Open, KeyContext::PinCell | KeyContext::Complete | KeyContext::Candidates) => "choose",
@@ -219,13 +220,14 @@ impl Action {
 }
 
 impl KeyContext {
-    /// Returns whether plain keys are text in this context. If so, only keys that cannot be text reach
+    /// True if plain keys are typed as text in this context. Only keys that cannot be text then reach
     /// [`KeyContext::Global`].
     pub(crate) const fn takes_text(self) -> bool {
         matches!(self, Self::PinCell | Self::Editor | Self::Complete | Self::FooterInput | Self::Palette)
     }
 
-    /// Returns the context that receives the keys this one does not bind, before [`KeyContext::Global`].
+    /// Returns the context whose bindings this context inherits, if any. Lookups try that context before
+    /// [`KeyContext::Global`].
     pub const fn under(self) -> Option<Self> {
         match self {
             Self::Complete => Some(Self::Editor),
@@ -235,12 +237,12 @@ impl KeyContext {
     }
 }
 
-/// Returns whether an action is a command, and neither navigation nor typing.
+/// True if the palette lists the action, which excludes navigation, text editing and opening the palette itself.
 pub(crate) fn is_command(action: Action) -> bool {
     !is_motion(action) && !is_typing(action) && action != Action::Palette
 }
 
-/// Returns whether an action is navigation.
+/// True if the action moves the cursor, switches panes or goes back.
 pub fn is_motion(action: Action) -> bool {
     matches!(
         action,
@@ -258,7 +260,7 @@ pub fn is_motion(action: Action) -> bool {
     )
 }
 
-/// Returns whether an action edits a text.
+/// True if the action moves the text cursor, deletes text or inserts a line break.
 pub(crate) fn is_typing(action: Action) -> bool {
     let name = action.name();
     name.starts_with("cursor-") || name.starts_with("delete-") || action == Action::Newline

@@ -1,8 +1,9 @@
-//! The screen for terminals without UTF-8. Views draw as always, and each character is replaced afterwards.
+//! ASCII output for terminals without UTF-8. Screens always draw Unicode, and one pass over the finished frame replaces
+//! every non-ASCII character.
 
 use ratatui::buffer::Buffer;
 
-/// The characters that views use, each with the one that stands for them.
+/// The non-ASCII characters that screens draw, grouped by their ASCII replacement.
 const STAND_INS: [(&str, char); 22] = [
     ("╭╮╰╯├┤✓", '+'),
     ("─–—·∅", '-'),
@@ -39,7 +40,7 @@ pub fn text(text: &str) -> String {
     text.chars().map(stand_in).collect()
 }
 
-/// Replaces all that is not ASCII in a frame. The second cell of a wide character is blank already.
+/// Replaces every non-ASCII character in a frame. The second cell of a wide character is already blank.
 pub(crate) fn restrict(buffer: &mut Buffer) {
     for cell in buffer.content.iter_mut().filter(|cell| !cell.symbol().is_ascii()) {
         let first = cell.symbol().chars().next().map_or(' ', stand_in);

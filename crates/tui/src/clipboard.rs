@@ -1,4 +1,4 @@
-//! Texts for the clipboard of the operator's terminal.
+//! Copies text to the clipboard of the operator's terminal, and reports the copy in a notice.
 
 use pinnace_core::finding::Severity;
 use pinnace_core::text::sanitize;
@@ -11,19 +11,20 @@ pub(crate) fn copy(model: &mut Model, text: &str, effects: &mut Vec<Effect>) {
     copy_named(model, text, text, "", effects);
 }
 
-/// Sends a text to the clipboard, and says `what` it is. Anything that a terminal would obey on pasting is left out.
+/// Sends a text to the clipboard, and shows a notice that calls the text `what`. Control sequences are removed, because
+/// a terminal would execute them when the text is pasted.
 pub(crate) fn copy_named(model: &mut Model, text: &str, what: &str, hint: &str, effects: &mut Vec<Effect>) {
     model.say(Severity::Info, format!("sent to the terminal's clipboard: {what}"), hint);
     model.last_copy = model.notice.clone().map(|notice| (notice, what.to_owned()));
     effects.push(Effect::Copy(sanitize::lines(text)));
 }
 
-/// Adds the file that has the text to the notice of a copy, if that is still shown.
+/// Adds the path of the file that holds the copied text to the copy's notice, if the notice is still shown.
 pub(crate) fn note_file(model: &mut Model, path: &str) {
     let Some((sent, what)) = model.last_copy.take() else { return };
     let Some(mut notice) = model.notice.take_if(|notice| *notice == sent) else { return };
     model.messages.pop_back_if(|last| last.text == notice.text);
-    // A terminal may drop the text without a word, so the place where it is for certain must not be cut off.
+    // A terminal may silently ignore the copy, so the path comes first, where it is not cut off.
     notice.text = format!("copied, and saved to {path}: {}", sanitize::clean(&what));
     model.note(notice);
 }

@@ -1,4 +1,5 @@
-//! Shortened names that stay distinct: what all of them share goes first.
+//! Shortens a list of names so that they stay distinguishable. The prefix and suffix that all names share are removed
+//! first.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -6,7 +7,8 @@ use crate::wrap::{end, middle, width};
 
 const SEPARATORS: [char; 6] = ['-', '_', '.', '/', ':', ' '];
 
-/// The whole words with which several names begin and end. Each name keeps something between them.
+/// The longest prefix and suffix that several names share, in whole words. Every name has at least one character
+/// between them.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct SharedEnds {
     prefix: String,
@@ -27,7 +29,8 @@ impl SharedEnds {
         Self { prefix: prefix.unwrap_or_default().to_owned(), suffix: suffix.to_owned() }
     }
 
-    /// Returns the part of the suffix that reads as a domain. It says least.
+    /// Returns the part of the shared suffix that looks like a domain, such as `.example.com`. The domain is the least
+    /// informative part of a name, so it is removed first.
     fn domain(&self) -> &str {
         let mut starts = self.suffix.match_indices('.').map(|(at, _)| &self.suffix[at..]);
         starts.find(|rest| rest[1..].starts_with(char::is_alphabetic)).unwrap_or_default()
@@ -48,7 +51,8 @@ fn without_suffix(name: &str, suffix: &str) -> String {
     name.strip_suffix(suffix).filter(|_| !suffix.is_empty()).map_or(name.to_owned(), |rest| format!("{rest}…"))
 }
 
-/// Shortens names, each to its number of cells. More room never shows less of one.
+/// Shortens each name to its given width in cells, keeping the names distinguishable where possible. A larger width
+/// never shows less of a name.
 pub(crate) fn fitted(names: &[(&str, usize)]) -> Vec<String> {
     let shared = SharedEnds::of(names.iter().map(|(name, _)| *name));
     let forms: [&dyn Fn(&str) -> String; 4] = [
@@ -80,7 +84,7 @@ pub(crate) fn fitted(names: &[(&str, usize)]) -> Vec<String> {
     shown
 }
 
-/// Cuts a name so that it shows the character at this place.
+/// Cuts a name to `cells` cells, keeping the character at index `place` visible.
 fn around(name: &str, place: usize, cells: usize) -> String {
     let skipped = place.saturating_sub(cells / 4).min(name.chars().count().saturating_sub(cells.saturating_sub(1)));
     let lead = if skipped > 0 { "…" } else { "" };

@@ -1,8 +1,10 @@
-//! Filters and their parsers.
+//! The filters that the operator types to narrow a list.
 //!
-//! The fleet's filter: text, `!` for the inverse, `state:failing state:drift image:postgres node:mgr-1 member:n1
-//! label:k=v`; `cluster:edge` limits the list of all clusters, or shows another cluster. The filter for lists of plain
-//! text: text that a line must contain, or must not contain after a `!`.
+//! [`FleetFilter`] filters the services on the main screen. A term is plain text, or a field with a value, such as
+//! `state:failing`, `state:drift`, `image:postgres`, `node:mgr-1`, `member:n1` or `label:k=v`. A leading `!` negates a
+//! term. `cluster:edge` narrows the list of all clusters, or switches to another cluster.
+//!
+//! [`TextFilter`] filters lines of plain text. `completion.rs` completes and checks a fleet filter while it is typed.
 
 pub(crate) mod completion;
 
@@ -34,14 +36,14 @@ pub(crate) enum FilterQualifier {
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 struct FilterTerm {
-    /// The images that the term searches for, if it is about what is in them.
+    /// The image contents to search for, if this is a `digest:`, `base:` or `package:` term.
     subject: Option<SearchSubject>,
     inverse: bool,
     field: FilterQualifier,
     wanted: String,
 }
 
-/// The filter of the fleet; a row passes when every term holds.
+/// The filter for the service list of the main screen. A row passes if it matches every term.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct FleetFilter {
     typed: String,
@@ -62,8 +64,8 @@ pub(crate) const FIELDS: [(&str, FilterQualifier); 9] = [
 ];
 
 impl FilterQualifier {
-    /// Returns the images that a term with this text searches for; `None` for other fields, and for an incomplete digest or a
-    /// malformed reference.
+    /// Parses the value of a `digest:`, `base:` or `package:` term. Returns `None` for other fields, an incomplete
+    /// digest or a malformed reference.
     fn subject(self, wanted: &str) -> Option<SearchSubject> {
         match self {
             Self::Digest => SearchSubject::image(wanted).ok(),
@@ -80,7 +82,7 @@ impl FleetFilter {
         let mut is_after_mark = false;
         let terms = text.split_whitespace().filter_map(|word| {
             let (is_marked, word) = word.strip_prefix('!').map_or((false, word), |rest| (true, rest));
-            // A `!` alone is about the next word.
+            // A `!` on its own negates the next word.
             let inverse = std::mem::replace(&mut is_after_mark, is_marked && word.is_empty()) || is_marked;
             let known = word.split_once(':').and_then(|(name, wanted)| {
                 FIELDS.iter().find(|(known, _)| *known == name).map(|(_, field)| (*field, wanted))
@@ -92,17 +94,15 @@ impl FleetFilter {
         Self { typed: text.to_owned(), terms: terms.collect() }
     }
 
-    /// Returns the filter as it was typed.
     pub fn typed(&self) -> &str {
         &self.typed
     }
 
-    /// Returns whether the filter is empty, so that everything passes.
     pub fn is_empty(&self) -> bool {
         self.terms.is_empty()
     }
 
-    /// Returns the plain words, to highlight them where they match.
+    /// Returns the plain search words, without field terms and negated terms, so that matches can be highlighted.
     pub fn words(&self) -> impl Iterator<Item = &str> {
         self.terms
             .iter()
@@ -117,18 +117,18 @@ impl FleetFilter {
         Some((&term.wanted, self.typed.split_whitespace().filter(is_rest).collect::<Vec<_>>().join(" ")))
     }
 
-    /// Returns whether a cluster with these names passes.
+    /// True if a cluster satisfies all `cluster:` terms. A term may match either of the cluster's two names.
     pub(crate) fn passes_cluster(&self, names: [&str; 2]) -> bool {
         let of_clusters = self.terms.iter().filter(|term| term.field == FilterQualifier::Cluster);
         of_clusters.into_iter().all(|term| names.iter().any(|name| has(name, &term.wanted)) != term.inverse)
     }
 
-    /// Returns whether the filter is about what is in images.
+    /// True if the filter has a valid `digest:`, `base:` or `package:` term.
     pub(crate) fn searches_images(&self) -> bool {
         self.terms.iter().any(|term| term.subject.is_some())
     }
 
-    /// Returns whether a term may mean what a registry says about images, such as `moved` or `state:not-found`.
+    /// True if a term could match a badge that needs a registry lookup, such as `moved` or `state:not-found`.
     pub(crate) fn asks_registries(&self) -> bool {
         let of_registry = [Badge::Gone, Badge::TagMoved, Badge::TagRemoved, Badge::BaseOld];
         let is_meant = |term: &FilterTerm| match term.field {
@@ -139,8 +139,8 @@ impl FleetFilter {
         self.terms.iter().any(|term| term.wanted.len() > 2 && is_meant(term))
     }
 
-    /// Returns the queries whose answers decide whether an image passes; and whether it may pass only because that is not
-    /// known.
+    /// Returns the queries that are needed to decide whether an image passes the filter. The flag is true if the result
+    /// of any term is still unknown.
     pub(crate) fn open_queries(&self, image: &str, facts: &Facts) -> (BTreeSet<FactQuery>, bool) {
         let mut wants = BTreeSet::new();
         let subjects = self.terms.iter().filter_map(|term| term.subject.as_ref());
@@ -148,8 +148,8 @@ impl FleetFilter {
         (wants, answers.contains(&None))
     }
 
-    /// Returns whether a service passes, or may pass: what is in its image can be unknown. `has_drifted` is asked only if nothing
-    /// else about it matches.
+    /// True if a service passes the filter. A term about image contents that are still unknown counts as a match.
+    /// `has_drifted` is called only if a term has to be compared with the service's badges.
     pub(crate) fn passes(
         &self,
         (world, facts): (&World, &Facts),
@@ -178,25 +178,26 @@ impl FleetFilter {
                         || (Badge::ALL.iter().any(|badge| badge_is(*badge, &term.wanted))
                             && badges().into_iter().any(|badge| badge_is(badge, &term.wanted)))
                 }
-                // The beginning of a digest, as screens show it.
+                // Matches the start of a digest, which is all that screens show.
                 FilterQualifier::Image | FilterQualifier::Digest => has(service.image(), &term.wanted),
                 FilterQualifier::Base | FilterQualifier::Package => false,
                 FilterQualifier::Node => {
                     let is_it = |host: &str| has(host, &term.wanted);
-                    // A node that is drained or down is asked about for what it had.
+                    // Also match a node that is drained or down, so that the operator can find the services that ran
+                    // there.
                     world.hosts(service).iter().any(|host| is_it(host))
                         || world.hosts_left(service).into_iter().any(is_it)
                 }
                 FilterQualifier::Member => member_of(service).to_lowercase() == term.wanted,
                 FilterQualifier::Label => label_is(service, &term.wanted),
-                // It is about the whole list, see `passes_cluster` and `split_cluster`.
+                // This term applies to a whole list. See `passes_cluster` and `split_cluster`.
                 FilterQualifier::Cluster => !term.inverse,
             };
             found != term.inverse
         })
     }
 
-    /// Returns whether a missing service passes; only its names and its image are known.
+    /// True if a missing service passes the filter. Only the names and the image of such a service are known.
     pub(crate) fn passes_missing(&self, group: &GroupKey, service: &str, member: &str, image: &str) -> bool {
         self.terms.iter().all(|term| {
             let found = match term.field {
@@ -225,13 +226,13 @@ pub struct TextFilter {
 }
 
 impl TextFilter {
-    /// Parses a filter; never fails.
+    /// Parses a filter. A leading `!` selects the lines that do not contain the text.
     pub fn read(text: &str) -> Self {
         let (inverse, wanted) = text.strip_prefix('!').map_or((false, text), |rest| (true, rest.trim_start()));
         Self { typed: text.to_owned(), inverse, wanted: wanted.to_lowercase() }
     }
 
-    /// Makes a filter for exactly this text, also if it begins with a `!`.
+    /// Creates a filter for exactly this text, without treating a leading `!` as negation.
     pub(crate) fn literal(text: &str) -> Self {
         Self { typed: text.to_owned(), inverse: false, wanted: text.to_lowercase() }
     }
@@ -241,22 +242,20 @@ impl TextFilter {
         if self.inverse { "" } else { &self.wanted }
     }
 
-    /// Returns the filter as it was typed.
     pub fn typed(&self) -> &str {
         &self.typed
     }
 
-    /// Returns whether the filter is empty, so that everything passes.
     pub fn is_empty(&self) -> bool {
         self.wanted.trim().is_empty()
     }
 
-    /// Returns whether a line with these parts passes: one of them must contain the typed text as a whole.
+    /// True if any part of a line contains the whole filter text. A leading `!` in the filter inverts the result.
     pub(crate) fn passes<const N: usize>(&self, parts: [&str; N]) -> bool {
         self.wanted.is_empty() || parts.iter().any(|part| has(part, &self.wanted)) != self.inverse
     }
 
-    /// Returns whether an item passes: `mentions` must hold for each typed word; a `!` inverts the result.
+    /// True if `mentions` returns true for every word of the filter. A leading `!` in the filter inverts the result.
     pub(crate) fn passes_by_words(&self, mentions: impl Fn(&str) -> bool) -> bool {
         self.is_empty() || self.wanted.split_whitespace().all(mentions) != self.inverse
     }
@@ -266,14 +265,13 @@ pub(crate) fn has(text: &str, wanted: &str) -> bool {
     wanted.is_empty() || find(text, wanted, 0).is_some()
 }
 
-/// Returns whether the typed text is a prefix of the state's word, or of `trouble` for a state that needs
-/// attention.
+/// True if `wanted` is a prefix of the state's label. A prefix of `trouble` matches every state that needs attention.
 pub(crate) fn state_is(state: HealthState, wanted: &str) -> bool {
     state.label().starts_with(wanted) || (state.is_trouble() && "trouble".starts_with(wanted))
 }
 
-/// Returns whether the typed text is a prefix of the badge's label, with a `-` for each blank: `tag-moved`.
-/// `tag-only` is another name for `no-digest`.
+/// True if `wanted` is a prefix of the badge's label, written with hyphens as in `tag-moved`. `tag-only` is an alias of
+/// `no-digest`.
 pub(crate) fn badge_is(badge: Badge, wanted: &str) -> bool {
     badge.label().replace(' ', "-").starts_with(wanted) || (badge == Badge::ByTag && "tag-only".starts_with(wanted))
 }
@@ -373,7 +371,7 @@ mod tests {
             ("state:tag-only", true),
             ("state:drift", true),
             ("state:tag-moved", false),
-            // Nobody knows what is in its image.
+            // The contents of the service's image are unknown.
             ("package:openssl", true),
             ("outdated", false),
         ] {

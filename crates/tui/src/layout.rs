@@ -17,13 +17,11 @@ use ratatui::layout::{Margin, Rect};
 /// The size of the terminal, in cells.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct TerminalSize {
-    /// The number of columns.
     pub width: u16,
-    /// The number of rows.
     pub height: u16,
 }
 
-/// The division of a part of the screen.
+/// Splits a rectangle of the screen into parts.
 pub(crate) trait Area {
     /// Cuts off rows at the top and returns them.
     #[must_use]
@@ -37,7 +35,8 @@ pub(crate) trait Area {
     #[must_use]
     fn take_left(&mut self, columns: u16) -> Self;
 
-    /// Returns the line of the area that lies at this cell.
+    /// Returns the line number of a screen cell, counted from the top of this area. Returns `None` if the cell is
+    /// outside the area.
     fn line_at(self, column: u16, row: u16) -> Option<usize>;
 }
 
@@ -71,32 +70,31 @@ impl Area for Rect {
     }
 }
 
-/// The smallest size that is drawn on; a smaller terminal shows a message instead.
+/// The smallest supported terminal size. A smaller terminal shows only a message.
 pub(crate) const LEAST: TerminalSize = TerminalSize { width: 60, height: 16 };
 
 impl TerminalSize {
-    /// Returns whether the terminal is large enough to draw on.
     pub(crate) fn is_enough(self) -> bool {
         self.width >= LEAST.width && self.height >= LEAST.height
     }
 }
 
-/// The room that the lists of clusters and nodes need.
+/// The width requirements of the cluster and node lists at the left of the screen.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Lists {
     pub width: u16,
-    /// The width that a screen needs beside them.
+    /// The width that must remain for the screen beside the lists.
     pub beside: u16,
 }
 
 impl Lists {
-    /// Returns their width in a terminal; 0 if they have no room.
+    /// Returns the width of the cluster and node lists in a terminal of this size, or 0 if they do not fit.
     pub(crate) fn width_in(self, size: TerminalSize) -> u16 {
         if size.width >= self.width.saturating_add(self.beside) { self.width } else { 0 }
     }
 
-    /// Returns the width that a screen can count on. It never falls as the terminal grows, so the lists take nothing away when
-    /// they appear.
+    /// Returns the width that a screen can rely on. This width never shrinks as the terminal grows, so a screen loses
+    /// no columns when the cluster and node lists appear.
     pub(crate) fn assured_in(self, size: TerminalSize) -> u16 {
         match self.width_in(size) {
             0 => size.width.min(self.beside),
@@ -105,25 +103,25 @@ impl Lists {
     }
 }
 
-/// The parts of the screen that come and go.
+/// Which optional parts of the screen are shown.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct OptionalParts {
     pub banner: bool,
-    /// The width of the lists of clusters and nodes.
+    /// The width of the cluster and node lists, or 0 if they are hidden.
     pub lists: u16,
     pub tour: bool,
 }
 
-/// The parts of every screen. One that is not shown is empty.
+/// The areas that every screen has. The area of a hidden part is empty.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct FrameLayout {
     pub header: Rect,
     pub banner: Rect,
-    /// The lists of clusters and nodes.
+    /// The cluster and node lists at the left.
     pub lists: Rect,
     /// The table and the pane, with their borders.
     pub body: Rect,
-    /// The lower border, over which a notice is written.
+    /// The body's bottom border, over which notices are drawn.
     pub notice: Rect,
     pub tour: Rect,
     pub footer: Rect,
@@ -141,25 +139,26 @@ impl FrameLayout {
         Self { header, banner, lists, body, notice, tour, footer }
     }
 
-    /// Returns the area in which a dialog opens.
+    /// Returns the area available to dialogs: the body's rows, at the terminal's full width.
     pub(crate) fn dialogs(&self) -> Rect {
         Rect { x: 0, width: self.header.width, ..self.body }
     }
 }
 
-/// A table and the pane below it, each within its borders.
+/// The areas of a table and of the pane below the table.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Panes {
-    /// Both, with their borders.
+    /// The table and the pane together, including their borders.
     pub outer: Rect,
-    /// The headings and the rows.
+    /// The table's headings and rows, without borders.
     pub table: Rect,
     /// Empty if there is no pane.
     pub pane: Rect,
 }
 
 impl Panes {
-    /// The table gets the lines that its rows need, and the pane the rest. If both want more, each keeps a third.
+    /// Gives the table the lines that its rows need, and the pane the rest. If space is short, each keeps at least a
+    /// third.
     pub(crate) fn new(outer: Rect, rows: usize, pane_lines: usize) -> Self {
         let mut pane = outer.inner(Margin::new(1, 1));
         let shared = pane.height.saturating_sub(1);
@@ -170,7 +169,7 @@ impl Panes {
         Self { outer, table, pane }
     }
 
-    /// The pane gets exactly so many lines, and the table the rest.
+    /// Gives the pane exactly `pane_lines` lines, and the table the rest.
     pub(crate) fn with_pane_of(outer: Rect, pane_lines: u16) -> Self {
         let mut table = outer.inner(Margin::new(1, 1));
         let pane = table.take_bottom(pane_lines);
@@ -182,19 +181,19 @@ impl Panes {
         Self { outer, table: outer.inner(Margin::new(1, 1)), pane: Rect::default() }
     }
 
-    /// Returns the table without its headings.
+    /// Returns the table's area below the headings.
     pub(crate) fn rows(&self) -> Rect {
         let mut rows = self.table;
         let _ = rows.take_top(1);
         rows
     }
 
-    /// Returns the number of lines for rows.
+    /// Returns how many lines of table rows fit on the screen.
     pub(crate) fn page(&self) -> usize {
         self.rows().height.into()
     }
 
-    /// Returns the width of a line of text, which keeps a cell away from the borders.
+    /// Returns the width available for text, which leaves one cell of padding inside each border.
     pub(crate) fn room(&self) -> usize {
         usize::from(self.table.width).saturating_sub(2)
     }
@@ -204,29 +203,29 @@ impl Panes {
     }
 }
 
-/// Converts a count to cells of the terminal.
+/// Converts a count to ratatui's coordinate type, saturating at `u16::MAX`.
 pub(crate) fn to_cells(count: usize) -> u16 {
     u16::try_from(count).unwrap_or(u16::MAX)
 }
 
-/// Returns the area of a window over the body, as large as its content needs and the body allows.
+/// Returns the area of a popup window of the given size, centered horizontally and limited to the body.
 pub(crate) fn popup(body: Rect, width: u16, height: u16) -> Rect {
-    /// The least room beside a window, in cells: less would show only fragments of words.
+    /// The minimum number of cells left beside a window. A narrower margin would show only fragments of words.
     const LEAST_BESIDE: u16 = 12;
     let width = if width.saturating_add(LEAST_BESIDE) > body.width { body.width } else { width };
     let height = height.min(body.height);
     Rect { x: body.x + (body.width - width) / 2, y: body.y + (body.height - height) / 3, width, height }
 }
 
-/// Returns the first line to show, so that `cursor` (a line and its number of lines) is in view; scrolls as
-/// little as possible.
+/// Returns the first line to show so that the cursor is visible, scrolling as little as possible from `top`. `cursor`
+/// is the selected item's first line and height.
 pub(crate) fn scrolled(top: usize, cursor: (usize, usize), page: usize, total: usize) -> usize {
     let (line, lines) = cursor;
     let lowest = (line + lines).saturating_sub(page);
     top.clamp(lowest.min(line), line).min(total.saturating_sub(page))
 }
 
-/// Returns the index of the item that covers a line, given the number of lines of each.
+/// Returns the index of the item that occupies a line. `items` yields the height of each item.
 pub(crate) fn at_line(items: impl Iterator<Item = usize>, line: usize) -> Option<usize> {
     let mut end = 0;
     items.enumerate().find_map(|(at, lines)| {
@@ -249,7 +248,7 @@ mod tests {
 
     #[test]
     fn the_table_gets_its_rows_and_each_part_keeps_a_third() {
-        // Rows, lines that the pane wants, and the lines that rows and pane get.
+        // Each case has the row count, the pane's wanted lines, and the expected heights of the rows and the pane.
         let cases = [(3, 0, 3, 15), (0, 0, 1, 17), (50, 0, 12, 6), (50, 9, 9, 9), (50, 50, 5, 13), (2, 50, 2, 16)];
         for (rows, wanted, page, pane) in cases {
             let panes = Panes::new(Rect::new(0, 1, 80, 22), rows, wanted);
@@ -259,7 +258,8 @@ mod tests {
 
     #[test]
     fn scrolls_as_little_as_possible() {
-        // The first line, the cursor with its lines, and the new first line, for 10 of 30 lines.
+        // Each case has the top line, the cursor's line and height, and the expected top line. 10 of 30 lines are
+        // visible.
         for (top, cursor, expected) in
             [(0, (5, 1), 0), (0, (10, 1), 1), (0, (9, 3), 2), (8, (3, 1), 3), (25, (29, 1), 20)]
         {

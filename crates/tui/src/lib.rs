@@ -1,8 +1,23 @@
-//! The console without its terminal: configuration, state, update and view. No clock, no IO, no async.
+//! pinnace's interactive console, without the terminal. This crate has no clock, IO or async code. The terminal and the
+//! event loop are in the main crate, in `src/console/`.
 //!
-//! Imports point one way: [`app`] knows the [`screens`] and [`dialogs`], these know the [`widgets`], and all know the [`model`].
+//! The console follows the Elm architecture. Keys, timers and observations of a cluster arrive as a [`Msg`].
+//! [`update()`] applies the message to the [`State`] and returns a list of [`Effect`]s, and [`view()`] draws the state.
+//! The event loop carries out the effects, and reports their results as new messages. Effects are plain data and each
+//! message carries its arrival time, so the same messages always lead to the same state.
 //!
-//! This crate is internal to pinnace. It is published only so that `cargo install pinnace` works, and any release may change it.
+//! Observations come from the engine crate's `ClusterWatch`. The console has one watch for each cluster, which also
+//! answers queries and records what other tools deploy.
+//!
+//! Start reading at [`update()`]. Imports point one way, down this list:
+//!
+//! - [`app`] holds the stack of screens and the open dialog.
+//! - [`screens`] and [`dialogs`] each see only the model and their own state.
+//! - [`widgets`] is the drawing code that screens and dialogs share.
+//! - [`model`] is the data that all of them may read.
+//!
+//! This crate is internal to pinnace. It is published only so that `cargo install pinnace` works, and any release may
+//! change it.
 
 #![cfg_attr(not(test), warn(clippy::disallowed_methods, clippy::disallowed_types))]
 pub mod action;

@@ -1,19 +1,20 @@
-//! Navigation in lists and texts, the same on all screens.
+//! Cursor movement and scrolling in lists and texts, shared by all screens.
 
 use crate::action::Action;
 use crate::layout;
 use crate::layout::scrolled;
 
-/// The cursor of a list, and the first line shown.
+/// The cursor and scroll position of a list.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct ListState {
     /// The index of the selected item.
     pub at: usize,
-    /// The first line shown.
+    /// The index of the first visible line.
     pub top: usize,
 }
 
-/// Returns the index in a list of `len` after a motion; `None` if the action is no motion.
+/// Returns the cursor's new index in a list of `len` items, or `None` if the action does not move the cursor up or
+/// down.
 pub fn moved(action: Action, at: usize, len: usize, page: usize) -> Option<usize> {
     let last = len.saturating_sub(1);
     let page = page.saturating_sub(1).max(1);
@@ -28,14 +29,15 @@ pub fn moved(action: Action, at: usize, len: usize, page: usize) -> Option<usize
     })
 }
 
-/// Returns the place of the next or previous marked item of a list; after the last comes the first.
+/// Returns the index of the next or previous `true` in `marked`, starting from `at` and wrapping around.
 pub(crate) fn next_marked(marked: &[bool], at: usize, forward: bool) -> Option<usize> {
     let len = marked.len();
     let mut places = (1..=len).map(|step| if forward { (at + step) % len } else { (at + len - step) % len });
     places.find(|at| marked[*at])
 }
 
-/// Moves the cursor of a list whose items take one line each; returns whether the action was a motion.
+/// Moves the cursor in a list of one-line items, and scrolls to keep the cursor visible. Returns false if the action is
+/// not a vertical movement.
 pub(crate) fn scroll(scroll: &mut ListState, action: Action, len: usize, page: usize) -> bool {
     let Some(at) = moved(action, scroll.at, len, page) else { return false };
     scroll.at = at;
@@ -43,7 +45,7 @@ pub(crate) fn scroll(scroll: &mut ListState, action: Action, len: usize, page: u
     true
 }
 
-/// Moves the first line of a text without a cursor; returns whether the action was a motion.
+/// Scrolls a text that has no cursor. Returns false if the action is not a vertical movement.
 pub(crate) fn slide(top: &mut usize, action: Action, len: usize, page: usize) -> bool {
     let most = len.saturating_sub(page);
     let Some(at) = moved(action, *top, most + 1, page) else { return false };
@@ -51,14 +53,14 @@ pub(crate) fn slide(top: &mut usize, action: Action, len: usize, page: usize) ->
     true
 }
 
-/// Moves the cursor of a list to the next or previous row that is marked; after the last comes the first.
+/// Moves the cursor to the next or previous row that is `true` in `marked`, wrapping around.
 pub(crate) fn to_next(scroll: &mut ListState, marked: &[bool], page: usize, forward: bool) {
     if let Some(at) = next_marked(marked, scroll.at, forward) {
         *scroll = ListState { at, top: layout::scrolled(scroll.top, (at, 1), page, marked.len()) };
     }
 }
 
-/// Returns the next or the previous item; after the last comes the first.
+/// Returns the item after or before `now`, wrapping around.
 pub(crate) fn neighbour<T: Copy + PartialEq>(all: &[T], now: T, forward: bool) -> T {
     let at = all.iter().position(|choice| *choice == now).unwrap_or(0);
     all[(at + if forward { 1 } else { all.len() - 1 }) % all.len()]

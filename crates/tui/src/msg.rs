@@ -1,4 +1,5 @@
-//! Messages to the console and effects it requests; both are plain data.
+//! The console's input and output. A [`Msg`] reports an event to the console, and an [`Effect`] asks the event loop to
+//! do something. Both are plain data.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -35,15 +36,11 @@ pub struct ArrivedMsg {
 /// An event that the console reacts to.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Msg {
-    /// A key press.
     Key(Key),
-    /// A use of the mouse.
     Mouse(MouseInput),
-    /// A pasted text.
     Paste(String),
-    /// The current size of the terminal.
     Resize(TerminalSize),
-    /// A timer tick.
+    /// A timer tick, sent at the current [`crate::TickRate`].
     Tick,
     /// A request to stop the process until it is continued (SIGTSTP).
     Suspend,
@@ -51,44 +48,39 @@ pub enum Msg {
     Continued,
     /// A request to end the process (SIGTERM, SIGHUP, SIGINT, SIGQUIT), or the loss of the terminal.
     Terminate,
-    /// Observations of a cluster.
+    /// New information about a cluster's state, such as its services or tasks.
     Observed {
-        /// The cluster's place in [`crate::model::Model::clusters`].
         cluster: ClusterId,
-        /// The observations, in order.
         seen: Vec<Observation>,
     },
-    /// The answer to a query, or the reason why it failed.
+    /// The answer to a query of [`Effect::SendQueries`], which may be a failure.
     QueryAnswered {
-        /// The cluster that was queried.
         cluster: ClusterId,
         learned: FactUpdate,
     },
-    /// The result of asking a registry whether it answers.
+    /// The result of checking whether a registry is reachable.
     RegistryPinged {
         cluster: ClusterId,
-        /// The registry's host.
         host: String,
-        /// The reason why it counts as down; none if it answers.
+        /// Why the registry counts as down, or `None` if it answered.
         down: Option<String>,
     },
-    /// A query that the swarm did not answer; it is repeated after a while.
+    /// The swarm did not answer a query. The query is retried later.
     QueryFailed {
         cluster: ClusterId,
-        /// The unanswered query.
         want: FactQuery,
     },
-    /// A report of the reader of a log.
+    /// An update from the log reader that [`Effect::FollowLogs`] started.
     Log {
-        /// The number of the reading.
+        /// The id that was given in [`Effect::FollowLogs`].
         log: u64,
         news: LogNews,
     },
-    /// The end of a log: its services no longer exist, or it could not be read.
+    /// A followed log ended, because its services no longer exist or the log could not be read.
     LogEnded {
-        /// The number of the reading.
+        /// The id that was given in [`Effect::FollowLogs`].
         log: u64,
-        /// The cause, if the log ended by a failure.
+        /// The error, if the log ended because of a failure.
         why: Option<String>,
     },
     /// The last log lines of a task, or the reason why they cannot be read.
@@ -97,36 +89,35 @@ pub enum Msg {
         task: String,
         lines: Result<Vec<LogEntry>, String>,
     },
-    /// The masked end of a task's log, or why it cannot be read.
+    /// The last log lines of a task with secrets masked, or the reason why they cannot be read.
     TaskOutput { task: String, lines: Result<Vec<OutputLine>, String> },
-    /// The end of reading the values of a service's parts, with the reason if it failed. The values are in no message.
+    /// [`Effect::ReadValues`] has finished or failed. The values may be secret, so no message contains them.
     ValuesRead { service: ServiceId, result: Result<(), String> },
-    /// The limits of a service and the names of its variables, or why they cannot be read.
+    /// A service's resource limits, constraints and environment variable names, or the reason why they cannot be read.
     VariablesRead { service: ServiceId, result: Result<HotfixTargets, String> },
-    /// What a hotfix makes of a service, or why that is not known.
+    /// The changes that a hotfix would make to a service, or the reason why they cannot be determined.
     HotfixProposed { service: ServiceId, result: Result<Arc<Proposal>, Problem> },
-    /// What a release would make of its group.
+    /// The changes that restoring a release would make to its group.
     ReleaseProposed { cluster: ClusterId, group: GroupKey, result: Result<Arc<Proposal>, String> },
-    /// Files of an image, complete or after some more of its layers.
+    /// The files of an image, sent repeatedly while the layers are read.
     Files {
         cluster: ClusterId,
-        /// The image's reference.
         image: String,
-        /// The digest of the manifest of one of the image's platforms.
+        /// The manifest digest, which identifies the platform that the files belong to.
         manifest: Digest,
         /// The files, the progress, or why they could not be read.
         files: ImageFilesState,
     },
-    /// The stored draft of a group's pins.
+    /// The saved draft of a group's pins, in reply to [`Effect::LoadDraft`].
     Draft {
         cluster: ClusterId,
         group: GroupKey,
-        /// The text of the draft; none if no draft is stored.
+        /// `None` if no draft is saved.
         text: Option<String>,
-        /// The time it was saved, if known.
+        /// When the draft was saved, if known.
         at: Option<Time>,
     },
-    /// The start of a change, applied or taken over: its claim was written.
+    /// This console started or took over a change, and has written its claim to the journal.
     ///
     /// Sent before the change's first [`Msg::ChangeEvent`].
     ChangeStarted {
@@ -135,18 +126,16 @@ pub enum Msg {
         plan: String,
         change: ChangeId,
     },
-    /// The refusal to apply a plan or to take over a change; nothing was posted.
+    /// A plan could not be applied, or a change could not be taken over. No update was sent to Docker.
     ChangeRefused {
         cluster: ClusterId,
         /// The plan's id.
         plan: String,
-        /// The cause.
         why: String,
-        /// The recommended action.
+        /// What the operator can do about the refusal.
         hint: String,
     },
-    /// The end of this console's part in a change: the change ended, this console gave it up, or it has another
-    /// owner now.
+    /// This console no longer runs a change: the change ended, the console detached, or another process took over.
     ///
     /// Sent after the change's last [`Msg::ChangeEvent`].
     ChangeEnded {
@@ -155,61 +144,57 @@ pub enum Msg {
         /// The outcome, in one line.
         text: String,
     },
-    /// An event of a running change.
+    /// A progress update from a running change.
     ChangeEvent { cluster: ClusterId, change: ChangeId, event: ChangeEvent },
-    /// Confirmation that other credentials are used for a registry from now on; only the answers to later
-    /// queries show whether the registry accepts them.
+    /// New credentials are in use for a registry. Only later queries show whether the registry accepts the credentials.
     LoggedIn {
         cluster: ClusterId,
-        /// The registry's host.
         host: String,
         user: String,
     },
-    /// A notice for the operator.
     Notice(Notice),
-    /// The path of the file in which the text that was copied last is kept.
+    /// The path of the file in which the last copied text was saved.
     CopyKept(String),
 }
 
-/// A request to the runtime; its answer, if any, is a [`Msg`].
+/// A request for the event loop to do something. Any result comes back as a [`Msg`].
 #[derive(Clone, Debug, PartialEq)]
 pub enum Effect {
-    /// Polls these services closely from now on, and frequently only while the operator is active.
+    /// Sets which services and which node are polled closely, and how often the cluster is polled.
     Poll {
         cluster: ClusterId,
-        /// Ids of the services in view.
+        /// The services that are visible on the screen.
         in_view: Vec<ServiceId>,
-        /// The id of the node whose screen is open.
+        /// The node whose screen or details are open, if any.
         node: Option<NodeId>,
-        /// True while counts are read every few seconds, not every minute.
+        /// True to poll task counts every few seconds, false to poll them every minute.
         at_keys: bool,
     },
-    /// Asks these registries from now on whether they answer, once a minute each; answered by
-    /// [`Msg::RegistryPinged`].
+    /// Checks once a minute whether these registries are reachable. Answered by [`Msg::RegistryPinged`].
     WatchRegistries {
         cluster: ClusterId,
-        /// The hosts of the registries that services run from.
+        /// The registries that the services' images come from.
         hosts: BTreeSet<String>,
     },
-    /// Sends queries: images, task histories, records.
+    /// Looks up facts such as images, task histories and journal records.
     SendQueries {
         cluster: ClusterId,
-        /// The queries to send.
         wants: BTreeSet<FactQuery>,
     },
-    /// Starts the sampler of usage, whose readings come with the next queries; a failure is answered by a notice.
+    /// Starts the temporary service that measures resource usage on every node. Later queries return the measurements,
+    /// and a failure is reported in a notice.
     StartSampler { cluster: ClusterId },
-    /// Connects a cluster that was only listed so far.
+    /// Connects to a cluster that is listed but not connected yet.
     Connect { cluster: ClusterId },
-    /// Reads the swarm again, at once.
+    /// Reloads the swarm's state immediately.
     Refresh { cluster: ClusterId },
-    /// Follows the logs of services, one reading at a time; answered by [`Msg::Log`].
+    /// Follows the logs of these services. Only one such request is active at a time. Answered by [`Msg::Log`].
     FollowLogs {
         cluster: ClusterId,
-        /// The number of the reading, for the answers.
+        /// An id for this request, which the answers repeat.
         log: u64,
         services: Vec<ServiceId>,
-        /// The time of the first line; `None` begins with the last lines of each task.
+        /// The time to start from. `None` starts with the last lines of each task.
         since: Option<Time>,
     },
     /// Reads the last log lines of a task; answered by [`Msg::TaskLog`].
@@ -218,14 +203,17 @@ pub enum Effect {
         /// The task's id.
         task: String,
     },
-    /// Keeps reading the ends of the logs of these tasks, and of no others; answered by [`Msg::TaskOutput`]. The first reading
-    /// waits a moment, so that a cursor which passes a row reads nothing.
+    /// Keeps reading the last log lines of exactly these tasks. Answered by [`Msg::TaskOutput`]. The first read is
+    /// delayed briefly, so that moving the cursor past a row reads nothing.
     FollowOutput { cluster: ClusterId, tasks: Vec<String> },
-    /// Reads the values of the parts of a step, for the terminal alone; answered by [`Msg::ValuesRead`].
+    /// Reads the values of the settings that a step changes, only for display on the terminal. Answered by
+    /// [`Msg::ValuesRead`].
     ReadValues { cluster: ClusterId, step: Box<ImageStep> },
-    /// Reads the limits and variables of a service, and the value of one; answered by [`Msg::VariablesRead`].
+    /// Reads a service's limits and environment variable names, and the value of the variable `reveal`. Answered by
+    /// [`Msg::VariablesRead`].
     ReadVariables { cluster: ClusterId, service: ServiceId, reveal: Option<String> },
-    /// Hands a hotfix to the engine's client, which writes nothing yet; answered by [`Msg::HotfixProposed`].
+    /// Works out what a hotfix would change in a service, without writing anything. Answered by
+    /// [`Msg::HotfixProposed`].
     ProposeHotfix { cluster: ClusterId, service: ServiceId, edits: Vec<Hotfix> },
     /// Compares a release with the swarm; answered by [`Msg::ReleaseProposed`].
     ProposeRelease { cluster: ClusterId, choice: ReleaseChoice },
@@ -233,88 +221,78 @@ pub enum Effect {
     SaveLog {
         /// The name of the file, without its extension.
         name: String,
-        /// The file's text.
         text: String,
     },
-    /// Calls the operator by the terminal's bell or a notification with this text.
+    /// Alerts the operator with the terminal's bell, or with a notification that shows this text.
     Notify(String),
     /// Gives the terminal back to the shell, and stops the process until it is continued.
     Suspend,
-    /// Leaves the terminal to the command with these words, until it ends.
+    /// Runs this command line in the terminal, and returns to the console when the command exits.
     Shell(Vec<String>),
-    /// Stops following the log.
+    /// Cancels [`Effect::FollowLogs`].
     StopLogs,
     /// Reads the files of an image from its layers, one image at a time; answered by [`Msg::Files`].
     ReadFiles {
         cluster: ClusterId,
-        /// The image's reference.
         image: String,
-        /// The details of the image on each of its platforms, with the layers.
+        /// The image's details for each platform, including the layers.
         abouts: Vec<Arc<ImageInfo>>,
     },
-    /// Stops reading files.
+    /// Cancels [`Effect::ReadFiles`].
     StopFiles,
     /// Loads the draft of a group's pins; answered by [`Msg::Draft`].
     LoadDraft { cluster: ClusterId, group: GroupKey },
-    /// Saves the draft of a group's pins.
+    /// Saves the edited pins of a group, so that the operator can continue editing later.
     SaveDraft {
         cluster: ClusterId,
         group: GroupKey,
-        /// The text of the draft.
         text: String,
     },
-    /// Deletes the draft of a group's pins.
+    /// Deletes the saved draft of a group's pins.
     DropDraft { cluster: ClusterId, group: GroupKey },
     /// Saves a plan to a file; answered by a notice.
     SavePlan {
         /// The name of the file, without its extension.
         name: String,
-        /// The file's text.
         text: String,
     },
     /// Applies a plan, or takes over a change that was left unfinished; answered by [`Msg::ChangeStarted`] or
     /// [`Msg::ChangeRefused`].
     Execute { cluster: ClusterId, admitted: Admitted, mode: ExecutionPolicy },
-    /// Sends an order to a running change.
+    /// Sends the operator's decision, such as continue or roll back, to a running change.
     OperatorCommand { cluster: ClusterId, change: ChangeId, order: OperatorCommand },
     /// Uses these credentials for a registry from now on, in this process only; answered by [`Msg::LoggedIn`].
     Login {
-        /// The cluster that they are for.
         cluster: ClusterId,
-        /// The registry's host.
         host: String,
         user: String,
         /// The password or an access token.
         password: Redacted,
     },
-    /// Records on this machine what happened in a cluster, or that it is being watched.
+    /// Records on this machine what happened in a cluster, or the fact that the cluster is being watched.
     Record { cluster: ClusterId, recording: Recording },
-    /// Saves the layout of the console for the next one.
+    /// Saves the layout choices, as JSON, for the next session.
     SaveLayout(String),
     /// Copies a text to the operator's clipboard.
     Copy(String),
-    /// Redraws the whole screen.
     Redraw,
-    /// Ends the console.
     Quit,
 }
 
-/// A use of the mouse, in cells of the screen.
+/// A mouse click or wheel movement. Positions are screen cells, counted from 0.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum MouseInput {
     /// A click with the left button.
     Click {
-        /// The column, from 0.
         column: u16,
-        /// The row, from 0.
         row: u16,
     },
-    /// A turn of the wheel; true for down.
+    /// A turn of the wheel: true for down, false for up.
     Wheel(bool),
 }
 
 impl MouseInput {
-    /// Converts an event of the terminal; `None` for what has no use here.
+    /// Converts a terminal mouse event. Returns `None` for anything but a left click or a vertical scroll.
     pub fn from_event(event: MouseEvent) -> Option<Self> {
         match event.kind {
             MouseEventKind::Down(MouseButton::Left) => Some(Self::Click { column: event.column, row: event.row }),

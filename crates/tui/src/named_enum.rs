@@ -1,6 +1,6 @@
 //! A macro for enums whose variants each have one name in files and one sentence of help.
 
-/// Declares an enum whose variants have names in the files a user writes.
+/// Declares an enum in which each variant has a name for configuration files and a sentence of help.
 macro_rules! named {
     ($(#[$meta:meta])* $vis:vis enum $Type:ident { $($(#[$attribute:meta])* $Variant:ident, $name:literal, $help:literal;)+ }) => {
         $(#[$meta])*
@@ -23,12 +23,10 @@ macro_rules! named {
                 match self { $(Self::$Variant => $help,)+ }
             }
 
-            /// Finds the variant of this name.
             pub(crate) fn from_name(name: &str) -> Option<Self> {
                 Self::ALL.iter().copied().find(|variant| variant.name() == name)
             }
 
-            /// Iterates over the names of all variants.
             pub fn names() -> impl Iterator<Item = &'static str> {
                 Self::ALL.iter().map(|variant| variant.name())
             }

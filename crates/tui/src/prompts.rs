@@ -1,5 +1,5 @@
-//! What a screen hands to a dialog: a text to show, a question to ask, the purpose of an input line, the pins to choose
-//! an image for.
+//! The requests that a screen makes for a dialog: show a text, ask for confirmation, read an input line, or choose an
+//! image.
 
 use std::time::Duration;
 
@@ -12,16 +12,15 @@ use crate::action::{Action, KeyContext};
 use crate::config::Keymap;
 use crate::model::clusters::ClusterId;
 
-/// A text in full, in a window.
+/// A scrollable window that shows a text in full.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct TextDialog {
-    /// The title of the window.
     pub title: String,
     /// The lines of the text, before wrapping.
     pub lines: Vec<String>,
     /// The first line shown, counted after wrapping.
     pub top: usize,
-    /// What the key for copying copies here.
+    /// The text that the copy key copies, or `None` if the window offers nothing to copy.
     pub copy: Option<Copyable>,
 }
 
@@ -31,33 +30,33 @@ impl TextDialog {
     }
 }
 
-/// A text for the clipboard, and what it is.
+/// A text for the clipboard. `what` names the text in the footer and in the notice, such as `the report`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Copyable {
     pub what: String,
     pub text: String,
 }
 
-/// The purpose of an input line.
+/// What the operator is typing into the footer's input line.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum FooterInputPurpose {
-    /// The filter of the rows.
+    /// A filter for the rows of the current screen.
     Filter,
     /// The operator's reason for applying a plan.
     Reason,
-    /// The reason that this action needs on a protected cluster; the cluster's name is asked for after it.
+    /// The reason that a protected cluster requires for this action. The next prompt asks for the cluster's name.
     ReasonFor(ActionToConfirm),
-    /// The name of a protected cluster, typed to confirm this action there.
+    /// The name of a protected cluster, which the operator types to confirm this action.
     ClusterName(ActionToConfirm),
     /// The number of replicas to plan.
     Replicas,
-    /// The label to set on a node.
+    /// The label to set on a node, as `KEY=VALUE`.
     NodeLabel,
-    /// The text that the shown lines of a log must have.
+    /// A text that log lines must contain to be shown.
     LogFilter,
-    /// The text to search in a log.
+    /// A text to search for in a log.
     LogSearch,
-    /// The time from which a log is read.
+    /// The time from which to read a log, such as `5m` or `03:10`.
     LogSince,
 }
 
@@ -66,19 +65,20 @@ impl FooterInputPurpose {
         matches!(self, Self::Reason | Self::ReasonFor(_))
     }
 
-    /// Returns whether the text is used only once it is entered, and not while it is typed.
+    /// True if the input takes effect only when it is submitted. Other inputs, such as filters, take effect with every
+    /// key.
     pub(crate) fn counts_once_complete(self) -> bool {
         matches!(self, Self::Replicas | Self::NodeLabel | Self::LogSince | Self::ClusterName(_))
     }
 
-    /// Returns the label before the line, and a hint for typing it.
+    /// Returns the label in front of the input line, and a hint about what to type.
     pub(crate) fn words(self, keymap: &Keymap) -> (&'static str, String) {
         let confirm = keymap.name_keys(KeyContext::FooterInput, Action::Open);
         match self {
             Self::Filter => ("filter ", "text !not state: image: node: member: label:k=v".into()),
             Self::Reason => ("reason ", format!("shown in the history; press {confirm} to save")),
             Self::ReasonFor(_) => ("reason ", format!("protected: type a reason, and press {confirm} to continue")),
-            // The footer's hint names the cluster.
+            // The footer builds this hint itself, because the hint includes the cluster's name.
             Self::ClusterName(_) => ("cluster ", String::new()),
             Self::Replicas => ("replicas ", format!("a number, +N or -N, then {confirm}; 0 stops the service")),
             Self::NodeLabel => ("label ", format!("KEY=VALUE, then {confirm} for the plan")),
@@ -101,24 +101,23 @@ pub struct Confirmation {
     pub what: ActionToConfirm,
     /// The question, shown as the window's title.
     pub title: String,
-    /// The lines of explanation.
+    /// The explanation in the window's body.
     pub lines: Vec<String>,
 }
 
-/// The action that a question confirms.
+/// An action that may need the operator's confirmation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ActionToConfirm {
-    /// Ending the console.
     Quit,
-    /// Applying the plan.
     Apply,
     StartSampler,
-    /// Sending this order to a change.
+    /// Sending a decision, such as continue or roll back, to a change.
     OperatorCommand(OperatorCommand),
 }
 
 impl ActionToConfirm {
-    /// Returns whether an action means yes: the general one, or the order that is asked about.
+    /// True if `action` answers the question with yes. `Open` always does, and so does the key of the decision being
+    /// confirmed.
     pub(crate) fn is_confirmed_by(self, action: Action) -> bool {
         let order = match self {
             Self::OperatorCommand(OperatorCommand::Continue) => Some(Action::ResumeContinue),
@@ -129,7 +128,7 @@ impl ActionToConfirm {
         action == Action::Open || Some(action) == order
     }
 
-    /// Returns the label of the key that means yes: what it does.
+    /// Returns the label of the confirming key, which names the key's effect, such as `quit`.
     pub(crate) fn label(self) -> &'static str {
         match self {
             Self::Quit => "quit",
@@ -143,7 +142,7 @@ impl ActionToConfirm {
     }
 }
 
-/// A pin that gets the chosen image.
+/// Identifies the pin that a chosen image is written to.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct PinTarget {
     pub cluster: ClusterId,
@@ -151,33 +150,33 @@ pub struct PinTarget {
     pub key: PinScope,
 }
 
-/// A request to choose an image.
+/// The arguments for opening the image list.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ImageRequest {
     pub target: PinTarget,
-    /// What the image is for, for the title.
+    /// The name of the service or pin, shown in the title.
     pub name: String,
     pub purpose: ImagePurpose,
 }
 
-/// What becomes of a chosen image.
+/// What happens with the image that the operator chooses.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum ImagePurpose {
-    /// It is pinned by a plan.
+    /// Opens a plan that pins the chosen image.
     Update {
-        /// The other pins that get the same tag.
+        /// Other pins to set to the same tag.
         others: Vec<PinTarget>,
-        /// The one service that is meant. Its earlier revisions are offered too, as rollbacks.
+        /// The service to update, if there is only one. The list then also offers rollbacks to its earlier revisions.
         service: Option<ServiceId>,
     },
-    /// The service is rolled back to it. Whole revisions are offered too.
+    /// Plans a rollback of the service to the chosen image. The list also offers whole revisions.
     Rollback { service: ServiceId, name: String },
-    /// It goes into a draft of the pins.
+    /// Writes the chosen image into the draft of the pins.
     Pin {
         draft: String,
-        /// What the input line begins with.
+        /// The initial text of the input line.
         typed: String,
-        /// The section of the keymap: the table and the text of the pins each have one for this.
+        /// The keymap section to use, which differs between the pin table and the pin editor.
         context: KeyContext,
     },
 }

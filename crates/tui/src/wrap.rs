@@ -1,4 +1,4 @@
-//! Text measured in terminal cells: its width, its line breaks, and cuts to a width.
+//! Measures, wraps, truncates and pads text. All widths are in terminal cells.
 
 use pinnace_core::text::sanitize::is_printable_ascii;
 use unicode_width::{UnicodeWidthChar as _, UnicodeWidthStr as _};
@@ -8,7 +8,7 @@ pub fn width(text: &str) -> usize {
     if is_printable_ascii(text) { text.len() } else { text.width() }
 }
 
-/// Breaks a text into lines of at most `cells` cells, at blanks where possible, else after a slash.
+/// Wraps a text into lines of at most `cells` cells. Breaks at a space where possible, and otherwise after a slash.
 pub(crate) fn wrapped(text: &str, cells: usize) -> Vec<String> {
     let mut lines = Vec::new();
     let mut rest = text;
@@ -30,7 +30,8 @@ pub(crate) fn wrapped(text: &str, cells: usize) -> Vec<String> {
     lines
 }
 
-/// Breaks a line of a window. What has an indent, or a label with two blanks behind it, goes on below its own beginning.
+/// Wraps a line with a hanging indent. If the line starts with an indent, or with a label and two spaces, the
+/// continuation lines are aligned with the text after that prefix.
 pub(crate) fn hanging(line: &str, cells: usize) -> Vec<String> {
     let text = line.split_once("  ").map_or(line, |(_, text)| text.trim_start());
     let lead = &line[..line.len() - text.len()];
@@ -56,7 +57,7 @@ pub(crate) fn front(text: &str, most: usize) -> String {
         .collect()
 }
 
-/// Cuts a text at its end to at most `most` cells.
+/// Truncates a text to at most `most` cells, replacing the end with `…`.
 pub fn end(text: &str, most: usize) -> String {
     if width(text) <= most {
         return text.to_owned();
@@ -68,7 +69,8 @@ pub fn end(text: &str, most: usize) -> String {
     kept
 }
 
-/// Cuts a text in its middle to at most `most` cells, because images differ at both ends of their references.
+/// Truncates a text to at most `most` cells, replacing the middle with `…`. This suits image references, which differ
+/// at both ends.
 pub fn middle(text: &str, most: usize) -> String {
     if width(text) <= most {
         return text.to_owned();
@@ -106,18 +108,19 @@ pub fn right(text: &str, cells: usize) -> String {
     format!("{}{cut}", " ".repeat(gap))
 }
 
-/// Pads a text to `cells` cells, left-aligned; a longer one is cut in its middle.
+/// Pads a text to `cells` cells, left-aligned. A longer text is cut in the middle.
 pub(crate) fn left_middle(text: &str, cells: usize) -> String {
     left(&middle(text, cells), cells)
 }
 
-/// Cuts an error to at most `most` cells. Its message comes last, after its class and what was being done, so those go first.
+/// Truncates an error to at most `most` cells. Prefixes such as `class: operation: ` are dropped first, because the
+/// actual message comes last.
 pub(crate) fn cut_error(text: &str, most: usize) -> String {
     let mut rest = text;
     while width(rest) > most
         && let Some((_, message)) = rest.split_once(": ")
         && width(message) > most / 3
-        // A colon within parentheses, as in `(110: Connection timed out)`, ends no prefix.
+        // A colon in parentheses, as in `(110: Connection timed out)`, does not end a prefix.
         && message.find(')').is_none_or(|closing| message[..closing].contains('('))
     {
         rest = message;

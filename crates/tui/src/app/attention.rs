@@ -1,4 +1,4 @@
-//! What the console says outside of its screen: the terminal's title, and the notifications that call the operator.
+//! Signals that reach an operator who is looking elsewhere: the terminal's title, and notifications.
 
 use pinnace_core::plan::StepState;
 use pinnace_core::settings::NotificationKind;
@@ -11,8 +11,8 @@ use crate::model::clusters::at_work;
 use crate::msg::Effect;
 use crate::widgets::counts::counts;
 
-/// Returns the title of the terminal's window: the running change or the trouble first, then the cluster; `None` if the
-/// user wants none.
+/// Returns the terminal's window title: the running change or the cluster's status, followed by the cluster's name.
+/// Returns `None` if the `title` setting is off.
 pub fn window_title(state: &State) -> Option<String> {
     if !state.model.config.settings.title {
         return None;
@@ -36,7 +36,7 @@ pub fn window_title(state: &State) -> Option<String> {
     Some(if state.model.config.settings.ascii { ascii::text(&title) } else { title })
 }
 
-/// Calls the operator, who may look elsewhere while a change runs.
+/// Sends a notification unless the settings turn them off. The operator may be looking elsewhere while a change runs.
 pub(super) fn call(model: &Model, text: String, effects: &mut Vec<Effect>) {
     if model.config.settings.notify != NotificationKind::None {
         effects.push(Effect::Notify(text));

@@ -1,4 +1,4 @@
-//! The news of the changes that this console carries out.
+//! Handles the messages about changes that this console runs: their start, progress and end.
 
 use pinnace_core::change::{ChangeEvent, ChangeEventKind, ChangeState, OperatorCommand};
 use pinnace_core::finding::Severity;
@@ -17,7 +17,7 @@ use crate::msg::Effect;
 use crate::prompts::{ActionToConfirm, TextDialog};
 use crate::screens::change::{shown, unit_text};
 
-/// Records that a requested change started.
+/// Marks a requested change as running, and stores the id that the journal gave it.
 pub(super) fn started(model: &mut Model, cluster: ClusterId, plan: &str, change: &ChangeId) {
     let Some(one) = model.clusters.get_mut(cluster) else { return };
     let starting = |local: &&mut LocalChange| local.plan.id == plan && local.is_starting();
@@ -25,7 +25,7 @@ pub(super) fn started(model: &mut Model, cluster: ClusterId, plan: &str, change:
     local.stage = ChangeStage::Running { change: change.to_owned(), stop: StopRequest::No };
 }
 
-/// Records that a requested change did not start; nothing was posted to the engine.
+/// Records that a requested change did not start, and shows the reason. No update was sent to Docker.
 pub(super) fn refused(model: &mut Model, cluster: ClusterId, plan: &str, why: &str, hint: &str) {
     let Some(one) = model.clusters.get_mut(cluster) else { return };
     let starting = |local: &LocalChange| local.plan.id == plan && local.is_starting();
@@ -39,12 +39,12 @@ pub(super) fn refused(model: &mut Model, cluster: ClusterId, plan: &str, why: &s
     model.say(Severity::Error, format!("not started: {}", clean(why)), clean(hint));
 }
 
-/// Records that this console is done with a change, with any outcome.
+/// Records that this console no longer runs a change, whatever the outcome.
 pub(super) fn finished(state: &mut State, cluster: ClusterId, change: &ChangeId, text: &str) {
     let id = ChangeKey::Change(change.to_owned());
     let Some(local) = state.model.clusters[cluster].local_change(&id) else { return };
     local.stage = ChangeStage::Over { change: change.to_owned(), text: clean(text) };
-    // If the change has an outcome, `take` already reported it, before the change's log was complete.
+    // If the change has an outcome, `take` has already reported it, before the change's log was complete.
     if local.progress.ended.is_none() {
         let group = local.plan.group.clone();
         over(state, &id, &state.model.name_of(cluster, &group), text);
@@ -55,17 +55,18 @@ fn is_on_screen(state: &State, id: &ChangeKey) -> bool {
     matches!(state.screens.last(), Some(OpenScreen::Change(screen)) if screen.id == *id)
 }
 
-/// Reports the end of a change that is not on the screen.
+/// Shows a notice that a change has ended, unless the change's screen is on top.
 fn over(state: &mut State, id: &ChangeKey, group: &str, text: &str) {
     if !is_on_screen(state, id) {
-        // Another change of the group may be on the screen.
+        // Name the plan, because another change of the same group may be on the screen.
         let own = state.model.clusters.iter().find_map(|(_, cluster)| find(&cluster.local_changes, id));
         let title = own.map(|change| change.plan.short_title()).unwrap_or_default();
         state.model.say(Severity::Info, format!("the change to {group} ended: {}", clean(text)), title);
     }
 }
 
-/// Folds an event into its change; drops events of changes that this console did not start.
+/// Applies an event to its change, and notifies the operator if the change ends or needs an answer. Events of changes
+/// that this console does not run are ignored.
 pub(super) fn take(
     state: &mut State,
     cluster: ClusterId,
@@ -79,7 +80,7 @@ pub(super) fn take(
     local.apply(event);
     let put = !asked && local.progress.asking.is_some();
     if put && let ChangeStage::Running { stop, .. } = &mut local.stage {
-        // The stop that was requested has come, or something else came first.
+        // A question settles the stop request: either the change has stopped, or something else happened first.
         *stop = StopRequest::No;
     }
     let group = local.plan.group.clone();
@@ -95,7 +96,7 @@ pub(super) fn take(
         drop_applied_draft(state, cluster, &group, effects);
     }
     if put {
-        // What was said before is about a change that asked nothing.
+        // The current notice predates the question, so it is out of date.
         state.model.notice = None;
         let text = format!("the change to {name} needs your answer");
         attention::call(&state.model, text.clone(), effects);
@@ -109,8 +110,8 @@ pub(super) fn take(
     }
 }
 
-/// Describes the running changes that quitting would leave unfinished, else the groups that wait for their turn, for the
-/// confirmation; `None` without any.
+/// Describes what quitting would interrupt: the running changes, or else the queued plans. Returns `None` if there are
+/// neither.
 pub(super) fn at_work_told(state: &State) -> Option<String> {
     let mut open = at_work(&state.model);
     let Some((cluster, first)) = open.next() else { return group_queue::left_by_quitting(state) };
@@ -119,7 +120,7 @@ pub(super) fn at_work_told(state: &State) -> Option<String> {
     Some(if more == 0 { text } else { format!("{text}, and {more} more") })
 }
 
-/// Closes a confirmation that lost its object while it was open: the change ended or continued.
+/// Closes a confirmation dialog that is no longer relevant, because its change has ended or continued.
 pub(super) fn settle_question(state: &mut State) {
     let Some(Dialog::Ask(question)) = &state.modal else { return };
     let is_moot = match &question.what {
@@ -143,19 +144,19 @@ pub(super) fn settle_question(state: &mut State) {
     }
 }
 
-/// Returns whether the passing of time alone changes what the change screen shows.
+/// True if the top screen shows a change that this console is running, so that the screen needs regular redraws.
 pub(super) fn is_moving(state: &State) -> bool {
     let Some(OpenScreen::Change(screen)) = state.screens.last() else { return false };
     let one = state.model.clusters.get(screen.cluster);
     one.and_then(|state| find(&state.local_changes, &screen.id)).is_some_and(LocalChange::is_at_work)
 }
 
-/// Keeps the open window with the details of a step up to date while the change goes on.
+/// Keeps the window with a step's details up to date while the change runs.
 pub(super) fn follow_details(state: &mut State) {
     let (Some(Dialog::Detail(window)), Some(OpenScreen::Change(screen))) = (&state.modal, state.screens.last()) else {
         return;
     };
-    // Another window can stand over the change, such as that of a message.
+    // The open window may show something else, such as a message.
     let Some(now) = unit_text(&state.model, screen).filter(|now| now.title == window.title) else { return };
     state.set_dialog(Some(Dialog::Detail(TextDialog { top: window.top, ..now })));
     add_to_details(state);
@@ -164,7 +165,7 @@ pub(super) fn follow_details(state: &mut State) {
 /// Deletes the draft of a group after its pins were applied.
 fn drop_applied_draft(state: &mut State, cluster: ClusterId, group: &GroupKey, effects: &mut Vec<Effect>) {
     let mine = |screen: &OpenScreen| matches!(screen, OpenScreen::Pins(pins) if pins.cluster == cluster && pins.group == *group);
-    // If the group's pins are open again, that is a new edit, and its draft stays.
+    // If the group's pins are open again, the operator has started a new edit, so keep the draft.
     if !state.screens.iter().any(mine) {
         effects.push(Effect::DropDraft { cluster, group: group.clone() });
     }

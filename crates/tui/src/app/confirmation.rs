@@ -1,7 +1,7 @@
-//! What is asked before a plan is applied or a change is ordered to do something.
+//! The questions that the console asks before it applies a plan or sends a decision to a change.
 //!
-//! A change of a protected cluster has a reason, and the operator types the cluster's name before a plan is applied or
-//! an unfinished change is taken over.
+//! On a protected cluster, the operator must give a reason and type the cluster's name before a plan is applied or an
+//! unfinished change is taken over.
 
 use std::collections::BTreeSet;
 
@@ -19,14 +19,16 @@ use crate::screens::change::{self, shown};
 use crate::screens::plan::{self, PlanState, readiness};
 use crate::screens::usage;
 
-/// Asks for what a protected cluster needs, then for confirmation, as far as either is due, and acts.
+/// Starts the confirmation of an action. Asks for a protected cluster's reason and name, then for a confirmation, and
+/// then acts. Questions that are not needed are skipped.
 pub(super) fn begin(state: &mut State, what: ActionToConfirm, effects: &mut Vec<Effect>) {
     if !asks(state, what) {
         ask(state, what, true, effects);
     }
 }
 
-/// Applies the plan for which a watch was ended, once it is its turn. Whoever has looked elsewhere since applies it by hand.
+/// Applies a plan that was waiting for the previous change's watch to end. If the operator has opened another screen or
+/// a dialog in the meantime, the plan must be applied manually.
 pub(super) fn follow_ended_watch(state: &mut State, effects: &mut Vec<Effect>) {
     let mut is_shown = state.modal.is_none();
     let mut turn = None;
@@ -45,7 +47,7 @@ pub(super) fn follow_ended_watch(state: &mut State, effects: &mut Vec<Effect>) {
     }
 }
 
-/// Asks the question of the top screen; acts at once if it has none.
+/// Opens the top screen's confirmation dialog for an action, or acts immediately if the screen has no question.
 fn ask(state: &mut State, what: ActionToConfirm, is_first_question: bool, effects: &mut Vec<Effect>) {
     let question = match (state.screens.last(), what) {
         (Some(OpenScreen::Plan(screen)), ActionToConfirm::Apply) => {
@@ -63,7 +65,7 @@ fn ask(state: &mut State, what: ActionToConfirm, is_first_question: bool, effect
     }
 }
 
-/// Does what was confirmed, or needs no confirmation.
+/// Performs an action that was confirmed or that needs no confirmation.
 pub(super) fn carry_out(state: &mut State, what: ActionToConfirm, effects: &mut Vec<Effect>) {
     if what == ActionToConfirm::Quit {
         return effects.push(Effect::Quit);
@@ -88,7 +90,7 @@ pub(super) fn carry_out(state: &mut State, what: ActionToConfirm, effects: &mut 
     }
 }
 
-/// Returns the clusters on which an action of the top screen has a need of this kind.
+/// Returns the clusters on which the action has an unmet requirement that matches `is_kind`, such as a missing reason.
 fn clusters_with(state: &State, what: ActionToConfirm, is_kind: fn(&Need) -> bool) -> BTreeSet<ClusterId> {
     let has = |request: Request<'_>, cluster, consent| {
         request.needs(state.model.guard(cluster), &consent).iter().any(is_kind)
@@ -115,7 +117,7 @@ fn clusters_to_name(state: &State, what: ActionToConfirm) -> BTreeSet<ClusterId>
     clusters_with(state, what, |need| matches!(need, Need::ClusterName(_)))
 }
 
-/// Sets the typed name for one cluster of the top screen; `None` removes the names of all.
+/// Stores the name that the operator typed to confirm one cluster. `None` clears the typed names of all clusters.
 fn set_name(state: &mut State, typed: Option<(ClusterId, &str)>) {
     let set = |cluster, named: &mut Option<String>| {
         if typed.is_none_or(|(of, _)| of == cluster) {
@@ -129,9 +131,9 @@ fn set_name(state: &mut State, typed: Option<(ClusterId, &str)>) {
     }
 }
 
-/// Asks for the reason or for the name of a cluster, if the action needs them; returns whether it asks.
+/// Prompts for a reason or a cluster's name if a protected cluster requires them. Returns true if a prompt was opened.
 pub(super) fn asks(state: &mut State, what: ActionToConfirm) -> bool {
-    // A name holds for one attempt.
+    // A typed name is valid for only one attempt.
     set_name(state, None);
     let Some(cluster) = clusters_to_name(state, what).first().copied() else { return false };
     if clusters_with(state, what, |need| matches!(need, Need::Reason(_))).is_empty() {
@@ -146,7 +148,8 @@ pub(super) fn asks(state: &mut State, what: ActionToConfirm) -> bool {
     true
 }
 
-/// Opens the line for the name of a cluster. The cursor is on a plan for it, so that the header names it.
+/// Prompts for a cluster's name. The cursor first moves to a plan for that cluster, so that the header shows the
+/// cluster.
 fn ask_name(state: &mut State, cluster: ClusterId, what: ActionToConfirm) {
     if let Some(OpenScreen::Plan(screen)) = state.screens.last_mut()
         && screen.cluster != cluster
@@ -156,8 +159,8 @@ fn ask_name(state: &mut State, cluster: ClusterId, what: ActionToConfirm) {
     input_line::open(state, FooterInputPurpose::ClusterName(what), None);
 }
 
-/// Takes the typed name of the cluster that the header names. If it is the right one, asks for that of the next cluster, or
-/// continues.
+/// Checks the typed name against the active cluster. If the name is correct, prompts for the next protected cluster or
+/// continues with the action.
 pub(super) fn take_name(state: &mut State, what: ActionToConfirm, typed: &str, effects: &mut Vec<Effect>) {
     state.set_dialog(None);
     let (cluster, name) = (state.model.active, state.model.cluster().name.clone());

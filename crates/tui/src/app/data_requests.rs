@@ -1,7 +1,7 @@
-//! Polling and queries, limited to what is on the screen.
+//! Decides what to poll and which facts to look up, based on what is on the screen. Start at `watch`.
 //!
-//! On start, a registry is queried only about failing images. Queries about the other rows on the screen follow
-//! while the operator is active. Only the change records are read for all groups, as the totals need them.
+//! At startup, registries are queried only about failing images. The other visible rows are looked up while the
+//! operator is active. Only the change records are read for all groups, because the totals need them.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -25,19 +25,20 @@ use crate::screens::commands;
 use crate::screens::fleet::rows::FleetRow;
 use crate::screens::fleet::{cluster_lists, marked_actions, visible};
 
-/// The interval at which the version manifest is read again, while a screen depends on it.
+/// How often the version manifest is reloaded while a screen needs it.
 const VERSIONS: Duration = Duration::from_secs(3600);
 
-/// Emits the effects for polling and queries; an equal request is not repeated.
+/// Emits the polling requests and queries that the current screen needs. Requests that were already sent are not
+/// repeated.
 pub(super) fn watch(state: &mut State, effects: &mut Vec<Effect>) {
     let is_only_listed = state.model.all_clusters && state.screens.is_empty();
     let one = &mut state.model.clusters[state.model.active];
-    // A cluster in the list of all is connected once the operator opens it, not when the cursor passes it.
+    // In the list of all clusters, connect when the operator opens a cluster, not when the cursor passes over it.
     if one.world.link == ConnectionState::Closed && (one.is_wanted || !is_only_listed) {
         one.world.link = ConnectionState::Connecting;
         effects.push(Effect::Connect { cluster: state.model.active });
     }
-    // The operator is active right after the start, but a registry is queried for more only after a first key.
+    // The operator counts as active right after startup, but further registry lookups wait for the first key.
     let at_keys = state.model.is_in_use() && state.model.last_key.is_some();
     attend(state, effects);
     follow_output(state, effects);
@@ -57,7 +58,8 @@ pub(super) fn watch(state: &mut State, effects: &mut Vec<Effect>) {
             wants.extend(tags(state));
             wants.extend(rollback::target_queries(&state.model));
         } else if is_shown && state.fleet.row().is_some_and(FleetRow::is_trouble) {
-            // The first key is often the rollback, so the footer names its target as far as the swarm alone knows it.
+            // The first key is often a rollback, so ask the swarm, but not yet a registry, for the target to show in
+            // the footer.
             let of_swarm = |want: &FactQuery| {
                 matches!(
                     want,
@@ -79,13 +81,14 @@ pub(super) fn watch(state: &mut State, effects: &mut Vec<Effect>) {
         wants.extend(super::handover::queries(state, cluster));
 
         ask(state, cluster, &wants, effects);
-        // They get what the failing services have left of the budget.
+        // Running services get the part of the query budget that failing services have left.
         let wants = super::running_services::queries(state, cluster);
         ask(state, cluster, &wants, effects);
     }
 }
 
-/// Returns what the diagnoses of the services in trouble need: of the selected one, of those on the screen, then of others.
+/// Returns the queries needed to diagnose failing services: the selected service first, then the visible ones, then the
+/// rest.
 fn cause_queries(state: &State, cluster: ClusterId) -> BTreeSet<FactQuery> {
     let (one, selection) = (&state.model.clusters[cluster], state.selection());
     let world = &one.world;
@@ -96,12 +99,13 @@ fn cause_queries(state: &State, cluster: ClusterId) -> BTreeSet<FactQuery> {
     let shown = visible(&state.model, &state.fleet, cluster).filter_map(|row| row.service.as_ref());
     let shown = selection.service_id().into_iter().chain(shown).filter_map(|id| world.services.get(id));
     let troubled = shown.filter(is_wrong).chain(world.failing().take_while(is_wrong));
-    // A key waits only for the first. The others follow with the next observation.
+    // A key press waits only for the first service. The others follow with the next observation.
     let most = if state.fleet.is_awaited { 1 } else { usize::MAX };
     watch_queries(world, &one.facts, troubled.take(most), state.model.now)
 }
 
-/// Returns what the facts around the selected service need. The log of one that runs is read only for an operator who is there.
+/// Returns the queries for the circumstances that the diagnosis lists for the selected service. The log of a healthy
+/// service is read only while the operator is active.
 fn circumstance_queries(state: &State, cluster: ClusterId, at_keys: bool) -> BTreeSet<FactQuery> {
     let (one, selection) = (&state.model.clusters[cluster], state.selection());
     let is_wanted = selection.cluster == cluster && one.world.link == ConnectionState::Live && !state.fleet.is_awaited;
@@ -110,7 +114,7 @@ fn circumstance_queries(state: &State, cluster: ClusterId, at_keys: bool) -> BTr
     circumstances::queries(&one.world, &one.facts, service, Some(state.model.now))
 }
 
-/// Emits what to poll closely in each cluster that is or was on the screen.
+/// Emits a `Poll` effect for each cluster that is or was on the screen, if the request has changed.
 fn attend(state: &mut State, effects: &mut Vec<Effect>) {
     for cluster in state.model.clusters.ids() {
         let in_view = if shows(state, cluster) { state.top().in_view(&state.model, cluster) } else { Vec::new() };
@@ -128,7 +132,7 @@ fn attend(state: &mut State, effects: &mut Vec<Effect>) {
     }
 }
 
-/// Emits the tasks whose logs the pane shows, if they are others than before.
+/// Requests the logs of the tasks that the pane shows, if those tasks have changed.
 fn follow_output(state: &mut State, effects: &mut Vec<Effect>) {
     let (cluster, tasks) = (state.model.active, state.top().followed_tasks(&state.model));
     if state.followed.1 == tasks && (tasks.is_empty() || state.followed.0 == cluster) {
@@ -139,7 +143,7 @@ fn follow_output(state: &mut State, effects: &mut Vec<Effect>) {
     effects.push(Effect::FollowOutput { cluster, tasks });
 }
 
-/// Emits the registries to watch, for each cluster whose services run from others than before.
+/// Emits a `WatchRegistries` effect for each cluster whose set of registries has changed.
 pub(super) fn watch_registries(model: &mut Model, effects: &mut Vec<Effect>) {
     for (cluster, one) in model.clusters.iter_mut() {
         let hosts = one.recorder.registries.new_hosts(&one.world);
@@ -147,7 +151,7 @@ pub(super) fn watch_registries(model: &mut Model, effects: &mut Vec<Effect>) {
     }
 }
 
-/// Forgets the facts that age, and reads the swarms on the screen again.
+/// Discards cached tag lookups, and reloads the swarms that are on the screen.
 pub(super) fn refresh(state: &mut State, effects: &mut Vec<Effect>) {
     for cluster in state.top().shown_clusters(&state.model) {
         if let Some(one) = state.model.clusters.get_mut(cluster) {
@@ -158,7 +162,7 @@ pub(super) fn refresh(state: &mut State, effects: &mut Vec<Effect>) {
     }
 }
 
-/// Asks the Patroni of the selected group, with an exec or a job if that is needed.
+/// Queries the selected group's Patroni, using `docker exec` or a helper service if necessary.
 pub(super) fn ask_patroni(state: &mut State, effects: &mut Vec<Effect>) {
     let selection = state.top().selection(&state.model);
     let (cluster, Ok(query)) = (selection.cluster, commands::patroni_query(&state.model, &selection)) else { return };
@@ -182,20 +186,21 @@ fn ask(state: &mut State, cluster: ClusterId, wants: &BTreeSet<FactQuery>, effec
     if fresh.is_empty() {
         return;
     }
-    // Rows say that a registry is being asked about an image, and nothing of other queries.
+    // Rows show when an image lookup is pending. Other queries do not affect them.
     let reference = |want: &FactQuery| if let FactQuery::Image(text) = want { Some(text.clone()) } else { None };
     let images: Vec<String> = fresh.iter().filter_map(reference).collect();
     effects.push(Effect::SendQueries { cluster, wants: fresh });
     if !images.is_empty() {
         cluster_lists::outdate_images(&state.model, &mut state.fleet, cluster, images.iter().map(String::as_str));
-        // Else they are built anew soon.
+        // Rows that are already behind will be rebuilt soon anyway.
         if !cluster_lists::is_behind(&state.model, &state.fleet) {
             cluster_lists::refresh(&mut state.model, &mut state.fleet);
         }
     }
 }
 
-/// Returns queries about the images of all services, if the filter or the palette searches for what only a registry knows.
+/// Returns queries for the images of all services, if the filter or the palette is searching for something that only a
+/// registry knows.
 fn searched(state: &State, cluster: ClusterId) -> BTreeSet<FactQuery> {
     let (one, filter) = (&state.model.clusters[cluster], &state.fleet.filter);
     let finds_nothing = matches!(&state.modal, Some(Dialog::Palette(palette)) if palette.finds_nothing());
@@ -224,12 +229,14 @@ fn tags(state: &State) -> BTreeSet<FactQuery> {
     images.flat_map(|row| check::running_image_checks::wants_of(&row.image, facts)).collect()
 }
 
-/// Returns whether the top screen is about a cluster. The fleet is about all of them: its header counts their trouble.
+/// True if the top screen shows data from a cluster. The main screen shows every cluster, because its header counts
+/// their problems.
 fn shows(state: &State, cluster: ClusterId) -> bool {
     state.screens.is_empty() || state.top().shown_clusters(&state.model).contains(&cluster)
 }
 
-/// Returns the id of the node whose screen is open, also under other screens, or whose details are shown.
+/// Returns the node whose screen is open, even below other screens, or else the node whose details the main screen
+/// shows.
 fn node_in_view(state: &State) -> Option<NodeId> {
     let of_screen = state.screens.iter().rev().find_map(|screen| match screen {
         OpenScreen::Node(screen) if screen.watched.cluster == state.model.active => Some(&screen.watched),

@@ -1,4 +1,4 @@
-//! The open dialog: opening it, its actions, typing into it, and drawing it.
+//! Opens dialogs, passes actions and typed text to the open dialog, and draws it.
 
 use std::sync::Arc;
 
@@ -33,7 +33,7 @@ use crate::widgets::popup::{PICKS, popup_page};
 use crate::wrap::hanging;
 use pinnace_core::text::problem::Problem;
 
-/// The actions of the console that work while a dialog is open.
+/// The console-wide actions that also work while a dialog is open.
 const OVER_DIALOGS: [Action; 11] = [
     Action::Quit,
     Action::ForceQuit,
@@ -48,7 +48,6 @@ const OVER_DIALOGS: [Action; 11] = [
     Action::ThemePicker,
 ];
 
-/// Resolves an action while a dialog is open.
 pub(super) fn resolve_in_dialog(state: &State, dialog: &Dialog, action: Action) -> Resolution {
     match (dialog, action) {
         (_, Action::Tour) if state.model.tour.is_none() => Err(Unavailable::NoTour),
@@ -58,7 +57,7 @@ pub(super) fn resolve_in_dialog(state: &State, dialog: &Dialog, action: Action) 
         {
             Err(Unavailable::ShownJustNow)
         }
-        // Of the orders, only the one that is asked about confirms.
+        // Only the key of the decision being confirmed counts as a yes.
         (Dialog::Ask(question), Action::ResumeContinue | Action::ResumeRollBack | Action::ResumeKeep)
             if !question.what.is_confirmed_by(action) =>
         {
@@ -76,7 +75,7 @@ pub(super) fn resolve_in_dialog(state: &State, dialog: &Dialog, action: Action) 
     }
 }
 
-/// Opens the dialog of an action of the console.
+/// Opens the dialog that belongs to a console-wide action, such as the help or the palette.
 pub(super) fn open(state: &mut State, action: Action) {
     let dialog = match action {
         Action::Help => Dialog::Help(ListState::default()),
@@ -135,7 +134,8 @@ pub(super) fn run(state: &mut State, action: Action, effects: &mut Vec<Effect>) 
     }
 }
 
-/// Opens the plan of a hotfix, unless the operator no longer waits for it.
+/// Opens the plan for a proposed hotfix, or shows why the proposal failed. Does nothing if the operator has closed the
+/// dialog that requested the hotfix.
 pub(super) fn plan_hotfix(state: &mut State, service: &ServiceId, result: Result<Arc<Proposal>, Problem>) {
     let (cluster, group, proposal) = match (&mut state.modal, result) {
         (Some(Dialog::Variables(dialog)), result) if dialog.service == *service && dialog.is_proposing => {
@@ -158,7 +158,7 @@ pub(super) fn plan_hotfix(state: &mut State, service: &ServiceId, result: Result
     stack::open_plans(state, vec![(cluster, Goal::Deploy { group, proposal })]);
 }
 
-/// Takes the text of the input line. A text that cannot be used stays there.
+/// Submits the footer's input line. If the text is invalid, the line stays open.
 fn enter_line(state: &mut State, effects: &mut Vec<Effect>) {
     let Some(Dialog::FooterInput(input)) = state.modal.take() else { return };
     state.refocus();
@@ -188,9 +188,9 @@ fn enter_line(state: &mut State, effects: &mut Vec<Effect>) {
     }
 }
 
-/// Plans the typed number of replicas, or the typed difference.
+/// Plans the typed replica count, which is either absolute or relative, such as `+2`.
 fn take_number(state: &mut State, input: &FooterInput, effects: &mut Vec<Effect>) -> Result<(), String> {
-    // A service that vanished meanwhile would leave its number to the next one in the list.
+    // If the service has disappeared, the count would otherwise apply to the next service in the list.
     if input.services != input_line::scaled_services(state) {
         let hint = "check the selection, and type the number again";
         state.model.say(Severity::Warning, "not planned: the selection changed while you were typing", hint);
@@ -208,7 +208,7 @@ fn take_number(state: &mut State, input: &FooterInput, effects: &mut Vec<Effect>
     Ok(())
 }
 
-/// Edits the line of the open dialog, and updates what depends on it.
+/// Applies an edit to the open dialog's input line, and updates whatever depends on the text, such as a filter.
 pub(super) fn edit(state: &mut State, change: impl FnOnce(&mut LineInput)) {
     match &mut state.modal {
         Some(Dialog::FooterInput(prompt)) => {
@@ -230,7 +230,7 @@ pub(super) fn edit(state: &mut State, change: impl FnOnce(&mut LineInput)) {
     }
 }
 
-/// Uses the selected theme at once, as a preview.
+/// Switches to the selected theme immediately, as a preview.
 fn show_theme(state: &mut State) {
     let Some(Dialog::Themes(palette, _)) = &state.modal else { return };
     let name = palette.chosen().map(|item| item.name.clone());
@@ -239,7 +239,7 @@ fn show_theme(state: &mut State) {
     }
 }
 
-/// Closes the dialog, and reverts what was only a preview.
+/// Cancels the dialog, and restores the filter or theme that it was previewing.
 fn close(state: &mut State) {
     let closed = state.modal.take();
     state.refocus();
@@ -319,7 +319,6 @@ fn slide(state: &mut State, action: Action) {
     }
 }
 
-/// Draws the open dialog, if any.
 pub fn view(frame: &mut Frame<'_>, area: Rect, state: &State) {
     match &state.modal {
         None | Some(Dialog::FooterInput(_)) => {}
@@ -341,12 +340,13 @@ pub fn view(frame: &mut Frame<'_>, area: Rect, state: &State) {
     }
 }
 
-/// Returns whether a window stands in front of the screen. The list of themes is there to look at the screen.
+/// True if a dialog covers the screen, which is then dimmed. The theme list does not count, because the screen is its
+/// preview.
 pub(super) fn covers_screen(state: &State) -> bool {
     !matches!(state.modal, None | Some(Dialog::FooterInput(_) | Dialog::Themes(..)))
 }
 
-/// Lists the keys that work on the top screen now.
+/// Builds the help from the keys that currently work on the top screen.
 fn help(state: &State) -> Help {
     let selection = state.selection();
     let is_possible = |action: Action| {
@@ -355,7 +355,7 @@ fn help(state: &State) -> Help {
     Help::new(&state.model, &is_possible)
 }
 
-/// Lists the actions of a dialog for the footer.
+/// Returns the actions that the footer shows while a dialog is open.
 pub(super) fn keys(dialog: &Dialog) -> &'static [Action] {
     match dialog {
         Dialog::Variables(_) => &[Action::Open, Action::AddVariable, Action::Unset, Action::Values],
@@ -366,7 +366,8 @@ pub(super) fn keys(dialog: &Dialog) -> &'static [Action] {
     }
 }
 
-/// Names an action in a dialog, where the same two keys say yes and no to different things.
+/// Returns the footer label of an action in a dialog. The confirm and cancel keys have different labels in different
+/// dialogs.
 pub(super) fn name(state: &State, dialog: &Dialog, action: Action) -> String {
     let name = match (dialog, action) {
         (Dialog::Ask(question), Action::Open) => answer(state, question.what),
@@ -380,13 +381,13 @@ pub(super) fn name(state: &State, dialog: &Dialog, action: Action) -> String {
     name.to_owned()
 }
 
-/// Names the key that answers a question with yes.
+/// Returns the label of the key that confirms a question.
 fn answer(state: &State, asked: ActionToConfirm) -> &'static str {
     let is_rollback = match state.screens.last() {
         Some(OpenScreen::Change(screen)) => shown(&state.model, screen).is_some_and(|seen| seen.returns()),
         _ => false,
     };
-    // "Roll back" would read as the way back to what ran.
+    // If the change is itself a rollback, "roll back" would suggest returning to the earlier version.
     match asked {
         ActionToConfirm::OperatorCommand(OperatorCommand::RollBack) if is_rollback => "undo the rollback",
         _ => asked.label(),

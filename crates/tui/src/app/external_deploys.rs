@@ -1,14 +1,14 @@
-//! What the console records of each cluster on this machine.
+//! Records what happens in each cluster, such as deploys by other tools, on this machine.
 
 use std::time::Duration;
 
 use crate::model::Model;
 use crate::msg::Effect;
 
-/// The time after a key during which the check for events waits for the operator.
+/// How long the check for new events is postponed after a key press.
 const AT_KEYS: Duration = Duration::from_millis(300);
 
-/// Emits an effect for each recording that is due.
+/// Emits a `Record` effect for everything that is due to be recorded in any cluster.
 pub(super) fn after_message(model: &mut Model, effects: &mut Vec<Effect>) {
     let now = model.now;
     let at_keys = model.last_key.is_some_and(|key| now.since(key) < AT_KEYS);

@@ -1,4 +1,4 @@
-//! The footer: the few keys that matter on the screen. The help has all others.
+//! The footer, which shows the most important keys of the current screen. The help lists the other keys.
 
 use std::collections::BTreeSet;
 
@@ -22,7 +22,7 @@ use crate::widgets::symbols;
 use crate::wrap::width;
 
 const MOST_KEYS: usize = 10;
-/// The number of keys that are worth more than the objects of their actions.
+/// If fewer keys than this fit into the footer, the labels drop their objects, such as the rollback target.
 const MAIN_KEYS: usize = 6;
 const MARGIN: usize = 1;
 const GAP: usize = 2;
@@ -41,7 +41,8 @@ pub fn view(frame: &mut Frame<'_>, area: Rect, state: &State) {
     draw(frame, area, 0, &pen.line());
 }
 
-/// Writes the last notice over the lower border, so that nothing moves and the keys that it names stay visible.
+/// Draws the latest notice over the bottom border, so that the layout does not shift and the footer's keys stay
+/// visible.
 pub(super) fn notice(frame: &mut Frame<'_>, area: Rect, model: &Model) {
     let Some(notice) = &model.notice else { return };
     let role = symbols::severity(notice.severity).1;
@@ -55,7 +56,7 @@ pub(super) fn notice(frame: &mut Frame<'_>, area: Rect, model: &Model) {
     draw(frame, covered, 0, &line);
 }
 
-/// Returns the action whose key is shown at this column.
+/// Returns the action whose key the footer shows at this column.
 pub(super) fn action_at(state: &State, column: usize) -> Option<Action> {
     if matches!(state.modal, Some(Dialog::FooterInput(_))) {
         return None;
@@ -69,9 +70,9 @@ struct FooterKey {
     action: Action,
     keys: String,
     name: String,
-    /// What the action would be applied to, after a blank.
+    /// What the action would apply to, such as the rollback target, with a leading space. May be empty.
     object: String,
-    /// Why the key does not work now.
+    /// Why the key is unavailable, or `None` if it works.
     obstacle: Option<Unavailable>,
 }
 
@@ -93,7 +94,8 @@ impl FooterKey {
         Some(Self { action, keys, name, object, obstacle: resolution.err() })
     }
 
-    /// A key that confirms stays while it does not work, because it is what its screen is for.
+    /// True if the footer shows this key. The apply key is shown even while it is unavailable, because it is the
+    /// purpose of its screen.
     fn is_shown(&self) -> bool {
         self.action == Action::Apply || self.works()
     }
@@ -110,7 +112,7 @@ impl FooterKey {
         let label = format!(" {}{}", self.name, self.object);
         match self.obstacle {
             None => pen.put(StyleRole::Key, &self.keys).put(StyleRole::KeyLabel, &label),
-            // It appears once there has been time to read what it confirms.
+            // The key appears once the operator has had time to read what it confirms.
             Some(Unavailable::ShownJustNow) => pen.gap(self.cells()),
             Some(_) => pen.put(StyleRole::KeyDim, &self.keys).put(StyleRole::KeyDim, &label),
         };
@@ -118,7 +120,7 @@ impl FooterKey {
     }
 }
 
-/// Returns the keys that matter most, then the one that leads back, and the one that lists all.
+/// Returns the keys that fit into the footer: the most important ones, followed by back and help.
 fn shown_keys(state: &State) -> Vec<FooterKey> {
     let selection = state.selection();
     if !state.pending.is_empty() {
@@ -134,7 +136,7 @@ fn shown_keys(state: &State) -> Vec<FooterKey> {
     let mut seen = BTreeSet::new();
     let wanted = wanted.into_iter().filter(|action| seen.insert(*action)).filter_map(entry);
     let mut keys: Vec<FooterKey> = wanted.take(MOST_KEYS - last.len()).collect();
-    // The first key is the one that a tired operator presses.
+    // A tired operator presses the first key, so the first key must be one that works.
     match keys.iter().position(FooterKey::works) {
         Some(at) => keys[..=at].rotate_right(1),
         None => keys.clear(),
@@ -152,7 +154,7 @@ fn shown_keys(state: &State) -> Vec<FooterKey> {
     keys
 }
 
-/// Returns the sequences that begin with the keys pressed so far.
+/// Returns the key sequences that begin with the keys pressed so far.
 fn continuations(state: &State, selection: &Selection<'_>) -> Vec<FooterKey> {
     let bindings = state.model.config.keymap.bindings_for(state.context());
     let going_on = bindings.iter().filter(|binding| binding.keys.goes_on_after(&state.pending));

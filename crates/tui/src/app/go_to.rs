@@ -1,4 +1,4 @@
-//! Jumps: to the entry that was chosen in the palette, to a cluster, and to the settings of a service.
+//! Navigates to the entry chosen in the palette, to a cluster, or to a service's settings.
 
 use pinnace_core::finding::Severity;
 use pinnace_core::swarm::GroupKey;
@@ -23,7 +23,7 @@ use crate::screens::{Destination, fleet};
 use crate::widgets::hint;
 use crate::widgets::popup::PICKS;
 
-/// Completes an open palette with the swarm's first lists.
+/// Reloads the entries of an open palette if it was opened before the swarm's data arrived, or has no matches.
 pub(super) fn after_message(state: &mut State) {
     if let Some(Dialog::Palette(mut palette)) = state.modal.take_if(|modal| matches!(modal, Dialog::Palette(_))) {
         palette.complete(|| new_palette(state));
@@ -31,7 +31,7 @@ pub(super) fn after_message(state: &mut State) {
     }
 }
 
-/// Runs an action of the palette.
+/// Moves the palette's cursor, or runs or opens the selected entry.
 pub(super) fn run(state: &mut State, action: Action, effects: &mut Vec<Effect>) {
     let Some(Dialog::Palette(palette)) = &mut state.modal else { return };
     if action != Action::Open {
@@ -53,7 +53,7 @@ pub(super) fn run(state: &mut State, action: Action, effects: &mut Vec<Effect>) 
     }
 }
 
-/// Shows the target; returns false if it no longer exists.
+/// Navigates to a palette entry. Returns false if the target no longer exists.
 fn go(state: &mut State, target: PaletteTarget, effects: &mut Vec<Effect>) -> bool {
     match target {
         PaletteTarget::Action(_) => true,
@@ -100,7 +100,7 @@ fn open_service(state: &mut State, id: &ServiceId, effects: &mut Vec<Effect>) ->
     let (name, group) = (clean(&service.name), GroupKey::of(service));
 
     if state.screens.is_empty() {
-        // Whoever comes back to the list goes on with this service.
+        // Select the service in the list too, so that the operator returns to it.
         jump_to_service(&mut state.model, &mut state.fleet, &group, id);
     }
     let cluster = state.model.active;
@@ -108,7 +108,7 @@ fn open_service(state: &mut State, id: &ServiceId, effects: &mut Vec<Effect>) ->
     true
 }
 
-/// Closes all screens over the fleet, and moves its cursor to a group.
+/// Returns to the main screen and selects a group. Returns false if the group has no services.
 fn go_to_group(state: &mut State, group: &GroupKey, effects: &mut Vec<Effect>) -> bool {
     if state.model.world().members(group).next().is_none() {
         return false;
@@ -124,19 +124,19 @@ pub(super) fn go_to_cluster(state: &mut State, id: ClusterId, effects: &mut Vec<
     state.refocus();
 }
 
-/// Returns the cluster that a digit stands for, if there are several.
+/// Returns the cluster that a digit key selects, counting from 1. Returns `None` if there is only one cluster.
 pub(super) fn cluster_of_key(model: &Model, key: Key) -> Option<ClusterId> {
     let place = usize::try_from(key.text()?.to_digit(10)?).ok()?.checked_sub(1)?;
     model.clusters.at(place).filter(|_| model.clusters.count() > 1)
 }
 
-/// Moves the cursor to the list of clusters.
+/// Returns to the main screen and moves the cursor to the cluster list.
 pub(super) fn clusters(state: &mut State, effects: &mut Vec<Effect>) {
     stack::leave_all(state, effects);
     (state.fleet.pane, state.fleet.cluster) = (FocusedPane::Clusters, state.model.active);
 }
 
-/// Shows the settings of the selected service.
+/// Opens the settings tab of the selected service.
 pub(super) fn settings(state: &mut State, effects: &mut Vec<Effect>) {
     if state.screens.is_empty()
         && let Ok(id) = state.selection().service_id().cloned()
@@ -148,7 +148,7 @@ pub(super) fn settings(state: &mut State, effects: &mut Vec<Effect>) {
     }
 }
 
-/// Makes the palette of everything that is known now.
+/// Builds a palette from the currently known commands, services, nodes and other entries.
 pub(super) fn new_palette(state: &State) -> Palette {
     entries::palette(&state.model, fleet::nodes(&state.model, &state.fleet))
 }

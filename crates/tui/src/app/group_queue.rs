@@ -1,4 +1,7 @@
-//! Takes the plans of one action through their [`Queue`], in one cluster or in several. They wait in this console alone.
+//! Applies several plans one after another, for an action that covers several groups or clusters.
+//!
+//! The [`Queue`] exists only in this console, so plans that have not started are dropped when the console exits.
+//! `begin` starts the first plan, and `advance` starts the others.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -26,13 +29,13 @@ use crate::screens::plan::readiness::admitted;
 #[derive(Clone, Debug)]
 pub struct GroupQueue {
     queue: Queue,
-    /// The screen of each plan of the queue, with what the operator has agreed to.
+    /// The plan screen for each queue entry, which holds the operator's options and confirmations.
     screens: Vec<PlanState>,
-    /// The place of the plan that began last.
+    /// The index of the most recently started plan.
     current: usize,
-    /// The plans that were on the screen, for the table of each change.
+    /// All plans that the plan screen showed, so that the change screen can list them together.
     batch: Vec<(ClusterId, Plan)>,
-    /// Set once the operator stopped the change that runs.
+    /// True once the operator has asked to stop the running change.
     is_stopped: bool,
 }
 
@@ -46,7 +49,7 @@ impl GroupQueue {
         change.plan.group == plan.group && change.plan.id == plan.id
     }
 
-    /// Notes the end of the change that runs; returns whether none does any more.
+    /// Updates the queue if the running change has ended. Returns true if no change is running.
     fn note_end(&mut self, model: &Model) -> bool {
         let Some(at) = self.queue.running() else { return true };
         let name = self.queue.entries()[at].name();
@@ -73,11 +76,12 @@ impl GroupQueue {
         true
     }
 
-    /// Compares a plan with the swarm at its turn; `None` until that can be told.
+    /// Checks that a queued plan is still up to date and may be applied. Returns `None` while the data for that check
+    /// is still loading.
     fn admit(&mut self, at: usize, model: &Model) -> Option<Result<Admitted, String>> {
         let screen = &mut self.screens[at];
         let one = &model.clusters[screen.cluster];
-        // An earlier update of its group has to be in the journal as it is read here.
+        // Wait until our copy of the journal shows the end of the group's previous change.
         let is_own =
             |change: &&LocalChange| change.plan.group == *screen.goal.group() && change.progress.ended.is_some();
         let ended = one.local_changes.iter().rfind(is_own).filter(|_| one.world.link == ConnectionState::Live);
@@ -100,7 +104,7 @@ impl GroupQueue {
         Some(admitted(model, screen))
     }
 
-    /// Starts a plan as a change, and returns the change's screen. Its services lose their marks.
+    /// Starts a plan as a change, unmarks the plan's services and nodes, and returns the change's screen.
     fn apply(
         &mut self,
         at: usize,
@@ -137,7 +141,8 @@ impl GroupQueue {
         ChangeScreenState { batch: Arc::from(self.batch.clone()), place, ..screen }
     }
 
-    /// Says how the queue has ended. The next key removes the message, so the last change keeps what it must not stand for.
+    /// Shows how the queue ended. The next key clears the notice, so the last change also stores the lines that must
+    /// stay visible.
     fn report(&self, model: &mut Model) {
         let entries = self.queue.entries();
         let (severity, text, hint, lines) = if entries[0].plan.refresh || self.screens[0].goal.undoes_refresh() {
@@ -149,7 +154,7 @@ impl GroupQueue {
             (severity, format!("refresh: {}", self.queue.summary()), "", lines)
         } else if let Some(why) = self.queue.why_stopped() {
             let left: Vec<String> = entries[self.current + 1..].iter().map(Entry::name).collect();
-            // The reason must not be out of sight behind many names.
+            // Shorten the list, so that the names do not push the reason off the screen.
             let names = if left.len() > 2 {
                 format!("{} and {} more groups", left[0], left.len() - 1)
             } else {
@@ -170,7 +175,8 @@ impl GroupQueue {
         }
     }
 
-    /// Each earlier change is done, or the queue would have stopped.
+    /// True if all changes succeeded. Checking the last one is enough, because an earlier failure would have stopped
+    /// the queue.
     fn is_all_done(&self, model: &Model) -> bool {
         let mut changes = model.clusters[self.screens[self.current].cluster].local_changes.iter().rev();
         let last = changes.find(|change| self.is_current(change)).and_then(|change| change.progress.ended.as_ref());
@@ -178,7 +184,7 @@ impl GroupQueue {
     }
 }
 
-/// Applies the plans: the first now, the others one after another.
+/// Starts the first plan of the plan screen, and queues the others.
 pub(super) fn begin(state: &mut State, screen: PlanState, effects: &mut Vec<Effect>) {
     let batch =
         screen.each().filter(|_| screen.has_others()).map(|plan| (plan.cluster, plan.shown.plan.clone())).collect();
@@ -198,7 +204,7 @@ pub(super) fn begin(state: &mut State, screen: PlanState, effects: &mut Vec<Effe
     }
     let mut queue = GroupQueue { queue, screens, current: 0, batch, is_stopped: false };
     let screen = queue.apply(0, state, admitted, effects);
-    // The way back from the new change leads past the ended one that it came from.
+    // Close the screens that led here, so that going back skips the plan and any ended change.
     let is_left = |screen: &OpenScreen| match screen {
         OpenScreen::Plan(_) | OpenScreen::Pins(_) | OpenScreen::Outdated(_) | OpenScreen::Chooser(_) => true,
         OpenScreen::Change(change) => shown(&state.model, change).is_some_and(|change| change.has_ended()),
@@ -213,7 +219,7 @@ pub(super) fn begin(state: &mut State, screen: PlanState, effects: &mut Vec<Effe
     }
 }
 
-/// Begins the changes whose turn has come.
+/// Starts the next plan of each queue whose current change has ended.
 pub(super) fn advance(state: &mut State, effects: &mut Vec<Effect>) {
     'queues: for mut queue in std::mem::take(&mut state.queues) {
         while queue.note_end(&state.model) {
@@ -228,7 +234,8 @@ pub(super) fn advance(state: &mut State, effects: &mut Vec<Effect>) {
                     let before = &queue.screens[queue.current];
                     let (cluster, group) = (before.cluster, before.goal.group().clone());
                     let screen = queue.apply(at, state, admitted, effects);
-                    // The screen goes on to the next change, also while a log covers it. It is not opened again once it is closed.
+                    // The change screen switches to the next change, even while a log covers it. A closed screen is not
+                    // reopened.
                     let shown = state.screens.iter_mut().find_map(|screen| match screen {
                         OpenScreen::Change(shown) if shown.cluster == cluster && shown.group == group => Some(shown),
                         _ => None,
@@ -244,13 +251,13 @@ pub(super) fn advance(state: &mut State, effects: &mut Vec<Effect>) {
     }
 }
 
-/// Returns the queries to a cluster that must be answered before the next plan's turn.
+/// Returns the queries that a cluster must answer before the next queued plan can start.
 pub(super) fn queries(state: &State, cluster: ClusterId) -> BTreeSet<FactQuery> {
     let next = state.queues.iter().filter_map(|queue| Some(&queue.screens[queue.queue.next_turn()?]));
     next.filter(|plan| plan.cluster == cluster).flat_map(|plan| plan.queries().clone()).collect()
 }
 
-/// Describes the plans that would not be applied if the console ended now; `None` without any.
+/// Describes the queued plans that quitting would drop. Returns `None` if no plan is waiting.
 pub(super) fn left_by_quitting(state: &State) -> Option<String> {
     let waiting: Vec<&Entry> = state.queues.iter().flat_map(GroupQueue::waiting).collect();
     let what = if waiting.first()?.plan.refresh { "The other updates" } else { "The remaining plans" };
@@ -258,7 +265,7 @@ pub(super) fn left_by_quitting(state: &State) -> Option<String> {
     Some(format!("{what} would not be applied: {}.", names.join(", ")))
 }
 
-/// Returns the lines of the question before quitting, after the one about the running change.
+/// Returns the text of the quit confirmation. `change` is the first line, and describes what quitting would interrupt.
 pub(super) fn lines_before_quitting(state: &State, change: String) -> Vec<String> {
     let left = left_by_quitting(state);
     if left.as_ref() == Some(&change) {
@@ -269,7 +276,8 @@ pub(super) fn lines_before_quitting(state: &State, change: String) -> Vec<String
     [change, resume].into_iter().chain(left).collect()
 }
 
-/// Returns whether a running change has a step that has not ended: while it waits for an answer, only one that is stuck.
+/// True if a running change is in the middle of a step. A change that waits for an answer counts only if its step is
+/// stuck.
 fn is_unit_in_work(model: &Model) -> bool {
     at_work(model).any(|(_, local)| matches!(local.progress.asking, None | Some(Question::Stuck { .. })))
 }

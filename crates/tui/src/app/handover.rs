@@ -1,4 +1,4 @@
-//! The handover in the console: it is shown and copied once the records of its changes are read.
+//! Shows and copies the Markdown report, once the journal records that it needs have been read.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -16,10 +16,11 @@ use crate::msg::Effect;
 use crate::prompts::{Copyable, TextDialog};
 
 const TITLE: &str = "report";
-/// The longest wait for records and charts; a change without one is told by its summary.
+/// The longest wait for journal records and charts. After this time, a change without a record is described by its
+/// summary.
 const RECORDS_TIMEOUT: Duration = Duration::from_secs(3);
 
-/// A handover that was asked for.
+/// A report that was requested and is waiting for its data.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Awaited {
     cluster: ClusterId,
@@ -52,7 +53,8 @@ fn stack_without_chart(state: &State, cluster: ClusterId) -> Option<GroupKey> {
     handover::charted_stacks(world, None).into_iter().find(|stack| !chart::is_current(world, stack, state.model.now))
 }
 
-/// Fills the window, unless it was closed meanwhile.
+/// Shows and copies the report once its data has arrived or the wait has timed out. Does nothing if the window was
+/// closed.
 pub(super) fn advance(state: &mut State, effects: &mut Vec<Effect>) {
     let is_open = matches!(&state.modal, Some(Dialog::Detail(dialog)) if dialog.title == TITLE);
     state.handover = state.handover.filter(|_| is_open);

@@ -34,13 +34,13 @@ use crate::widgets::styled_text::{StyledText, styled, text_width};
 use crate::widgets::symbols;
 use crate::wrap::{end, middle, width};
 
-/// The least room for a hint in the banner, in cells.
+/// The minimum width at which the banner shows a truncated hint, in cells.
 const LEAST_HINT: usize = 18;
 
-/// The least cells for a problem that is cut to make room for its hint.
+/// The minimum width that the banner's problem keeps when it is truncated to make room for the hint.
 const LEAST_CAUSE: usize = 60;
 
-/// The most nodes that get a sign each.
+/// With up to this many nodes, the header shows one symbol per node. With more, it shows counts.
 const SIGNED_NODES: usize = 12;
 const GAP: usize = 3;
 
@@ -56,12 +56,12 @@ pub fn view(frame: &mut Frame<'_>, layout: &FrameLayout, state: &State) {
     }
 }
 
-/// Returns the cluster whose name is at a column of the header.
+/// Returns the cluster whose name the header shows at this column.
 pub(super) fn cluster_at(layout: &FrameLayout, state: &State, column: usize) -> Option<ClusterId> {
     line(layout, state).1.into_iter().find(|(_, end)| column < *end).map(|(id, _)| id)
 }
 
-/// Builds the header, and returns it with the column at which each of its clusters ends.
+/// Builds the header line. Also returns the column at which each cluster's label ends.
 fn line(layout: &FrameLayout, state: &State) -> (Line<'static>, Vec<(ClusterId, usize)>) {
     let (model, room) = (&state.model, usize::from(layout.header.width).saturating_sub(1));
     let mut end = Vec::from_iter(awaited(model).map(|text| styled(StyleRole::Unknown, text)));
@@ -72,7 +72,7 @@ fn line(layout: &FrameLayout, state: &State) -> (Line<'static>, Vec<(ClusterId, 
     flags.extend(guard(model).map(|(word, role)| styled(role, word)));
     flags.extend(at_work(state).map(|(text, role)| styled(role, text)));
 
-    // The fullest form that fits is shown. Flags and the link are in each.
+    // Use the most detailed form that fits. Every form includes the flags and the connection status.
     let forms: &[(ShownClusters, ShownNodes)] = if layout.lists.is_empty() {
         &[
             (ShownClusters::All, ShownNodes::WithException),
@@ -109,17 +109,17 @@ fn line(layout: &FrameLayout, state: &State) -> (Line<'static>, Vec<(ClusterId, 
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum ShownClusters {
     All,
-    /// The active one, and those that need attention.
+    /// The active cluster, and the clusters that need attention.
     Troubled,
-    /// The active one, and the number of others that need attention.
+    /// The active cluster, and a count of the other clusters that need attention.
     Counted,
-    /// The active one with its address: the list has the others.
+    /// Only the active cluster, with its address. The cluster list shows the others.
     Active,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum ShownNodes {
-    /// Their signs, and the first one that is not well by its name.
+    /// The node symbols, and the name and state of the first node with a problem.
     WithException,
     Signs,
     None,
@@ -159,13 +159,13 @@ fn put_clusters(pen: &mut LineBuilder<'_>, model: &Model, shown: ShownClusters) 
     ends
 }
 
-/// Writes the name of the active cluster, in its accent if the operator chose one.
+/// Writes the active cluster's name, in its accent colour if one is configured.
 fn put_active(pen: &mut LineBuilder<'_>, model: &Model) {
     let cluster = model.cluster();
     let name = clean(cluster.title());
     let accent = model.config.settings.accents.iter().find(|accent| accent.is_for([&cluster.name, cluster.title()]));
     let Some(accent) = accent else {
-        // Brackets tell it from the others without colours too.
+        // The brackets identify the active cluster even without colours.
         pen.put(StyleRole::Title, &if model.clusters.count() > 1 { format!("[{name}]") } else { name });
         return;
     };
@@ -174,7 +174,7 @@ fn put_active(pen: &mut LineBuilder<'_>, model: &Model) {
     pen.put_styled(badge, &format!(" {word}{name} "));
 }
 
-/// Returns a sign for each node. Of many, equal signs are counted.
+/// Returns a status symbol for each node, or a count per symbol if there are many nodes.
 fn node_signs(state: &State, shown: ShownNodes) -> Option<StyledText> {
     let world = state.model.world();
     if shown == ShownNodes::None || world.nodes.is_empty() {
@@ -197,7 +197,8 @@ fn node_signs(state: &State, shown: ShownNodes) -> Option<StyledText> {
     Some(text)
 }
 
-/// Puts a problem with its hint on one line; if they are too long, they are cut, and the key that shows all is named.
+/// Writes the banner's problem and hint on one line. If they do not fit, truncates them and names the key that shows
+/// the full text.
 fn put_banner(pen: &mut LineBuilder<'_>, state: &State, banner: &Banner) {
     pen.gap(1).put(StyleRole::HeaderTrouble, "!").gap(1);
     let (free, between) = (pen.room(), width(" · "));
@@ -211,7 +212,7 @@ fn put_banner(pen: &mut LineBuilder<'_>, state: &State, banner: &Banner) {
         }
         return;
     }
-    // The age is at the front of the text, and the cause at its end.
+    // Cut the middle, because the text starts with the data's age and ends with the cause.
     let free = free.saturating_sub(width(&more) + between);
     let beside = free.saturating_sub(width(&banner.hint).min(LEAST_HINT) + between);
     let text = middle(&banner.text, if width(&banner.text) <= free || beside < LEAST_CAUSE { free } else { beside });
@@ -224,7 +225,8 @@ fn put_banner(pen: &mut LineBuilder<'_>, state: &State, banner: &Banner) {
     pen.put(StyleRole::Dim, " · ").put(StyleRole::Hint, &more);
 }
 
-/// Describes the running changes of this console, unless the top screen shows one.
+/// Describes this console's running changes for the header. Returns `None` if there are none, or if the top screen
+/// shows a change.
 fn at_work(state: &State) -> Option<(String, StyleRole)> {
     if matches!(state.screens.last(), Some(OpenScreen::Change(_))) {
         return None;
@@ -251,7 +253,8 @@ fn at_work(state: &State) -> Option<(String, StyleRole)> {
     }
 }
 
-/// Names the key that opens the change of a group from here, else the group.
+/// Tells the operator where to answer a change's question: names the key that opens the change from this screen, or
+/// else the change's group.
 fn place_to_answer(state: &State, cluster: ClusterId, group: &GroupKey) -> String {
     let opened = resolve_on_screen(state, &state.selection(), Action::History);
     let is_here = matches!(opened, Ok(Intent::Open(Destination::Change { cluster: of, group: its, .. })) if of == cluster && its == *group);
@@ -270,9 +273,9 @@ fn guard(model: &Model) -> Option<(&'static str, StyleRole)> {
     }
 }
 
-/// Says which registry has not answered yet, and for how long, once that takes noticeably long.
+/// Describes a registry lookup that has been pending for a second or more, such as `waiting for ghcr.io 3 s`.
 fn awaited(model: &Model) -> Option<String> {
-    // What is wrong needs the room of a narrow terminal.
+    // On a narrow terminal, problems need the space more.
     let (host, since) = model.cluster().facts.awaited().filter(|_| model.has_lists())?;
     let seconds = model.now.since(since).as_secs();
     (seconds > 0).then(|| format!("waiting for {} {seconds} s", middle(&clean(&host), 24)))
@@ -286,7 +289,7 @@ fn link(model: &Model) -> (String, StyleRole) {
         return (format!("{} {clock}", limit.label()), StyleRole::Waiting);
     }
     match (&world.link, world.heard) {
-        // Events still arrive at once, but none tells that a task crashed.
+        // Events still arrive immediately, but Docker sends no event when a task crashes.
         (ConnectionState::Live, _) if !model.reads_closely(model.cluster()) => {
             (format!("polled every minute {clock}"), StyleRole::Dim)
         }

@@ -1,4 +1,4 @@
-//! The input line in the footer: opening it, and handing its text to the top screen.
+//! Opens the footer's input line, and passes the typed text to the top screen.
 
 use pinnace_core::text::sanitize::clean;
 
@@ -10,7 +10,8 @@ use crate::screens::commands;
 use crate::screens::fleet::{cluster_lists, marked_actions, marks};
 use crate::widgets::line_input::LineInput;
 
-/// Opens the input line with the text that the top screen has for it. Cancelling it restores `before`, or else that text.
+/// Opens the input line with the top screen's current text, such as its filter. Cancelling restores `before`, which
+/// defaults to that text.
 pub(super) fn open(state: &mut State, what: FooterInputPurpose, before: Option<String>) {
     let text = state.top().line(what).unwrap_or_default();
     let (line, before) = (LineInput::new(text), before.unwrap_or_else(|| text.to_owned()));
@@ -26,7 +27,7 @@ pub(super) fn open(state: &mut State, what: FooterInputPurpose, before: Option<S
     help_with_filter(state);
 }
 
-/// Returns the services that a typed number of replicas is for.
+/// Returns the services that a typed replica count applies to: the marked services, or else the selected service.
 pub(super) fn scaled_services(state: &State) -> Vec<String> {
     if marked_actions::has_marks(&state.model, &state.fleet) {
         return marks::services(&state.model, &state.fleet).map(ToString::to_string).collect();
@@ -34,7 +35,7 @@ pub(super) fn scaled_services(state: &State) -> Vec<String> {
     commands::scalable(&state.model, &state.selection()).map(|service| service.name).into_iter().collect()
 }
 
-/// Hands the text typed so far to the top screen, unless it counts only once it is complete.
+/// Passes the text typed so far to the top screen, unless the input takes effect only when it is submitted.
 pub(super) fn take_line(state: &mut State, what: FooterInputPurpose, text: &str) {
     if !what.counts_once_complete() {
         let (screen, model) = state.top_mut();
@@ -42,7 +43,7 @@ pub(super) fn take_line(state: &mut State, what: FooterInputPurpose, text: &str)
     }
 }
 
-/// Works out the help for the text in the fleet's filter.
+/// Updates the completions and the error hint for the main screen's filter.
 pub(super) fn help_with_filter(state: &mut State) {
     let Some(Dialog::FooterInput(input)) = &state.modal else { return };
     if input.what != FooterInputPurpose::Filter || !state.screens.is_empty() {

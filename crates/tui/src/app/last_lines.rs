@@ -1,4 +1,4 @@
-//! The lines that the console prints after it has closed its screen: what becomes of the changes that were running.
+//! The lines that the console prints on exit, about the changes that were still running.
 
 use pinnace_core::change::Question;
 use pinnace_core::text::command::Command;
@@ -11,26 +11,26 @@ use crate::model::clusters::{ClusterId, at_work};
 /// The changes that were running when the operator left the console.
 #[derive(Debug)]
 pub struct LeftChanges {
-    /// The cluster and the plan's id of each: a change that is starting has no id of its own yet.
+    /// The cluster and plan id of each change. A change that is still starting has no change id yet.
     changes: Vec<(ClusterId, String)>,
 }
 
 impl LeftChanges {
-    /// Notes the changes that are running now.
+    /// Records which changes are currently running.
     pub fn of(state: &State) -> Self {
         Self { changes: at_work(&state.model).map(|(cluster, change)| (cluster, change.plan.id.clone())).collect() }
     }
 
-    /// Returns what the operator waits for, a line for each change with a step that has not ended.
+    /// Returns a line for each change that must finish its current step before the console exits.
     pub fn awaited(&self, state: &State) -> Vec<String> {
-        // A change that waits for an answer has no such step, unless it is stuck.
+        // A change that waits for an answer is between steps, unless its step is stuck.
         let is_in_work = |change: &LocalChange| matches!(change.progress.asking, None | Some(Question::Stuck { .. }));
         let all = self.found(state).filter(|(_, _, change)| is_in_work(change));
         all.map(|(_, name, _)| format!("finishing the current step of the change to {name} …")).collect()
     }
 
-    /// Returns how each change ended, with the command that continues it if it is unfinished. The swarm of the demo ends with
-    /// the console, and its changes too.
+    /// Describes how each change ended, including the command to resume an unfinished change. A change in the demo
+    /// cannot be resumed, because the demo's swarm ends with the console.
     pub fn outcomes(&self, state: &State) -> Vec<String> {
         let all = self.found(state);
         all.map(|(cluster, name, change)| {
@@ -39,7 +39,7 @@ impl LeftChanges {
         .collect()
     }
 
-    /// Finds the changes, each with its cluster and the name of its group.
+    /// Looks up the recorded changes in the current state, each with its cluster and its group's name.
     fn found<'a>(&'a self, state: &'a State) -> impl Iterator<Item = (ClusterId, String, &'a LocalChange)> {
         self.changes.iter().filter_map(|(id, plan)| {
             let cluster = state.model.clusters.get(*id)?;

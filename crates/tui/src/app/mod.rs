@@ -1,7 +1,20 @@
-//! The app: the stack of screens with the open dialog, its update and its view. It is the only part that names them all.
+//! The console's top level: the stack of screens and the open dialog. This is the only module that knows all screens
+//! and dialogs.
 //!
-//! An action is resolved to an [`Intent`] or to the reason why it is not possible; footer, help and palette show that
-//! result, and the key carries it out.
+//! Start at [`State`], then read `update.rs`, which handles messages, and `view.rs`, which draws.
+//!
+//! A key is looked up as an [`Action`]. [`resolve`] turns the action into an [`Intent`], or into the reason why the
+//! action is unavailable. The footer, the help, the palette and the key itself all use that result, so they cannot
+//! disagree.
+//!
+//! The other files, by subject:
+//!
+//! - Navigation and input: `stack.rs`, `go_to.rs`, `dialog.rs`, `input_line.rs` and `mouse.rs`.
+//! - Applying plans: `reading_time.rs`, `confirmation.rs`, `group_queue.rs` and `changes.rs`.
+//! - Cluster data: `data_requests.rs` and `running_services.rs` request data, `observed.rs` applies the answers, and
+//!   `external_deploys.rs` records events.
+//! - Around the screen: `header.rs`, `footer.rs`, `tour.rs`, `attention.rs` and `last_lines.rs`.
+//! - `handover.rs` builds the report, and `remembered.rs` keeps the layout between sessions.
 
 pub mod attention;
 mod changes;
@@ -67,38 +80,39 @@ use crate::screens::{ActionOutcome, Intent, Resolution, Screen};
 #[derive(Clone, Debug)]
 pub struct State {
     pub model: Model,
-    /// The fleet screen, below all others.
+    /// The main screen, which is always at the bottom of the stack.
     pub fleet: FleetState,
-    /// The screens opened over the fleet, the top one last.
+    /// The screens opened on top of the main screen. The last one is visible.
     pub screens: Vec<OpenScreen>,
-    /// The screens that were closed and can be opened again, the newest last; a newly opened screen ends that.
+    /// The screens that `Forward` can reopen, with the most recently closed last. Opening a new screen clears this
+    /// list.
     closed: Vec<OpenScreen>,
-    /// The open dialog; it receives all keys.
+    /// The open dialog, which receives all keys.
     pub modal: Option<Dialog>,
-    /// The keys pressed so far of a longer sequence.
+    /// The keys pressed so far in an incomplete sequence, such as the first `g` of `g g`.
     pub pending: Vec<Key>,
-    /// What waits for a confirmation, with the time since the operator can read it.
+    /// Tracks how long the current plan or question has been on the screen.
     reading_time: ReadingTime,
-    /// The changes of several groups that this console carries out one after another.
+    /// The queues of plans that this console is applying one after another.
     queues: Vec<GroupQueue>,
-    /// The work that is due before the next key or frame.
+    /// The work that must be done before the next key or frame.
     follow_up: DirtyFlags,
-    /// The layout as it was saved last.
+    /// The most recently saved layout, used to detect changes.
     remembered: RememberedLayout,
-    /// The last request to poll services closely, for each cluster, so that an equal one is not sent again.
+    /// The last `Poll` effect for each cluster, so that an identical request is not sent again.
     pub attended: BTreeMap<ClusterId, Effect>,
     /// The tasks whose logs are followed for a pane, with their cluster.
     followed: (ClusterId, Vec<String>),
-    /// Set if a signal or the loss of the terminal ends the console, and not the operator.
+    /// True if the console is exiting because of a signal or a lost terminal, rather than the quit key.
     pub is_terminated: bool,
-    /// The handover that waits for records of the journal.
+    /// The requested report, while it waits for journal records and charts.
     handover: Option<handover::Awaited>,
 }
 
-/// The open dialog; it receives all keys.
+/// A window or input line that receives all keys while it is open.
 #[derive(Clone, Debug)]
 pub enum Dialog {
-    /// The keys of the current screen.
+    /// The list of keys for the current screen.
     Help(ListState),
     /// The search over commands and everything in the cluster.
     Palette(Box<Palette>),
@@ -110,23 +124,22 @@ pub enum Dialog {
     Messages(ListState),
     /// A text in full, such as the cause of a failure.
     Detail(TextDialog),
-    /// The values of the parts of a rollback.
+    /// The current and earlier values of the settings that a rollback restores.
     Values(ValuesDialog),
-    /// The limits and variables of a service.
+    /// A service's environment variables, limits and constraints.
     Variables(Box<VariablesDialog>),
-    /// An input line.
     FooterInput(FooterInput),
-    /// A question to confirm.
+    /// A question that the operator must confirm or cancel.
     Ask(Confirmation),
 
-    /// The form for a login to a registry.
+    /// The form for entering registry credentials.
     Login(Box<LoginForm>),
-    /// The wait for a registry's answer to the login that a service is to get.
+    /// Shown while the operator's credentials are checked with the registry, before they are sent to a service.
     LoginCheck(LoginCheck),
 }
 
 impl Dialog {
-    /// Returns whether it shows values that are kept outside of the state.
+    /// True if the dialog shows values that are kept outside of the state, because they may be secret.
     pub fn shows_values(&self) -> bool {
         matches!(self, Self::Values(_))
     }
@@ -145,7 +158,8 @@ impl Dialog {
 }
 
 impl State {
-    /// Builds the initial state. The list should have at least one cluster.
+    /// Creates the initial state. `clusters` should not be empty, and `offset` is the local time's offset from UTC in
+    /// seconds.
     pub fn new(clusters: Vec<ClusterState>, config: Config, size: TerminalSize, now: Time, offset: i32) -> Self {
         let mut state = Self {
             model: Model::new(clusters, config, size, now, offset),
@@ -167,17 +181,17 @@ impl State {
         state
     }
 
-    /// Returns the context of the next key press: that of the open dialog, else that of the top screen.
+    /// Returns the keymap section for the next key: the open dialog's if there is one, and otherwise the top screen's.
     pub fn context(&self) -> KeyContext {
         self.modal.as_ref().map_or_else(|| self.screen_context(), Dialog::context)
     }
 
-    /// Returns the context of the top screen, regardless of an open dialog.
+    /// Returns the keymap section of the top screen, even if a dialog is open.
     pub fn screen_context(&self) -> KeyContext {
         self.top().context()
     }
 
-    /// Returns what the cursor of the top screen is on.
+    /// Returns the service, node or other item under the top screen's cursor.
     pub fn selection(&self) -> Selection<'_> {
         self.top().selection(&self.model)
     }
@@ -190,7 +204,8 @@ impl State {
         (self.screens.last_mut().map_or(&mut self.fleet, OpenScreen::get_mut), &mut self.model)
     }
 
-    /// Tells the model where the next key goes. Due whenever that may have changed.
+    /// Updates the model's record of which screen, dialog and cluster have the focus. Call this whenever any of them
+    /// may have changed.
     fn refocus(&mut self) {
         let dialog = self.modal.as_ref().map(Dialog::context);
         self.model.focus = Focus { screen: self.screen_context(), dialog, cluster: self.selection().cluster };
@@ -207,12 +222,13 @@ impl State {
     }
 }
 
-/// Returns what an action means now, or why it is not possible: in the open dialog, else on the top screen.
+/// Returns what an action would do now, or why it is unavailable. The open dialog decides if there is one, and
+/// otherwise the top screen.
 pub fn resolve(state: &State, action: Action) -> Resolution {
     resolve_for(state, &state.selection(), action)
 }
 
-/// Resolves an action like [`resolve`], for a caller that asks about many.
+/// Like [`resolve`], but takes the selection, so that a caller can compute it once for many actions.
 fn resolve_for(state: &State, selection: &Selection<'_>, action: Action) -> Resolution {
     match &state.modal {
         Some(dialog) => dialog::resolve_in_dialog(state, dialog, action),
@@ -239,7 +255,7 @@ fn resolve_on_screen(state: &State, selection: &Selection<'_>, action: Action) -
     }
 }
 
-/// Carries out an action if it is possible now; else shows the reason.
+/// Runs an action, or shows a notice that explains why the action is unavailable.
 fn try_run(state: &mut State, action: Action, effects: &mut Vec<Effect>) {
     if moved_cursor::is_for_gone_row(&mut state.model, &mut state.fleet, action) {
         return;
@@ -251,7 +267,7 @@ fn try_run(state: &mut State, action: Action, effects: &mut Vec<Effect>) {
                 hold_cursor(&mut state.fleet);
             }
             perform(state, intent, effects);
-            // Whoever folds or filters knows that rows go.
+            // An operator who folds or filters expects rows to disappear.
             state.fleet.gone = None;
             if state.screens.len() > depth && action != Action::Forward {
                 state.closed.clear();
@@ -317,7 +333,7 @@ fn run_on_screen(state: &mut State, action: Action, effects: &mut Vec<Effect>) {
     let (screen, model) = state.top_mut();
     match screen.run(model, action, effects) {
         ActionOutcome::Handled => {}
-        // A motion key needs no message if nothing can move.
+        // A movement key that has nothing to move needs no message.
         ActionOutcome::NotMine if is_motion(action) || is_typing(action) => {}
         ActionOutcome::NotMine => refuse(state, action, &Unavailable::NotHere),
         ActionOutcome::Then(intent) => perform(state, intent, effects),
@@ -356,7 +372,8 @@ fn run_on_console(state: &mut State, action: Action, effects: &mut Vec<Effect>) 
     }
 }
 
-/// Names the keys that help with a refused action and work now; empty if there are none.
+/// Returns a hint that names the keys to press after an action was refused. The hint is empty if no available key
+/// helps.
 fn hint(state: &State, reason: &Unavailable, refused: Action) -> String {
     let context = state.context();
     let press = |action: Action, text: &str| {
@@ -371,7 +388,7 @@ fn hint(state: &State, reason: &Unavailable, refused: Action) -> String {
         }
         _ => {}
     }
-    // Only in the history does the key that opens a row lead to its change, and only the fleet has a pane of nodes.
+    // `Open` leads to a change only in the history, and only the main screen has a node list for `NextPane` to move to.
     let is_astray = |other: Action| {
         (other == Action::Open && context != KeyContext::History)
             || (other == Action::NextPane && context != KeyContext::Fleet)
@@ -385,7 +402,8 @@ fn hint(state: &State, reason: &Unavailable, refused: Action) -> String {
     if keys.is_empty() { String::new() } else { format!("press {}", keys.join(" or ")) }
 }
 
-/// Adds the problem to the details that were just opened: the header names their key for the full text.
+/// Appends the banner's full text to the details window, because a truncated banner tells the operator to press the
+/// details key.
 fn add_to_details(state: &mut State) {
     let Some(banner) = problem(&state.model, state.model.active) else { return };
     let Some(Dialog::Detail(detail)) = &mut state.modal else { return };
@@ -394,7 +412,7 @@ fn add_to_details(state: &mut State) {
     detail.lines.extend(cause.into_iter().chain([banner.hint]));
 }
 
-/// Shows the reason why an action is not possible, and the keys that help.
+/// Shows why an action is unavailable, and which keys to press instead.
 fn refuse(state: &mut State, action: Action, reason: &Unavailable) {
     let hint = hint(state, reason, action);
     let label = match &state.modal {
@@ -405,7 +423,7 @@ fn refuse(state: &mut State, action: Action, reason: &Unavailable) {
     state.model.say(Severity::Info, format!("{label}: {reason}"), hint);
 }
 
-/// Ends the console; asks first while a change is running.
+/// Saves the drafts and quits the console. Asks first if a change is running or queued.
 fn quit(state: &mut State, effects: &mut Vec<Effect>) {
     stack::save_drafts(state, effects);
     match changes::at_work_told(state) {
@@ -420,7 +438,7 @@ fn quit(state: &mut State, effects: &mut Vec<Effect>) {
     }
 }
 
-/// Gives the terminal back to the shell, unless that would stop a change.
+/// Suspends the console, unless a change is running or queued.
 fn suspend(state: &mut State, effects: &mut Vec<Effect>) {
     if changes::at_work_told(state).is_some() {
         let hint = "wait for the change to finish, or open it (`h`) and detach (`x`)";
@@ -430,13 +448,13 @@ fn suspend(state: &mut State, effects: &mut Vec<Effect>) {
     effects.push(Effect::Suspend);
 }
 
-/// Copies the permanent fix for the subject of the screen, and shows its notes.
+/// Copies the permanent fix for the current selection to the clipboard, and shows the fix's notes.
 fn copy_fix(state: &mut State, effects: &mut Vec<Effect>) {
     match permanent_fix::build(&state.model, &state.selection()) {
         Err(reason) => refuse(state, Action::CopyFix, &reason),
         Ok(fix) => {
             let mut hint = fix.notes.join("; ");
-            // A notice would cut off the steps that keep the database whole.
+            // A notice would truncate the instructions that keep the database intact.
             if fix.form == FixFormat::PgedgeApi {
                 let mut lines: Vec<String> = fix.notes.iter().flat_map(|note| [note.clone(), String::new()]).collect();
                 lines.extend(fix.text.lines().map(str::to_owned));
@@ -449,7 +467,7 @@ fn copy_fix(state: &mut State, effects: &mut Vec<Effect>) {
     }
 }
 
-/// Takes the image that was entered in the chooser before its registry had answered.
+/// Continues with an image that the operator entered in the image list before the registry had answered.
 fn follow_early_choice(state: &mut State, effects: &mut Vec<Effect>) {
     let (Some(OpenScreen::Chooser(chooser)), None) = (state.screens.last_mut(), &state.modal) else { return };
     match chooser.take_entered(&state.model) {

@@ -1,6 +1,6 @@
-//! The mouse: a click selects, a double click opens, the wheel moves, and a click on a key in the footer presses it.
+//! Mouse input. A click selects, a double click opens, the wheel scrolls, and a click on a footer key presses that key.
 //!
-//! A click becomes the actions that keys have, so that it can do nothing that no key does.
+//! Clicks are translated into actions, so the mouse can do nothing that the keyboard cannot.
 
 use std::time::Duration;
 
@@ -14,10 +14,10 @@ use crate::screens::fleet::lists::{self, Item};
 /// The longest time between the two clicks of a double click.
 const DOUBLE: Duration = Duration::from_millis(500);
 
-/// The rows by which the wheel moves.
+/// The number of rows that one turn of the wheel scrolls.
 const WHEEL: usize = 3;
 
-/// Carries out a use of the mouse.
+/// Handles a click or a turn of the wheel.
 pub(super) fn take(state: &mut State, input: MouseInput, effects: &mut Vec<Effect>) {
     state.model.last_key = Some(state.model.now);
     match input {
@@ -35,7 +35,7 @@ fn click(state: &mut State, column: u16, row: u16, effects: &mut Vec<Effect>) {
     let last = state.model.mouse.last.replace((state.model.now, row));
 
     if row == state.model.frame_layout().footer.y {
-        // The second click of a double click would press whatever key came to this place.
+        // The second click of a double click would press whichever key has moved to this position.
         if last.is_some_and(|(at, _)| state.model.now.since(at) <= DOUBLE) {
             return;
         }
@@ -52,7 +52,7 @@ fn click(state: &mut State, column: u16, row: u16, effects: &mut Vec<Effect>) {
             .map(|clicked| Click::Item { selected: palette.at, clicked }),
         Some(_) => None,
         None if let Some(id) = cluster_at(state, column, row) => return go_to::go_to_cluster(state, id, effects),
-        // The nodes are at the end of the header.
+        // The header shows the nodes at its right end.
         None if state.screens.is_empty() && row == state.model.frame_layout().header.y => {
             (column >= state.model.size.width / 2).then_some(Click::Press(Action::NextPane))
         }
@@ -82,7 +82,7 @@ fn click(state: &mut State, column: u16, row: u16, effects: &mut Vec<Effect>) {
     }
 }
 
-/// Returns the cluster whose name is at a cell of the screen, if there are several.
+/// Returns the cluster whose name is shown at a screen cell. Returns `None` if there is only one cluster.
 fn cluster_at(state: &State, column: u16, row: u16) -> Option<ClusterId> {
     let layout = state.model.frame_layout();
     match lists::item_at(&state.model, &state.fleet, column, row) {

@@ -1,4 +1,5 @@
-//! What clusters and registries report, and which rows of the fleet it changes.
+//! Applies data from clusters and registries to the model, and marks the affected rows of the main screen as out of
+//! date.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -17,13 +18,15 @@ use crate::model::Model;
 use crate::model::clusters::ClusterId;
 use crate::screens::fleet::cluster_lists;
 
-/// Notes that time or the layout changed the order of the rows, or how many lines they have.
+/// Marks all rows of the main screen as out of date, for example because time or the layout changed their order or
+/// height.
 pub(super) fn outdate_rows(state: &mut State) {
     cluster_lists::outdate_all(&mut state.fleet);
     state.follow_up.rows = true;
 }
 
-/// Applies observations to the world of their cluster.
+/// Applies observations to a cluster's world, updates the values derived from it, and marks the affected rows as out of
+/// date.
 pub(super) fn see(state: &mut State, cluster: ClusterId, seen: Vec<Observation>) {
     let now = state.model.now;
     let Some(one) = state.model.clusters.get_mut(cluster) else { return };
@@ -63,7 +66,8 @@ pub(super) fn see(state: &mut State, cluster: ClusterId, seen: Vec<Observation>)
     };
 }
 
-/// Notes that the rows of roots and victims are out of date: what happens in one group may explain another.
+/// Marks the rows of root causes and their victims as out of date when the causes change. An event in one group may
+/// explain a failure in another.
 pub(super) fn follow_causes(state: &mut State) {
     for cluster in state.model.clusters.ids() {
         let one = &mut state.model.clusters[cluster];
@@ -76,7 +80,7 @@ pub(super) fn follow_causes(state: &mut State) {
     }
 }
 
-/// Returns whether an observation changes no rows but those of the groups that [`World::apply`] names.
+/// True if an observation affects only the rows of the groups that [`World::apply`] returns.
 ///
 /// [`World::apply`]: pinnace_core::world::World::apply
 fn is_about_services(seen: &Observation) -> bool {
@@ -98,7 +102,7 @@ fn is_about_services(seen: &Observation) -> bool {
     )
 }
 
-/// Notes whether a registry answered.
+/// Records whether a registry is reachable. `down` is the error if it is not.
 pub(super) fn pinged(state: &mut State, cluster: ClusterId, host: &str, down: Option<&str>) {
     let now = state.model.now;
     if state
@@ -107,13 +111,13 @@ pub(super) fn pinged(state: &mut State, cluster: ClusterId, host: &str, down: Op
         .get_mut(cluster)
         .is_some_and(|state| state.recorder.registries.note(&mut state.facts, host, now, down))
     {
-        // What the registry confirmed counts no longer, or may be asked for again.
+        // Earlier answers from the registry may no longer be valid, or may be requested again.
         state.follow_up.knowledge = true;
         outdate_rows(state);
     }
 }
 
-/// Notes that a query got no answer.
+/// Records that a query got no answer, so that it is retried later.
 pub(super) fn failed(model: &mut Model, cluster: ClusterId, want: &FactQuery) {
     let now = model.now;
     if let Some(one) = model.clusters.get_mut(cluster) {
@@ -121,7 +125,7 @@ pub(super) fn failed(model: &mut Model, cluster: ClusterId, want: &FactQuery) {
     }
 }
 
-/// Takes the answer to a query.
+/// Stores the answer to a query, and marks the affected rows as out of date.
 pub(super) fn learn(state: &mut State, cluster: ClusterId, learned: FactUpdate) {
     if let FactUpdate::Database(DatabaseQuery { effort: Effort::Ask, .. }, report, _) = &learned {
         match report.survey().map(|survey| (&survey.silence, survey.source)) {
@@ -141,7 +145,7 @@ pub(super) fn learn(state: &mut State, cluster: ClusterId, learned: FactUpdate) 
         FactUpdate::Image(reference, _)
         | FactUpdate::ImageInfo(reference, _)
         | FactUpdate::Exists(FactQuery::Public(reference), _) => Some(reference.clone()),
-        // The rows say nothing of these, but a filter may ask for them.
+        // Rows do not show these facts, but a filter may depend on them.
         FactUpdate::Packages(..)
         | FactUpdate::Tags(..)
         | FactUpdate::Engine(..)

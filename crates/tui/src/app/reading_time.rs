@@ -1,5 +1,7 @@
-//! The time to read what a key would confirm: a plan, or a question. Keys that are typed faster were meant for something
-//! else, as a word is that reaches the fleet instead of its filter.
+//! Prevents a plan or a question from being confirmed before the operator could have read it.
+//!
+//! Keys that arrive sooner were probably meant for something else. For example, the operator may type a word on the
+//! main screen in the belief that the filter is open.
 
 use std::time::Duration;
 
@@ -13,14 +15,15 @@ use crate::screens::plan::PlanState;
 /// The time that a plan or a question must be on the screen, with no key pressed, before it can be confirmed.
 const LEAST: Duration = Duration::from_millis(500);
 
-/// What waits for a confirmation, each since it is on the screen.
+/// Tracks how long the current plan and the current question have been on the screen.
 #[derive(Clone, Debug, Default)]
 pub struct ReadingTime {
     plan: Option<ShownSubject>,
     question: Option<ShownSubject>,
 }
 
-/// A plan or a question, with the time of its appearance or of the last key that came too early.
+/// Identifies a plan or question on the screen. `since` is when it appeared, or when the last premature key was
+/// pressed.
 #[derive(Clone, Debug)]
 struct ShownSubject {
     id: String,
@@ -28,7 +31,7 @@ struct ShownSubject {
 }
 
 impl ReadingTime {
-    /// Begins the time again for what was not read yet, because a key was pressed.
+    /// Restarts the reading time after a key press, unless the time has already elapsed.
     pub(super) fn note_key(&mut self, now: Time) {
         let subjects = [&mut self.plan, &mut self.question].into_iter().flatten();
         for subject in subjects.filter(|subject| now.since(subject.since) < LEAST) {
@@ -37,7 +40,7 @@ impl ReadingTime {
     }
 }
 
-/// Notes which plan and which question are on the screen.
+/// Starts the reading time when a different plan or question appears on the screen.
 pub(super) fn after_message(state: &mut State) {
     let question = match &state.modal {
         Some(Dialog::Ask(question)) => Some(format!("{} {}", question.title, question.lines.join(" "))),
@@ -47,7 +50,7 @@ pub(super) fn after_message(state: &mut State) {
         OpenScreen::Plan(plan) => Some(id_of(plan)),
         _ => None,
     });
-    // A plan that was read stays read below another screen, but none can be read there.
+    // A plan that was read stays read below another screen, but a covered plan cannot start its reading time.
     let is_on_top = matches!(state.screens.last(), Some(OpenScreen::Plan(_)));
     note(&mut state.reading_time.question, question, true, state.model.now);
     note(&mut state.reading_time.plan, plan.flatten(), is_on_top, state.model.now);
@@ -59,7 +62,7 @@ fn note(shown: &mut Option<ShownSubject>, id: Option<String>, is_on_top: bool, n
     }
 }
 
-/// Returns what changes whenever the plans on the screen change; `None` while one of them is incomplete.
+/// Returns a string that changes whenever the displayed plans change. Returns `None` while any plan is incomplete.
 fn id_of(screen: &PlanState) -> Option<String> {
     let id = |plan: &PlanState| {
         let findings = plan.shown.plan.findings.len();
@@ -68,7 +71,8 @@ fn id_of(screen: &PlanState) -> Option<String> {
     screen.each().map(id).collect()
 }
 
-/// Returns the time from which the question or the plan on the screen can be confirmed, if it was shown just now.
+/// Returns the earliest time at which the displayed question or plan can be confirmed. Returns `None` if there is no
+/// need to wait.
 pub fn ends_at(state: &State) -> Option<Time> {
     let subject = match (&state.modal, state.screens.last()) {
         (Some(Dialog::Ask(_)), _) => state.reading_time.question.as_ref(),

@@ -1,4 +1,4 @@
-//! The choices about the screen that the next console begins with. They are no settings: pinnace writes them itself.
+//! The layout choices that carry over to the next session. Unlike settings, they are written by pinnace itself.
 
 use pinnace_core::finding::Severity;
 use serde::{Deserialize, Serialize};
@@ -9,7 +9,7 @@ use crate::msg::Effect;
 use crate::screens::fleet::cluster_pane::jump_to_cluster;
 use crate::screens::fleet::order::{FleetOrder, NodeOrder};
 
-/// The layout of the fleet, and the cluster that was shown last.
+/// The layout of the main screen, and the cluster that was shown last.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 #[expect(clippy::struct_excessive_bools, reason = "independent choices")]
@@ -27,7 +27,7 @@ pub struct RememberedLayout {
 }
 
 impl RememberedLayout {
-    /// Returns the present choices.
+    /// Captures the console's current layout choices.
     pub(super) fn of(state: &State) -> Self {
         Self {
             pane_hidden: state.model.is_pane_hidden,
@@ -36,34 +36,35 @@ impl RememberedLayout {
             nodes_by: state.fleet.node_order,
             all_clusters: state.model.all_clusters,
             flat: state.fleet.flat,
-            // In the list of all clusters, each move of the cursor can make another one active.
+            // In the list of all clusters, any cursor movement can change the active cluster, so keep the saved name.
             cluster: if state.model.all_clusters { &state.remembered.cluster } else { &state.model.cluster().name }
                 .clone(),
             opened_on: state.model.clusters[ClusterId::FIRST].name.clone(),
         }
     }
 
-    /// Reads what [`Self::text`] wrote.
+    /// Parses the JSON that [`Self::text`] wrote.
     ///
     /// # Errors
-    /// Returns the mistake in the text.
+    ///
+    /// Returns the JSON parser's message if the text is invalid.
     pub fn read(text: &str) -> Result<Self, String> {
         serde_json::from_str(text).map_err(|error| error.to_string())
     }
 
-    /// Returns the choices as the text of a file.
+    /// Serializes the layout as JSON.
     pub fn text(&self) -> String {
         serde_json::to_string_pretty(self).unwrap_or_default()
     }
 
-    /// Restores the choices. The last cluster is shown only if nobody named another one: neither now (`is_named`) nor by
-    /// changing what the console opens on.
+    /// Restores the saved layout. The last cluster is reopened only if the operator did not name a cluster
+    /// (`is_named`), and the console's default cluster is still the same.
     pub fn restore(&self, state: &mut State, is_named: bool) {
         state.model.is_pane_hidden = self.pane_hidden;
         state.model.are_lists_hidden = self.nodes_hidden;
         (state.fleet.order, state.fleet.node_order) = (self.services_by, self.nodes_by);
         state.fleet.flat = self.flat;
-        // Who names a cluster wants to see that one.
+        // An operator who names a cluster wants to see that cluster, not the list of all.
         state.model.all_clusters = self.all_clusters && !is_named && state.model.clusters.count() > 1;
         let first = &state.model.clusters[ClusterId::FIRST].name;
         let last = state.model.clusters.iter().find(|(_, one)| one.name == self.cluster).map(|(id, _)| id);
@@ -82,7 +83,7 @@ impl RememberedLayout {
     }
 }
 
-/// Orders the layout to be saved if it changed.
+/// Emits a `SaveLayout` effect if the layout has changed.
 pub(super) fn after_message(state: &mut State, effects: &mut Vec<Effect>) {
     let now = RememberedLayout::of(state);
     if now != state.remembered {

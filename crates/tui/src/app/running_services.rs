@@ -1,4 +1,5 @@
-//! What is read of running services: their logs, the chart of the selected stack, and of those in sight their usage and where databases ran before.
+//! The queries about running services: their logs, the selected stack's chart, and, for visible services, their
+//! resource usage and the nodes that databases ran on before.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -14,14 +15,16 @@ use crate::app::stack::OpenScreen;
 use crate::model::clusters::ClusterId;
 use crate::screens::fleet;
 
-/// For this long after a key, all services in sight are measured. Afterwards only those with a concern are, to see it end.
+/// How long after a key press all visible services are measured. After that, only services with a concern are measured,
+/// to detect when the concern ends.
 const WATCHED: Duration = Duration::from_secs(60);
-/// The most services that count as in sight because their group is.
+/// The maximum number of services that count as visible only because their group is visible.
 const MEMBERS: usize = 48;
-/// The most tasks that are measured outside the usage screen.
+/// The maximum number of tasks to measure outside the usage screen.
 const TASKS: usize = 12;
 
-/// Returns the queries for a cluster. Neither the first list nor a key waits for them.
+/// Returns the queries about a cluster's running services. They are postponed while the first list is loading or a key
+/// is being handled.
 pub(super) fn queries(state: &State, id: ClusterId) -> BTreeSet<FactQuery> {
     let model = &state.model;
     let cluster = &model.clusters[id];
@@ -35,7 +38,7 @@ pub(super) fn queries(state: &State, id: ClusterId) -> BTreeSet<FactQuery> {
 
     let mut services = in_sight(state);
     let mut wants = running_logs::routine_queries(world, &cluster.facts, &services, model.now);
-    // Until the first key, one reading will do.
+    // Before the first key press, read the chart only once.
     if let Some(stack) = charted_stack(state).filter(|stack| model.last_key.is_some() || !chart::was_read(world, stack))
     {
         wants.extend(chart::watch_queries(world, &cluster.facts, &stack, model.now));
@@ -60,7 +63,7 @@ pub(super) fn queries(state: &State, id: ClusterId) -> BTreeSet<FactQuery> {
             model.now,
         ),
         _ if world.is_sampling() || (model.is_in_use() && !services.is_empty()) => {
-            // After the selected one, a row has something to say only about a limit.
+            // Apart from the selected service, a row shows usage only if the service has a limit.
             if let Some((_, others)) = services.split_first_mut() {
                 others.sort_by_key(|service| !service.has_limit());
             }
@@ -72,12 +75,13 @@ pub(super) fn queries(state: &State, id: ClusterId) -> BTreeSet<FactQuery> {
     wants
 }
 
-/// Returns whether a chart is being kept current, so that time alone calls for another reading.
+/// True if a chart is being kept up to date, which needs regular ticks.
 pub(super) fn renews_chart(state: &State) -> bool {
     state.model.last_key.is_some() && charted_stack(state).is_some()
 }
 
-/// Returns the stack whose chart has to be kept current. The chart in the pane stands still once nobody has pressed a key for a while.
+/// Returns the stack whose chart must be kept up to date. The chart on the main screen stops updating when no key has
+/// been pressed for a while.
 fn charted_stack(state: &State) -> Option<GroupKey> {
     let model = &state.model;
     if state.screens.is_empty() {
@@ -87,7 +91,8 @@ fn charted_stack(state: &State) -> Option<GroupKey> {
     (cluster == model.active).then_some(group)
 }
 
-/// Lists the selected service, the rows on the screen, and the members of their groups, which may be folded.
+/// Returns the healthy services that count as visible: the selected service, the rows on the screen, and the members of
+/// visible groups, even if folded.
 fn in_sight(state: &State) -> Vec<&Service> {
     if !matches!(state.screens.last(), None | Some(OpenScreen::Service(_) | OpenScreen::Activity(_))) {
         return Vec::new();

@@ -1,4 +1,4 @@
-//! The stack of screens: which there are, and how they are opened and closed.
+//! Opens and closes screens. The main screen is always at the bottom of the stack, and [`OpenScreen`] lists the others.
 
 use std::sync::Arc;
 
@@ -30,7 +30,7 @@ use crate::screens::service::{self, ServiceState};
 use crate::screens::usage::{self, UsageState};
 use crate::screens::{Closed, Destination, EVERYWHERE, Screen};
 
-/// A screen on the stack above the fleet.
+/// A screen that is open on top of the main screen.
 #[derive(Clone, Debug)]
 pub enum OpenScreen {
     Service(ServiceState),
@@ -86,7 +86,7 @@ impl OpenScreen {
     }
 }
 
-/// Lists the actions that only the screen of this context has, without cursor movement.
+/// Returns the actions that are specific to a context's screen, excluding cursor movement.
 const fn own(context: KeyContext) -> &'static [Action] {
     match context {
         KeyContext::Fleet => ACTIONS,
@@ -112,17 +112,17 @@ const fn own(context: KeyContext) -> &'static [Action] {
     }
 }
 
-/// Lists the actions that the screen of a context carries out, without cursor movement and typing.
+/// Returns all actions that a context's screen handles, excluding cursor movement and text editing.
 pub fn actions(context: KeyContext) -> impl Iterator<Item = Action> {
     own(context).iter().chain(EVERYWHERE).copied()
 }
 
-/// Returns whether the screen of a context can carry an action out in any state.
+/// True if a context's screen handles an action at all. The action may still be unavailable at the moment.
 pub(super) fn carries_out(context: KeyContext, action: Action) -> bool {
     is_motion(action) || is_typing(action) || actions(context).any(|known| known == action)
 }
 
-/// Opens a screen over the others, unless its subject is gone.
+/// Opens a screen on top of the stack. Does nothing for a node that no longer exists.
 pub(super) fn open(state: &mut State, destination: Destination, effects: &mut Vec<Effect>) {
     let model = &mut state.model;
     let screen = match destination {
@@ -163,10 +163,9 @@ pub(super) fn open(state: &mut State, destination: Destination, effects: &mut Ve
     state.push(screen);
 }
 
-/// Opens the plans for the goals of one action, one for each group of a cluster. Plans for the same goals that are on the screen
-/// stay there.
+/// Opens the plan screen with one plan for each goal. If the same plans are already open, only shows a notice.
 pub(super) fn open_plans(state: &mut State, mut goals: Vec<(ClusterId, Goal)>) {
-    // A failure stops the changes that follow, so protected clusters are last.
+    // A failure stops the remaining changes, so protected clusters go last.
     goals.sort_by_key(|(cluster, _)| state.model.clusters[*cluster].guard);
     if let Some(OpenScreen::Plan(plan)) = state.screens.last()
         && plan.each().map(|plan| (plan.cluster, &plan.goal)).eq(goals.iter().map(|(cluster, goal)| (*cluster, goal)))
@@ -178,7 +177,7 @@ pub(super) fn open_plans(state: &mut State, mut goals: Vec<(ClusterId, Goal)>) {
     }
 }
 
-/// Opens the plan that restores a release, unless the operator no longer waits for it.
+/// Opens the plan that restores a release, unless the operator has left the release list in the meantime.
 pub(super) fn plan_release(
     state: &mut State,
     cluster: ClusterId,
@@ -195,7 +194,7 @@ pub(super) fn plan_release(
     }
 }
 
-/// Closes the chooser, and hands its image to the pins that it was opened from.
+/// Closes the image list, and writes the chosen image to the pin on the screen below.
 pub(super) fn set_pin(state: &mut State, target: &PinTarget, image: &str, effects: &mut Vec<Effect>) {
     leave(state, effects);
     match state.screens.last_mut() {
@@ -205,7 +204,7 @@ pub(super) fn set_pin(state: &mut State, target: &PinTarget, image: &str, effect
     }
 }
 
-/// Closes the top screen; the fleet stays.
+/// Closes the top screen. The main screen stays open, and moves its focus to the service list instead.
 pub(super) fn leave(state: &mut State, effects: &mut Vec<Effect>) {
     save_drafts(state, effects);
     match state.screens.pop() {
@@ -223,20 +222,20 @@ pub(super) fn leave(state: &mut State, effects: &mut Vec<Effect>) {
     }
 }
 
-/// Closes all screens over the fleet.
+/// Closes all screens except the main screen.
 pub(super) fn leave_all(state: &mut State, effects: &mut Vec<Effect>) {
     while !state.screens.is_empty() {
         leave(state, effects);
     }
 }
 
-/// Makes the cluster of the top screen the active one.
+/// Makes the top screen's cluster the active cluster.
 pub(super) fn follow_cluster(state: &mut State) {
     let shown = (!state.screens.is_empty()).then(|| state.selection().cluster);
     follow_screen(&mut state.model, &mut state.fleet, shown);
 }
 
-/// Saves the typed text of every pins screen.
+/// Saves the draft of every open pins screen.
 pub(super) fn save_drafts(state: &mut State, effects: &mut Vec<Effect>) {
     for screen in &mut state.screens {
         if let OpenScreen::Pins(pins) = screen {
@@ -245,14 +244,16 @@ pub(super) fn save_drafts(state: &mut State, effects: &mut Vec<Effect>) {
     }
 }
 
-/// Returns whether a filter or a search is set in the top screen: `ClearFilter` removes them first, and then leaves it.
+/// True if the top screen, other than the main screen, has a filter or a search. `ClearFilter` clears those first, and
+/// closes the screen only if there are none.
 pub(super) fn is_narrowed(state: &State) -> bool {
     let uses = [FooterInputPurpose::Filter, FooterInputPurpose::LogFilter, FooterInputPurpose::LogSearch];
     !state.screens.is_empty()
         && uses.into_iter().any(|what| state.top().line(what).is_some_and(|text| !text.is_empty()))
 }
 
-/// Returns the action that leaves the top screen, with the key to name: where `ClearFilter` has a key, this one.
+/// Returns the action whose key is shown for leaving the top screen: `ClearFilter` if it has a key there, and otherwise
+/// `Back`.
 pub(super) fn way_out(state: &State) -> Action {
     let clears = state.model.config.keymap.keys_for(state.context(), Action::ClearFilter).is_some();
     if clears && !state.screens.is_empty() { Action::ClearFilter } else { Action::Back }

@@ -1,6 +1,6 @@
-//! The tour through the demo: the steps that are done, the next step with its key, and the line that shows them.
+//! The guided tour of the demo: tracks the completed steps, and draws the line with the next instruction.
 //!
-//! A step is done when the operator performed it, in whatever way; no step is done by reading.
+//! A step is complete when the operator has performed it, by any means. Reading an instruction never completes a step.
 
 use pinnace_core::admission::Freshness;
 use pinnace_core::finding::Severity;
@@ -22,10 +22,10 @@ use crate::screens::plan::PlanState;
 use crate::widgets::line_builder::{LineBuilder, draw};
 use crate::wrap::width;
 
-/// The instruction that the tour shows now.
+/// The instruction that the tour currently shows.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct TourInstruction {
-    /// The key to press and its label; none while the operator only has to wait.
+    /// The key to press and its label, or `None` if there is no key to press.
     pub key: Option<(String, &'static str)>,
     /// The instruction, one sentence.
     pub text: String,
@@ -41,7 +41,7 @@ pub(super) fn toggle(model: &mut Model) {
     }
 }
 
-/// Marks the steps that are done now.
+/// Marks the tour steps that the operator has completed.
 pub(super) fn advance(state: &mut State) {
     if state.model.tour.is_none() {
         return;
@@ -89,13 +89,13 @@ pub fn instruction(state: &State) -> Option<TourInstruction> {
         };
         return Some(TourInstruction { key: Some(key), text: text.to_owned() });
     }
-    // The step is not possible from here: leave the text, or go back one screen.
+    // The step is not possible here, so suggest leaving the editor or going back one screen.
     let out = [Action::LeaveEditor, way_out(state)].into_iter().find_map(|action| key(state, action));
     let text = if out.is_some() { format!("then {}", onward(step)) } else { onward(step).to_owned() };
     Some(TourInstruction { key: out, text })
 }
 
-/// Returns the actions for a step in the current context, the best one first.
+/// Returns the actions that lead toward a tour step from the current screen, the best first.
 fn ways(state: &State, step: TourStep) -> &'static [Action] {
     let on_well = || !state.fleet.row().is_some_and(FleetRow::is_trouble);
     let is_stale = |plan: &PlanState| matches!(plan.fresh, Freshness::Stale(_));
@@ -125,13 +125,13 @@ fn onward(step: TourStep) -> &'static str {
     }
 }
 
-/// Returns the key and the label of an action, if it is possible here.
+/// Returns the key and the label of an action, or `None` if the action is unavailable or has no key.
 fn key(state: &State, action: Action) -> Option<(String, &'static str)> {
     let context = state.context();
     if action == Action::Back && context == KeyContext::Fleet {
         return None;
     }
-    // A plan that was shown just now can be applied in a moment.
+    // A plan that has just appeared can be applied in a moment.
     if !matches!(resolve(state, action), Ok(_) | Err(Unavailable::ShownJustNow)) {
         return None;
     }
@@ -140,7 +140,7 @@ fn key(state: &State, action: Action) -> Option<(String, &'static str)> {
     Some((keys.to_string(), if leaves { Action::Back.label() } else { action.label() }))
 }
 
-/// Draws the tour, if it has a row.
+/// Draws the tour's line. Does nothing outside the demo.
 pub fn view(frame: &mut Frame<'_>, area: Rect, state: &State) {
     let (Some(tour), Some(told)) = (&state.model.tour, instruction(state)) else { return };
     let room = usize::from(area.width);

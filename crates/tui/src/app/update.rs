@@ -1,4 +1,13 @@
-//! The update function: the only writer of the state. It takes a message and returns the effects to carry out.
+//! Applies messages to the state and returns the effects to carry out. Nothing else changes the state.
+//!
+//! [`update`] handles one message in two phases, which the event loop also calls separately. [`take_in`] applies a
+//! message, and [`follow_up`] recomputes whatever depends on the state, such as rows and queries. The loop takes in
+//! many messages and then follows up once.
+//!
+//! Work that grows with the size of the swarm is kept out of key presses and frames. Keys overtake waiting observations
+//! and are drawn immediately, as is the first list, while background updates are batched. Rows are cached by group, and
+//! rows that are not visible are built after the frame. The loop skips frames while a slow terminal connection is
+//! backed up.
 
 use std::borrow::Cow;
 use std::time::Duration;
@@ -24,7 +33,7 @@ use crate::screens::News;
 use crate::screens::fleet::node_pane::follow_cursor;
 use crate::screens::fleet::{self, cluster_lists};
 
-/// Updates the state by a message and returns the effects to carry out, in order.
+/// Applies a message to the state, and returns the effects to carry out, in order.
 pub fn update(state: &mut State, stamped: ArrivedMsg) -> Vec<Effect> {
     let mut effects = take_in(state, stamped);
     if !effects.contains(&Effect::Quit) {
@@ -33,21 +42,21 @@ pub fn update(state: &mut State, stamped: ArrivedMsg) -> Vec<Effect> {
     effects
 }
 
-/// The work that follows from messages and is due before the next key or frame.
+/// Records what must be recomputed before the next key or frame.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 #[expect(clippy::struct_excessive_bools, reason = "each is work of its own")]
 pub struct DirtyFlags {
-    /// Set once any message was taken in.
+    /// True if a message has arrived since the last follow-up, or if work is left over.
     is_due: bool,
-    /// Set if the fleet's rows are out of date.
+    /// True if the main screen's rows are out of date.
     pub(super) rows: bool,
-    /// Set if what is known of the swarm or of images changed.
+    /// True if new data about the swarm or its images has arrived.
     pub(super) knowledge: bool,
-    /// Set if a message came that is not from the operator.
+    /// True if a message other than operator input has arrived.
     news: bool,
-    /// Set if the screen of an image may show something else.
+    /// True if the image details screen may need an update.
     pub(super) image: bool,
-    /// Set if something was put off until after the frame that an operator waits for.
+    /// True if work was postponed until after the frame that the operator is waiting for.
     is_put_off: bool,
 }
 
@@ -60,11 +69,12 @@ impl DirtyFlags {
     }
 }
 
-/// Takes a message in and returns its own effects. [`follow_up`] must be called before the next frame: what follows from
-/// many messages is worked out once, so that a thousand failing services do not keep a key waiting.
+/// Applies a message and returns its direct effects. Call [`follow_up`] before the next frame. That function does the
+/// expensive work once for many messages, so that a thousand failing services do not delay a key.
 pub fn take_in(state: &mut State, mut stamped: ArrivedMsg) -> Vec<Effect> {
     state.refocus();
-    // The operator acts on what is true now. Typed text acts on nothing but itself.
+    // Catch up first, so that input acts on the current state. Typing in the pin editor affects only the text, so it
+    // needs no catch-up.
     let by_operator =
         matches!(stamped.msg, Msg::Key(_) | Msg::Paste(_) | Msg::Mouse(_)) && !is_typed(state, &stamped.msg);
     state.fleet.is_awaited |= by_operator;
@@ -80,7 +90,7 @@ pub fn take_in(state: &mut State, mut stamped: ArrivedMsg) -> Vec<Effect> {
         state.reading_time.note_key(state.model.now);
     }
     if by_operator && !state.model.size.is_enough() && !quits(state, &stamped.msg) {
-        // Nobody sees what a key would do.
+        // The terminal is too small for the operator to see what the key would do.
         return effects;
     }
     state.follow_up.note(&stamped.msg);
@@ -110,7 +120,7 @@ pub fn take_in(state: &mut State, mut stamped: ArrivedMsg) -> Vec<Effect> {
         Msg::TaskOutput { task, lines } => {
             state.model.output.extend(state.followed.1.contains(&task).then_some((task, lines)));
         }
-        // They are for screens alone.
+        // Only screens use these messages, and they have received them above.
         Msg::Log { .. } | Msg::TaskLog { .. } | Msg::LogEnded { .. } | Msg::Files { .. } | Msg::Draft { .. } => {}
         Msg::ChangeStarted { cluster, plan, change } => changes::started(&mut state.model, cluster, &plan, &change),
         Msg::ChangeRefused { cluster, plan, why, hint } => {
@@ -135,11 +145,11 @@ pub fn take_in(state: &mut State, mut stamped: ArrivedMsg) -> Vec<Effect> {
     effects
 }
 
-/// Draws the screen again after a stop of the process, and asks all clusters again.
+/// Redraws the screen and reloads all clusters after the process was suspended.
 fn continued(model: &mut Model, effects: &mut Vec<Effect>) {
     effects.push(Effect::Redraw);
     for (cluster, one) in model.clusters.iter_mut() {
-        // What is on the screen is as old as the stop, until the cluster answers again.
+        // The data dates from before the suspension, so it is not live until the cluster answers again.
         if one.world.link == ConnectionState::Live {
             one.world.link = ConnectionState::Connecting;
         }
@@ -147,8 +157,8 @@ fn continued(model: &mut Model, effects: &mut Vec<Effect>) {
     }
 }
 
-/// Works out what follows from the messages taken in since the last call, and returns its effects; does nothing if
-/// there were none. After a key that is only what the next frame needs: the rest is due after it, see [`is_behind`].
+/// Recomputes whatever depends on the messages since the last call, and returns the resulting effects. After a key
+/// press, this does only what the next frame needs, and [`is_behind`] reports whether work remains.
 pub fn follow_up(state: &mut State) -> Vec<Effect> {
     let effects = catch_up(state);
     state.fleet.is_awaited = false;
@@ -170,7 +180,7 @@ fn catch_up(state: &mut State) -> Vec<Effect> {
         go_to::after_message(state);
     }
     tour::advance(state);
-    // A question about a change must not be answered for the next one.
+    // Close a stale question first, so that its answer cannot apply to the next change.
     changes::settle_question(state);
     follow_details(state);
     group_queue::advance(state, &mut effects);
@@ -188,7 +198,7 @@ fn catch_up(state: &mut State) -> Vec<Effect> {
     follow_cursor(&state.model, &mut state.fleet, due.knowledge);
     fleet::node_pane::follow_spread(&state.model, &mut state.fleet);
     fleet::keep_in_view(&state.model, &mut state.fleet);
-    // The key may have scrolled to rows that were left for later.
+    // The key may have scrolled to rows whose update was postponed.
     if (rows_wait || cluster_lists::is_behind(&state.model, &state.fleet))
         && cluster_lists::shows_old_rows(&state.model, &state.fleet)
     {
@@ -213,18 +223,18 @@ fn catch_up(state: &mut State) -> Vec<Effect> {
     effects
 }
 
-/// Returns whether [`follow_up`] has more to do, although no message came since.
+/// True if [`follow_up`] still has work to do.
 pub fn is_behind(state: &State) -> bool {
     state.follow_up.is_due
 }
 
-/// Returns whether a message is the key that ends the console.
+/// True if the message is a press of the quit key.
 fn quits(state: &State, msg: &Msg) -> bool {
     let Msg::Key(key) = msg else { return false };
     state.model.config.keymap.lookup(state.context(), &[*key]) == KeyMatch::Run(Action::Quit)
 }
 
-/// Looks a key up in the current context and runs its action.
+/// Looks up a key in the current context and runs its action. An unbound key is typed as text where possible.
 fn press(state: &mut State, key: Key, effects: &mut Vec<Effect>) {
     state.model.last_key = Some(state.model.now);
     state.model.notice = None;
@@ -238,7 +248,7 @@ fn press(state: &mut State, key: Key, effects: &mut Vec<Effect>) {
         }
         KeyMatch::Run(action) => {
             state.pending.clear();
-            // `esc` is pressed to close whatever is open; if nothing is, there is nothing to explain.
+            // Operators press `esc` to close whatever is open. If nothing is open, no message is needed.
             let is_idle = action == Action::ClearFilter && resolve(state, action) == Err(Unavailable::NoFilter);
             if !is_idle {
                 try_run(state, action, effects);
@@ -250,7 +260,7 @@ fn press(state: &mut State, key: Key, effects: &mut Vec<Effect>) {
             match key.text() {
                 Some(c) if state.modal.is_some() && context.takes_text() => dialog::edit(state, |line| line.insert(c)),
                 Some(c) if state.modal.is_none() && type_in(state, c) => {}
-                // A sequence without a binding is dropped, and its last key is looked up alone.
+                // Drop a sequence that has no binding, and look up its last key alone.
                 _ if !alone => press(state, key, effects),
                 Some(c) => {
                     let find = state.model.config.keymap.keys_for(context, Action::Palette);
@@ -268,21 +278,20 @@ fn type_in(state: &mut State, c: char) -> bool {
     screen.type_in(model, c)
 }
 
-/// The rate of [`Msg::Tick`]: how often time alone changes the screen.
+/// How often to send [`Msg::Tick`], which depends on how fast the screen changes without input.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum TickRate {
-    /// Every minute: only ages change.
+    /// Every minute, when only the displayed ages change.
     Minutes,
-    /// Every five seconds: an activity chart moves on.
+    /// Every five seconds, to advance an activity chart.
     Chart,
-    /// Every second: a change is running, or news waits to be compared with the history.
+    /// Every second, for example while a change is running or new events wait to be compared with the history.
     Seconds,
-    /// Every 150 ms: an edit of the pins waits for a pause in typing, or a new plan for the time to read it.
+    /// Every 150 ms, while an edit waits for a pause in typing or a new plan waits for its reading time.
     Quiet,
 }
 
 impl TickRate {
-    /// Returns the time between two ticks.
     pub fn interval(self) -> Duration {
         match self {
             Self::Minutes => Duration::from_secs(60),
@@ -318,7 +327,8 @@ pub fn pace(state: &State) -> TickRate {
     }
 }
 
-/// Returns whether a message only edits the text of the pins, so that the thousandth of many costs no more than the first.
+/// True if the message is a key that only edits the text in the pin editor. Such keys skip the catch-up work, so that
+/// each stays cheap in a long burst.
 pub(super) fn is_typed(state: &State, msg: &Msg) -> bool {
     let (true, KeyContext::Editor, Msg::Key(key)) = (state.pending.is_empty(), state.context(), msg) else {
         return false;
@@ -330,7 +340,7 @@ pub(super) fn is_typed(state: &State, msg: &Msg) -> bool {
     }
 }
 
-/// Inserts a pasted text where keys are typed.
+/// Inserts pasted text into the open dialog or the top screen.
 fn paste(state: &mut State, text: &str) {
     if state.modal.is_none() {
         let (screen, model) = state.top_mut();
@@ -343,7 +353,7 @@ fn paste(state: &mut State, text: &str) {
     }
 }
 
-/// Repeats the queries that a registry refused, or answered with not found, now that it gets other credentials.
+/// Handles new credentials for a registry by retrying the queries that it refused or answered with "not found".
 fn logged_in(state: &mut State, cluster: ClusterId, host: &str, user: &str) {
     let Some(one) = state.model.clusters.get_mut(cluster) else { return };
     let again = one.facts.forget_failed(host);
@@ -355,10 +365,11 @@ fn logged_in(state: &mut State, cluster: ClusterId, host: &str, user: &str) {
     state.model.say(Severity::Info, text, "the password is never written to disk");
 }
 
-/// The time for which keys alone lead to no new search: its note has an age.
+/// How long key presses reuse a rollback search. The result includes an age, so it cannot be kept for long.
 const KEPT: Duration = Duration::from_secs(1);
 
-/// Searches for the rollback target of the selected service, unless only keys came since the last search for it.
+/// Updates the cached rollback target of the selected service. A recent result for the same service is reused unless
+/// new data has arrived.
 fn find_rollback(state: &mut State, has_news: bool) {
     let now = state.model.now;
     state.model.rollback.take_if(|known| has_news || now.since(known.at) >= KEPT);

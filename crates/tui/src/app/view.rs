@@ -1,7 +1,7 @@
-//! The view: `view(frame, &State)` draws the state and cannot change it.
+//! Draws the state, without changing it.
 //!
-//! The layout follows the size in the state; anything outside of the frame is cut off. Colour is never the only carrier: each
-//! status also has a symbol and a word.
+//! The layout uses the terminal size that is stored in the state, and anything outside the frame is clipped. Colour
+//! never carries meaning alone: each status also has a symbol and a word.
 
 use ratatui::Frame;
 use ratatui::layout::Rect;
@@ -19,7 +19,7 @@ use crate::screens::fleet;
 use crate::widgets::line_builder;
 use crate::wrap::wrapped;
 
-/// Draws the whole screen.
+/// Draws one complete frame: the header, the top screen, any dialog and the footer.
 pub fn view(frame: &mut Frame<'_>, state: &State) {
     let (all, model) = (frame.area(), &state.model);
     let screen = model.theme().style(StyleRole::Screen);
@@ -55,8 +55,8 @@ fn fit_terminal(frame: &mut Frame<'_>, model: &Model) {
     }
 }
 
-/// Draws the values of variables and parts over the blanks that [`view`] left, if their window is open. Only for a frame that goes
-/// to the terminal and nowhere else.
+/// Draws possibly secret values over the placeholders that [`view`] left in the open dialog. Call this only for a frame
+/// that goes to the terminal and is not recorded.
 pub fn reveal(frame: &mut Frame<'_>, state: &State, values: &[ShownValues]) {
     let model = &state.model;
     match &state.modal {

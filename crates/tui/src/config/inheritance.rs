@@ -1,4 +1,4 @@
-//! Inheritance of files: the chain from a named keymap or theme down to its root.
+//! Resolves the `inherits` key of keymap and theme files into a chain of files.
 
 use toml::de::DeTable;
 
@@ -8,22 +8,21 @@ use pinnace_core::text::toml_entry::TomlEntry;
 /// The value of `inherits` for a file that inherits from nothing.
 const NOTHING: &str = "none";
 
-/// The most files that inherit from each other in a row.
+/// The maximum length of an inheritance chain.
 const DEEPEST: usize = 8;
 
-/// The compiled-in files of one kind and the user's own; a user's file takes precedence over a compiled-in one
-/// of the same name.
+/// All keymap files or all theme files. A user's file takes precedence over a built-in file with the same name.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct FileCatalog<'t> {
     /// The word for such a file in messages, such as `theme`.
     pub word: &'static str,
-    /// The name of the compiled-in file that all others inherit from by default.
+    /// The name of the built-in file that other files inherit from by default.
     pub root: &'static str,
     pub builtin: &'static [SourceText<'static>],
     pub user: &'t [SourceText<'t>],
 }
 
-/// One parsed file of a chain.
+/// A keymap or theme file with its parsed TOML.
 #[derive(Debug)]
 pub(super) struct ParsedFile<'t> {
     pub text: SourceText<'t>,
@@ -31,7 +30,7 @@ pub(super) struct ParsedFile<'t> {
 }
 
 impl<'t> FileCatalog<'t> {
-    /// Lists each name once, compiled-in ones first.
+    /// Lists the names of all files without duplicates, the built-in files first.
     pub(super) fn names(&self) -> Vec<&'t str> {
         let mut names: Vec<&'t str> = Vec::new();
         for text in self.builtin.iter().chain(self.user) {
@@ -42,8 +41,8 @@ impl<'t> FileCatalog<'t> {
         names
     }
 
-    /// Reads the named file and all files it inherits from, the root first. Returns nothing for an unknown
-    /// name.
+    /// Parses the named file and all its ancestors, and returns them with the root first. The list is empty for an
+    /// unknown name.
     pub(super) fn layers(&self, name: &str, warnings: &mut Vec<ConfigWarning>) -> Vec<ParsedFile<'t>> {
         let mut layers: Vec<ParsedFile<'t>> = Vec::new();
         let mut next = self.find(name);
@@ -72,8 +71,8 @@ impl<'t> FileCatalog<'t> {
         own.or_else(|| builtin(self.builtin, name))
     }
 
-    /// Finds the file that a file inherits from: the one it names, else the compiled-in one of the same name,
-    /// else the root.
+    /// Finds a file's parent: the file named in `inherits`, or else the built-in file with the same name, or else the
+    /// root.
     fn parent(&self, file: &ParsedFile<'t>, warnings: &mut Vec<ConfigWarning>) -> Option<SourceText<'t>> {
         let ParsedFile { text, table } = file;
         if let Some(entry) = TomlEntry::all(text, table).iter().find(|entry| entry.key == "inherits") {
@@ -81,7 +80,7 @@ impl<'t> FileCatalog<'t> {
                 None => warnings.push(entry.mistyped(&format!("the name of a {}", self.word))),
                 Some(NOTHING) => return None,
                 Some(name) => {
-                    // A user's `night` that inherits `night` means the compiled-in one.
+                    // If a user's `night` inherits from `night`, the built-in file is meant.
                     let found = if name == text.name() { builtin(self.builtin, name) } else { self.find(name) };
                     if found.is_some() {
                         return found;

@@ -1,4 +1,4 @@
-//! Keys as a user writes them: `ctrl-r`, `g g`, `G`, `shift-tab`.
+//! Parses and formats keys in the notation of keymap files, such as `ctrl-r`, `g g`, `G` and `shift-tab`.
 
 use std::fmt::{self, Write};
 use std::str::FromStr;
@@ -8,10 +8,10 @@ use termina::event::{KeyCode, KeyEvent, KeyEventKind, Modifiers};
 
 use pinnace_core::text::fuzzy::did_you_mean;
 
-/// A key press; the value is the same however a terminal reports it.
+/// A key press, normalized so that it is the same in every terminal.
 ///
-/// Shift is part of a character (`G`, `?`), so it is kept only for keys that are no character (`shift-tab`).
-/// With ctrl a letter has no case, because most terminals cannot tell the difference.
+/// Shift is part of a character (`G`, `?`), so it is stored only for other keys (`shift-tab`). A letter with ctrl is
+/// always lowercase, because most terminals do not report its case.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Key {
     code: BaseKey,
@@ -40,7 +40,7 @@ enum BaseKey {
     PageDown,
 }
 
-/// The names of keys that are not a character; if a key has several, the first is the one written.
+/// The names of special keys. If a key has several names, the first is used for display.
 const NAMES: &[(&str, BaseKey)] = &[
     ("enter", BaseKey::Enter),
     ("return", BaseKey::Enter),
@@ -70,7 +70,7 @@ const NAMES: &[(&str, BaseKey)] = &[
 const MODIFIERS: [&str; 3] = ["ctrl", "alt", "shift"];
 
 impl Key {
-    /// Converts a key event of the terminal. Returns none for a release, and for a key without a name here.
+    /// Converts a terminal key event. Returns `None` for a key release, and for an unsupported key or modifier.
     pub fn from_event(event: KeyEvent) -> Option<Self> {
         let known = Modifiers::CONTROL | Modifiers::ALT | Modifiers::SHIFT;
         if event.kind == KeyEventKind::Release || !known.contains(event.modifiers) {
@@ -82,7 +82,7 @@ impl Key {
         Some(Self::new(code, has(Modifiers::CONTROL), has(Modifiers::ALT), shift))
     }
 
-    /// Returns the character that this key types into a text, if any.
+    /// Returns the character that this key types, or `None` for a special key or a shortcut.
     pub fn text(self) -> Option<char> {
         match self {
             Self { code: BaseKey::Char(c), ctrl: false, alt: false, .. } => Some(c),
@@ -90,8 +90,8 @@ impl Key {
         }
     }
 
-    /// Returns whether the key reaches [`crate::action::KeyContext::Global`] from a text: one with ctrl or alt, a
-    /// function key, or esc.
+    /// True if the key triggers global bindings even while the operator is typing: a key with ctrl or alt, a function
+    /// key, or esc.
     pub(crate) fn leaves_text(self) -> bool {
         self.ctrl || self.alt || matches!(self.code, BaseKey::Function(_) | BaseKey::Esc)
     }
@@ -146,7 +146,7 @@ impl BaseKey {
     }
 }
 
-/// Returns the capital of a letter; none if it has more than one character.
+/// Returns the uppercase form of a letter, or `None` if that form has several characters.
 fn upper(c: char) -> Option<char> {
     let mut upper = c.to_uppercase();
     upper.next().filter(|_| upper.next().is_none())
@@ -170,34 +170,31 @@ impl fmt::Display for Key {
     }
 }
 
-/// The reason why a text is not a key.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum KeyParseError {
-    /// No text where a key should be.
+    /// The text is empty where a key is expected.
     #[error("a key is missing")]
     Missing,
     /// A part of the text that is neither a modifier nor a key.
     #[error("unknown key `{part}` in `{whole}`")]
     Unknown {
-        /// The unknown part.
         part: String,
-        /// The whole text.
+        /// The key or key sequence that was being parsed.
         whole: String,
-        /// The byte offset of the part in the whole text.
+        /// The byte offset of `part` in `whole`.
         at: usize,
-        /// The suggested correction, if a known name is near.
+        /// A suggested correction, if a known name is similar.
         hint: Option<String>,
     },
-    /// Shift with a character that has no capital, such as `shift-1`.
+    /// Shift with a character that has no uppercase form, such as `shift-1`.
     #[error("`{whole}` depends on the keyboard layout")]
     ShiftedSign {
-        /// The whole text.
         whole: String,
     },
 }
 
 impl KeyParseError {
-    /// Returns the recommended action.
+    /// Returns advice on how to correct the key, if there is any.
     pub fn hint(&self) -> Option<String> {
         match self {
             Self::Missing => Some("unbind with `\"KEY\" = \"none\"`".to_owned()),
@@ -206,7 +203,7 @@ impl KeyParseError {
         }
     }
 
-    /// Returns the byte offset of the wrong part in the text.
+    /// Returns the byte offset of the invalid part in the parsed text.
     pub fn at(&self) -> usize {
         if let Self::Unknown { at, .. } = self { *at } else { 0 }
     }
@@ -243,7 +240,8 @@ impl FromStr for Key {
     }
 }
 
-/// Splits a modifier such as `ctrl-` from the front. The last character is always a key, also in `ctrl--`.
+/// Splits off a leading modifier such as `ctrl-`, and returns its index in `MODIFIERS` with the remaining text. The
+/// last character is always a key, even in `ctrl--`.
 fn split_modifier(text: &str) -> Option<(usize, &str)> {
     let (name, rest) = text.split_once('-').filter(|(_, rest)| !rest.is_empty())?;
     let index = MODIFIERS.iter().position(|modifier| modifier.eq_ignore_ascii_case(name))?;
@@ -252,7 +250,7 @@ fn split_modifier(text: &str) -> Option<(usize, &str)> {
 
 fn unknown(whole: &str, rest: &str) -> KeyParseError {
     let names = NAMES.iter().map(|(name, _)| *name).chain(MODIFIERS);
-    // In `crtl-r` only the modifier is wrong; in `page-dwn` the whole text is nearest to a known name.
+    // In `crtl-r` only the modifier is wrong, while `page-dwn` as a whole is close to a known name.
     let of_whole = did_you_mean(rest, NAMES.iter().map(|(name, _)| *name));
     let part = match rest.split_once('-') {
         Some((first, _)) if of_whole.is_none() && !first.is_empty() => first,
@@ -271,17 +269,17 @@ fn unknown(whole: &str, rest: &str) -> KeyParseError {
 pub struct KeySequence(Vec<Key>);
 
 impl KeySequence {
-    /// Returns the keys in their order; at least one.
+    /// Returns the keys in order. The slice is never empty.
     pub fn as_slice(&self) -> &[Key] {
         &self.0
     }
 
-    /// Returns whether the sequence begins with these keys and is longer.
+    /// True if `keys` is a proper prefix of this sequence.
     pub(crate) fn goes_on_after(&self, keys: &[Key]) -> bool {
         self.0.len() > keys.len() && self.0.starts_with(keys)
     }
 
-    /// Returns whether the sequence reaches [`crate::action::KeyContext::Global`] from a text.
+    /// True if the sequence triggers global bindings even while the operator is typing. The first key decides.
     pub(crate) fn leaves_text(&self) -> bool {
         self.0.first().is_some_and(|key| key.leaves_text())
     }

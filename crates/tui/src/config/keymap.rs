@@ -1,4 +1,7 @@
-//! Keymaps: keymap files, read in file order and laid over one another.
+//! Loads keymaps and looks up keys. Start at [`Keymap::load`].
+//!
+//! A keymap is a chain of files, in which each file overrides the files that it inherits from. A key is looked up in
+//! its context's section, then in the section that the context inherits, and then in `[global]`.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::OnceLock;
@@ -10,10 +13,10 @@ use super::source_text::{ConfigPosition, ConfigWarning, SourceText};
 use super::{Action, KeyContext, builtin};
 use pinnace_core::text::toml_entry::TomlEntry;
 
-/// The value in a file that removes the binding of a key.
+/// The action name with which a keymap file unbinds a key.
 const UNBOUND: &str = "none";
 
-/// Earlier names of actions, which keymap files may still use. Hints and `pinnace keys` do not show them.
+/// Old action names that keymap files may still use. Hints and `pinnace keys` do not show them.
 const ACTION_ALIASES: [(&str, Action); 5] = [
     ("earlier", Action::Candidates),
     ("leave-text", Action::LeaveEditor),
@@ -22,20 +25,20 @@ const ACTION_ALIASES: [(&str, Action); 5] = [
     ("resume-put-back", Action::ResumeRollBack),
 ];
 
-/// Earlier names of sections.
+/// Old section names that keymap files may still use.
 const SECTION_ALIASES: [(&str, KeyContext); 1] = [("earlier", KeyContext::Candidates)];
 
-/// All bindings, in the order of the files, which is also the order of footer and help.
+/// All key bindings in file order, which is also their order in the footer and the help.
 #[derive(Debug, Clone)]
 pub struct Keymap {
     name: String,
     rows: Vec<KeymapEntry>,
-    /// The rows that each context reaches, by their index in `rows`: found once asked for, and kept, as every frame and key
-    /// asks for them.
+    /// For each context, the indexes in `rows` of the bindings that apply there. Computed on first use and cached,
+    /// because every frame and key press needs them.
     reached: BTreeMap<KeyContext, OnceLock<Vec<usize>>>,
 }
 
-/// One binding with the position it was read from; without an action, the keys are unbound.
+/// A binding, with its position in the keymap file. An entry without an action unbinds its keys.
 #[derive(Debug, Clone, PartialEq, Eq)]
 struct KeymapEntry {
     context: KeyContext,
@@ -46,7 +49,7 @@ struct KeymapEntry {
 }
 
 impl KeymapEntry {
-    /// Returns whether this is a built-in binding that would be in the way of a user's.
+    /// True if this is a built-in binding that conflicts with the user's binding, and must therefore be ignored.
     fn yields_to(&self, users: &Self) -> bool {
         let hides =
             self.keys == users.keys && users.context == KeyContext::Global && !is_original(self.context, &self.keys);
@@ -58,27 +61,25 @@ impl KeymapEntry {
 /// A binding that is active in a context.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Binding<'m> {
-    /// The section of the binding: the context asked for, the one below it, or [`KeyContext::Global`].
+    /// The section that defines the binding: the requested context, the context that it inherits, or
+    /// [`KeyContext::Global`].
     pub context: KeyContext,
-    /// The keys to press.
     pub keys: &'m KeySequence,
-    /// The action that the keys run.
     pub action: Action,
 }
 
 /// The result of looking up the keys pressed so far.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum KeyMatch {
-    /// A complete binding, with its action.
+    /// The keys form a complete binding for this action.
     Run(Action),
-    /// The beginning of a longer sequence.
+    /// The keys are the beginning of a longer sequence.
     Pending,
-    /// No binding.
     None,
 }
 
 impl Keymap {
-    /// Loads the named keymap: a user's file over the files it inherits from, or a compiled-in one.
+    /// Loads the named user or built-in keymap, merged with the files that it inherits from.
     pub fn load(name: &str, user: &[SourceText<'_>]) -> (Self, Vec<ConfigWarning>) {
         let mut warnings = Vec::new();
         let catalog = catalog(user);
@@ -89,24 +90,23 @@ impl Keymap {
             map.overlay(layer, &mut warnings);
         }
         let newest = layers.last().map_or("", |layer| layer.text.file);
-        // The compiled-in ones have none, as a test shows.
+        // A test checks that the built-in keymaps have no collisions.
         if layers.iter().any(|layer| user.iter().any(|own| own.file == layer.text.file)) {
             warnings.extend(map.collisions(newest));
         }
         (map, warnings)
     }
 
-    /// Lists the names of all keymaps, compiled-in ones first.
+    /// Lists the names of all keymaps, the built-in keymaps first.
     pub fn names<'t>(user: &'t [SourceText<'t>]) -> Vec<&'t str> {
         catalog(user).names()
     }
 
-    /// Returns the name it was loaded by.
     pub fn name(&self) -> &str {
         &self.name
     }
 
-    /// Looks up the keys pressed so far in a context. The section of the context goes before `[global]`.
+    /// Looks up the keys pressed so far. The context's own section takes precedence over `[global]`.
     pub(crate) fn lookup(&self, context: KeyContext, pressed: &[Key]) -> KeyMatch {
         let bindings = self.bindings_for(context);
         for section in [Some(context), context.under(), Some(KeyContext::Global)].into_iter().flatten() {
@@ -121,8 +121,8 @@ impl Keymap {
         KeyMatch::None
     }
 
-    /// Lists the bindings active in a context: those of its section in file order, then the inherited ones that
-    /// it does not override.
+    /// Lists the bindings that are active in a context: its own bindings in file order, then the inherited bindings
+    /// that it does not override.
     pub fn bindings_for(&self, context: KeyContext) -> Vec<Binding<'_>> {
         self.reachable(context)
             .filter_map(|row| row.action.map(|action| Binding { context: row.context, keys: &row.keys, action }))
@@ -141,8 +141,8 @@ impl Keymap {
         actions
     }
 
-    /// Returns the first keys for an action in a context, which are the ones to show. To leave a screen these are the keys
-    /// that leave every screen, if they work here.
+    /// Returns the keys to display for an action, normally its first binding. For `Back`, the global key is preferred
+    /// if it works in this context.
     pub fn keys_for(&self, context: KeyContext, action: Action) -> Option<&KeySequence> {
         let rows = || self.reachable(context).filter(|row| row.action == Some(action));
         if action == Action::Back
@@ -155,26 +155,29 @@ impl Keymap {
         rows().next().map(|row| &row.keys)
     }
 
-    /// Names what is pressed for an action in a sentence; if no key has it, the action's name, which the palette takes.
+    /// Formats an action's keys for use in a sentence. If the action is unbound, returns its name, which the operator
+    /// can type into the palette.
     pub(crate) fn name_keys(&self, context: KeyContext, action: Action) -> String {
         self.keys_for(context, action).map_or_else(|| format!("`{}`", action.name()), ToString::to_string)
     }
 
-    /// Returns the rows that a context reaches: those of its section, of the section below it, and of `[global]`.
+    /// Returns the entries that apply in a context: those from its own section, its inherited section and `[global]`.
     fn reachable(&self, context: KeyContext) -> impl Iterator<Item = &KeymapEntry> {
         let reached = self.reached.get(&context).map(|known| known.get_or_init(|| self.find_reached(context)));
         reached.into_iter().flatten().filter_map(|index| self.rows.get(*index))
     }
 
-    /// Finds the rows that a context reaches, without the built-in ones that yield to the user's.
+    /// Finds the indexes of the entries that apply in a context, excluding built-in entries that conflict with the
+    /// user's.
     fn find_reached(&self, context: KeyContext) -> Vec<usize> {
         let users = self.reached_among(context, |row| !row.is_built_in).into_iter().map(|index| &self.rows[index]);
         let users: Vec<&KeymapEntry> = users.filter(|row| row.action.is_some()).collect();
         self.reached_among(context, |row| !users.iter().any(|own| row.yields_to(own)))
     }
 
-    /// Finds the rows of the section itself, of the section below it, and of `[global]`, in this order. An
-    /// inherited row is left out if its keys are already bound or unbound, or are read as text.
+    /// Finds the indexes of the entries that satisfy `counts`, from the context's own section, its inherited section
+    /// and `[global]`, in that order. An inherited entry is skipped if its keys are already bound or unbound, or would
+    /// be typed as text.
     fn reached_among(&self, context: KeyContext, counts: impl Fn(&KeymapEntry) -> bool) -> Vec<usize> {
         let global = (context != KeyContext::Global).then_some(KeyContext::Global);
         let mut taken = BTreeSet::new();
@@ -216,9 +219,10 @@ impl Keymap {
         }
     }
 
-    /// Lays one binding over the existing ones.
+    /// Adds a binding, replacing any inherited binding of the same keys in the same section.
     ///
-    /// A new key for an action goes before the action's older keys, so that the user's key is the one shown.
+    /// A new key for an action is placed before the action's inherited keys, so that the user's key is the one
+    /// displayed.
     fn insert(&mut self, row: KeymapEntry) -> Result<(), ConfigWarning> {
         if let Some(old) = self.rows.iter_mut().find(|old| old.context == row.context && old.keys == row.keys) {
             if old.at.file == row.at.file {
@@ -244,7 +248,8 @@ impl Keymap {
         self.rows.iter().any(|row| below.contains(&Some(row.context)) && row.keys == *keys)
     }
 
-    /// Finds bindings that make a longer one unreachable; each pair once, at its position in the newest file.
+    /// Warns about bindings that conflict because one is a prefix of the other. Each pair is reported once, at its
+    /// position in the file `newest` if possible.
     fn collisions(&self, newest: &str) -> Vec<ConfigWarning> {
         let mut warnings: Vec<ConfigWarning> = Vec::new();
         for context in KeyContext::ALL {
@@ -263,8 +268,8 @@ impl Keymap {
     }
 }
 
-/// Reports which of two bindings is unreachable: the longer one, unless it belongs to a screen and the shorter
-/// one is global.
+/// Builds the warning for two conflicting bindings. The longer binding is the unreachable one, unless it belongs to a
+/// screen and the shorter binding is global.
 fn collision(short: &KeymapEntry, long: &KeymapEntry, newest: &str) -> ConfigWarning {
     let own_is_longer = short.context == KeyContext::Global && long.context != KeyContext::Global;
     let (lost, kept) = if own_is_longer { (short, long) } else { (long, short) };
@@ -280,10 +285,10 @@ fn aliased<T: Copy>(aliases: &[(&str, T)], name: &str) -> Option<T> {
     aliases.iter().find(|(alias, _)| *alias == name).map(|(_, meant)| *meant)
 }
 
-/// Reads one binding of a section.
+/// Parses one `"KEY" = "action"` line of a keymap section.
 fn row(context: KeyContext, entry: &TomlEntry<'_>, is_built_in: bool) -> Result<KeymapEntry, ConfigWarning> {
     let keys: KeySequence = entry.key.parse().map_err(|error: super::KeyParseError| {
-        // The position is inside the quotes; bare keys have none.
+        // Skip the opening quote, unless the TOML key is bare.
         let quote = usize::from(entry.key_span.len() > entry.key.len());
         let start = entry.key_span.start + quote + error.at();
         entry.text.warning(&(start..entry.key_span.end), error.to_string(), error.hint())
@@ -298,29 +303,27 @@ fn row(context: KeyContext, entry: &TomlEntry<'_>, is_built_in: bool) -> Result<
     Ok(KeymapEntry { context, keys, action, at, is_built_in })
 }
 
-/// The keymap that all others inherit from.
+/// The keymap that other keymaps inherit from by default.
 const ROOT: &str = "default";
 
-/// Combines the compiled-in keymaps with the user's.
+/// Combines the built-in keymap files with the user's files.
 fn catalog<'t>(user: &'t [SourceText<'t>]) -> FileCatalog<'t> {
     FileCatalog { word: "keymap", root: ROOT, builtin: &builtin::KEYMAPS, user }
 }
 
-// The key table: what each key does, and where.
 
-/// One row of the key table: an action with the keys that do it.
+/// One row of the key reference: an action, its keys, and the contexts in which those keys apply.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct KeyTableRow {
-    /// What the keys do.
     pub action: Action,
     /// The key sequences, in the keymap's notation.
     pub keys: Vec<String>,
-    /// The screens, dialogs and texts in which exactly these keys do it.
+    /// The contexts that bind exactly these keys to the action.
     pub contexts: Vec<KeyContext>,
 }
 
 impl Keymap {
-    /// Returns each action once for each set of keys that does it, in the order of [`Action::ALL`].
+    /// Builds the key reference, with one row for each action and set of keys, in the order of [`Action::ALL`].
     pub fn table(&self) -> Vec<KeyTableRow> {
         let mut rows: Vec<KeyTableRow> = Vec::new();
         for context in KeyContext::ALL {

@@ -1,8 +1,11 @@
-//! The user's configuration: settings, keymaps, themes and contracts. Texts come in, values and warnings come
-//! out.
+//! Parses the user's configuration: settings, keymaps, themes and contracts. Start at [`load`].
 //!
-//! This module reads no files and refuses nothing: text that cannot be understood becomes a [`ConfigWarning`] with
-//! its position and a hint, and the rest is used. If a guard may be lost that way, the settings are read-only.
+//! This module reads no files and never fails. Invalid text becomes a [`ConfigWarning`] with a position and a hint, and
+//! the rest is used. If a mistake could disable a write protection, the settings become read-only.
+//!
+//! `key.rs` parses key names, `keymap.rs` and `theme.rs` load their kind of file, `inheritance.rs` resolves `inherits`
+//! for both, and `builtin.rs` embeds the built-in files. `original_keys.rs` keeps users' keymaps compatible with new
+//! default keys.
 
 pub mod builtin;
 mod inheritance;
@@ -21,41 +24,37 @@ use pinnace_core::image::contract::{ContractError, Contracts};
 use pinnace_core::settings::{AvailableNames, Settings};
 use pinnace_core::text::source_text::{self, WARNINGS};
 
-/// The texts of the user's files, without the compiled-in ones.
+/// The contents of the user's configuration files. The built-in files are not included.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct ConfigTexts<'t> {
     /// The text of `config.toml`, if the file exists.
     pub settings: Option<SourceText<'t>>,
-    /// The files of `keymaps/`.
+    /// The files in the `keymaps/` directory.
     pub keymaps: Vec<SourceText<'t>>,
-    /// The files of `themes/`.
+    /// The files in the `themes/` directory.
     pub themes: Vec<SourceText<'t>>,
-    /// The files of `contracts/`.
+    /// The files in the `contracts/` directory.
     pub contracts: Vec<SourceText<'t>>,
 }
 
-/// The complete configuration, ready for use.
+/// The settings, with the keymap and theme that they select.
 #[derive(Debug, Clone)]
 pub struct Config {
-    /// The settings of `config.toml`.
     pub settings: Settings,
-    /// The selected keymap.
     pub keymap: Keymap,
-    /// The selected theme.
     pub theme: Theme,
-    /// All available keymaps if the user has any: their mistakes are reported at the start.
+    /// All keymaps, loaded at startup so that their mistakes are reported. Empty if the user has no keymap files.
     keymaps: Vec<Keymap>,
-    /// All available themes.
+    /// The built-in themes and the user's themes.
     pub themes: Vec<Theme>,
-    /// All available contracts.
     pub contracts: Contracts,
 }
 
-/// The text of a new configuration file: every key explained, and none set.
+/// The text of a new configuration file, which explains every setting and sets none.
 pub const CONFIG_TEMPLATE: &str = include_str!("template.toml");
 
-/// Builds the configuration from the user's texts. The warnings are in the order of settings, keymaps, themes,
-/// contracts, each once.
+/// Builds the configuration from the user's files. The warnings have no duplicates, and are ordered by kind: settings,
+/// keymaps, themes, contracts.
 pub fn load(texts: &ConfigTexts<'_>) -> (Config, Vec<ConfigWarning>) {
     let names = AvailableNames { keymaps: Keymap::names(&texts.keymaps), themes: Theme::names(&texts.themes) };
     let (settings, mut warnings) = match texts.settings.clone() {
@@ -65,7 +64,7 @@ pub fn load(texts: &ConfigTexts<'_>) -> (Config, Vec<ConfigWarning>) {
     warnings.truncate(WARNINGS);
     let mut add = |more: Vec<ConfigWarning>| {
         for warning in more {
-            // A file that others inherit from is read once for each of them.
+            // An inherited file is read once for each file that inherits from it, so its warnings repeat.
             if warnings.len() < WARNINGS && !warnings.contains(&warning) {
                 warnings.push(warning);
             }
@@ -108,7 +107,7 @@ impl Default for Config {
 }
 
 impl Config {
-    /// Returns all available keymaps.
+    /// Returns the built-in keymaps and the user's keymaps.
     pub fn keymaps(&self) -> Vec<Keymap> {
         if self.keymaps.is_empty() {
             return Keymap::names(&[]).into_iter().map(|name| Keymap::load(name, &[]).0).collect();
@@ -142,7 +141,7 @@ mod tests {
         let is_value = |line: &str| line.starts_with(|one: char| one.is_ascii_lowercase() || one == '[' || one == '"');
         let set =
             CONFIG_TEMPLATE.lines().map(|line| line.strip_prefix('#').filter(|rest| is_value(rest)).unwrap_or(line));
-        // A cluster has a host or a context.
+        // A cluster cannot have both a host and a context.
         let set: Vec<&str> = set.filter(|line| !line.starts_with("host")).collect();
         let (settings, warnings) = parse(&set.join("\n"));
         assert_eq!(warnings, []);

@@ -1,5 +1,7 @@
-//! The keys that screens had from the start. A user's `[global]` key leaves these to the screen, and keymaps rely on that. Every key
-//! that a screen gained later yields to it. So this list never changes, and a new default key breaks no keymap.
+//! The screen bindings that take precedence over a user's `[global]` binding of the same key.
+//!
+//! Existing keymaps rely on that precedence, so this list must never change. Any other built-in screen binding yields
+//! to the user's `[global]` binding, which means that a new default key cannot break a keymap.
 
 use super::KeyContext;
 use super::key::KeySequence;

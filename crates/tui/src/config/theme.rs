@@ -1,4 +1,7 @@
-//! Themes: colours by role, from theme files laid over one another.
+//! Themes, which give each [`StyleRole`] its colours and modifiers. Start at [`Theme::load`].
+//!
+//! `role.rs` lists the roles, `read.rs` parses theme files, `color.rs` parses and compares colours, and
+//! `color_depth.rs` adapts a theme to what the terminal can show.
 
 mod color;
 mod color_depth;
@@ -14,15 +17,15 @@ use super::builtin;
 use super::inheritance::FileCatalog;
 use super::source_text::{ConfigWarning, SourceText};
 
-/// The theme that all others inherit from.
+/// The theme that other themes inherit from by default.
 pub(super) const ROOT: &str = "night";
-/// The colours that the default theme has in place of the terminal's yellow and cyan.
+/// `AMBER` and `TEAL` replace the terminal's yellow and cyan in the default theme.
 const AMBER: Color = Color::Indexed(136);
 const TEAL: Color = Color::Indexed(31);
 
 /// A style for every role.
 ///
-/// [`StyleRole::Screen`] is applied to the whole area first; the other roles set only what differs from it.
+/// [`StyleRole::Screen`] is applied to the whole screen first, so the other roles set only what differs.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Theme {
     name: String,
@@ -30,7 +33,7 @@ pub struct Theme {
 }
 
 impl Theme {
-    /// Loads the named theme: a user's file over the files it inherits from, or a compiled-in one.
+    /// Loads the named user or built-in theme, merged with the files that it inherits from.
     pub fn load(name: &str, user: &[SourceText<'_>]) -> (Self, Vec<ConfigWarning>) {
         let mut warnings = Vec::new();
         let layers = catalog(user).layers(name, &mut warnings);
@@ -38,12 +41,11 @@ impl Theme {
         (Self { name: name.to_owned(), styles }, warnings)
     }
 
-    /// Lists the names of all themes, compiled-in ones first.
+    /// Lists the names of all themes, the built-in themes first.
     pub fn names<'t>(user: &'t [SourceText<'t>]) -> Vec<&'t str> {
         catalog(user).names()
     }
 
-    /// Returns the name it was loaded by.
     pub fn name(&self) -> &str {
         &self.name
     }
@@ -52,8 +54,8 @@ impl Theme {
         self.styles.get(role.into() as usize).copied().unwrap_or_default()
     }
 
-    /// Returns a colour that can be read on the background of a role. The terminal's own colours suit its own background, which may
-    /// be dark or light: on a fixed one, each is replaced by a fixed colour of its hue.
+    /// Adjusts a text colour so that it is readable on a role's background. The terminal's own colours suit only its
+    /// own background, so on a fixed background they are replaced by a light or dark colour of the same hue.
     pub(crate) fn legible_on(&self, role: StyleRole, text: Color) -> Color {
         let (on_dark, on_light) = match text {
             Color::Reset => (255, 16),
@@ -70,7 +72,7 @@ impl Theme {
         Color::Indexed(if color::contrast((255, 255, 255), ground) >= 4.5 { on_dark } else { on_light })
     }
 
-    /// Returns the same theme, reduced to the colours a terminal can show.
+    /// Returns a copy of the theme, reduced to the colours that a terminal can show.
     #[must_use]
     pub fn for_depth(&self, depth: ColorDepth) -> Self {
         let screen = self.style(StyleRole::Screen);
@@ -79,7 +81,7 @@ impl Theme {
     }
 }
 
-/// Combines the compiled-in themes with the user's.
+/// Combines the built-in theme files with the user's files.
 fn catalog<'t>(user: &'t [SourceText<'t>]) -> FileCatalog<'t> {
     FileCatalog { word: "theme", root: ROOT, builtin: &builtin::THEMES, user }
 }
@@ -91,7 +93,7 @@ mod tests {
     use super::color::{contrast, rgb};
     use super::*;
 
-    /// The roles that draw lines or overlays, and no text.
+    /// The roles that style borders or backgrounds rather than text.
     const NOT_TEXT: [StyleRole; 4] =
         [StyleRole::Border, StyleRole::Selection, StyleRole::SelectionInactive, StyleRole::Popup];
 

@@ -1,4 +1,4 @@
-//! The line in the footer that takes a typed text, with help for it.
+//! Draws the footer's input line, with its hint, completions or error.
 
 use pinnace_core::swarm::id::NodeId;
 use pinnace_core::text::sanitize::clean;
@@ -13,25 +13,25 @@ use crate::widgets::line_builder::LineBuilder;
 use crate::widgets::line_input::LineInput;
 use crate::wrap::width;
 
-/// An input line, shown in the footer.
+/// An input line that replaces the footer's keys while the operator types.
 #[derive(Clone, Debug)]
 pub struct FooterInput {
     pub what: FooterInputPurpose,
     pub line: LineInput,
     /// The text before editing, to restore on cancel.
     pub before: String,
-    /// Help for the typed text; only the fleet's filter has some.
+    /// Completions and errors for the typed text. Only the main screen's filter has any.
     pub help: FilterHelp,
-    /// The services that the text is for, as they were when the line was opened; empty for the other purposes.
+    /// The services that a replica count applies to, as of when the line was opened. Empty for other kinds of input.
     pub services: Vec<String>,
-    /// The node that a label is for.
+    /// The node to label, if the operator is typing a node label.
     pub node: Option<NodeId>,
 }
 
-/// Writes the label, the text with its cursor, and the help at the end of the line.
+/// Writes the label, the typed text with its cursor, and then a hint, an error or the completions.
 pub(crate) fn put(pen: &mut LineBuilder<'_>, input: &FooterInput, model: &Model, room: usize) {
     let (label, hint) = input.what.words(&model.config.keymap);
-    // Only the fleet's filter knows fields.
+    // Only the main screen's filter supports fields such as `state:`.
     let is_plain = input.what == FooterInputPurpose::Filter && !model.is_at_home();
     let hint = if is_plain { "type words to match; !word hides the rows that match" } else { &hint };
     let named = matches!(input.what, FooterInputPurpose::ClusterName(_)).then(|| clean(&model.cluster().name));
@@ -51,13 +51,13 @@ pub(crate) fn put(pen: &mut LineBuilder<'_>, input: &FooterInput, model: &Model,
     }
 }
 
-/// Writes the typed text; a mistake is underlined.
+/// Writes the typed text with its cursor, and underlines the first mistake.
 fn put_text(pen: &mut LineBuilder<'_>, input: &FooterInput, theme: &Theme) {
     let (text, cursor) = (input.line.text(), input.line.parts().0.len());
     let mistake = input.help.mistake.as_ref().map(|mistake| mistake.range.clone()).unwrap_or_default();
     let under = text[cursor..].chars().next();
     let end = cursor + under.map_or(0, char::len_utf8);
-    // The text is cut wherever its style changes.
+    // Split the text wherever its style changes.
     let mut cuts = [0, mistake.start, mistake.end, cursor, end, text.len()];
     cuts.sort_unstable();
     for pair in cuts.windows(2).filter(|pair| pair[0] < pair[1]) {
@@ -75,12 +75,12 @@ fn put_text(pen: &mut LineBuilder<'_>, input: &FooterInput, theme: &Theme) {
     }
 }
 
-/// Writes a text at the end of the line.
+/// Writes a right-aligned text at the end of the line.
 fn put_end(pen: &mut LineBuilder<'_>, role: StyleRole, text: &str, room: usize) {
     pen.until(room.saturating_sub(width(text) + 1).max(room - pen.room() + 2)).put(role, text);
 }
 
-/// Writes the completions beside the text, from the inserted one on if not all of them fit.
+/// Writes the completions after the typed text. If they do not all fit, the list starts at the inserted completion.
 fn put_completions(pen: &mut LineBuilder<'_>, input: &FooterInput, model: &Model) {
     let keymap = &model.config.keymap;
     let key = keymap.keys_for(KeyContext::FooterInput, Action::Down);

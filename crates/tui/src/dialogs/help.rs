@@ -1,4 +1,5 @@
-//! The help: the keys that work here, grouped by purpose, on one screen. The palette has the other commands, and a sentence on each.
+//! The help window, which fits the currently available keys on one screen, grouped by purpose. The palette lists the
+//! remaining commands, and describes each command.
 
 use ratatui::Frame;
 use ratatui::layout::Rect;
@@ -11,7 +12,8 @@ use crate::widgets::line_builder::{LineBuilder, draw_lines, plain_line};
 use crate::widgets::popup::{note_hidden, popup_page, window};
 use crate::wrap::{width, wrapped};
 
-/// The groups in their order, each with its actions. A key that only opens the screen of another key is left out.
+/// The help's headings in display order, each with its actions. An action is omitted if it only opens the same screen
+/// as another action.
 #[rustfmt::skip]
 const PURPOSES: [(&str, &[Action]); 8] = {
     [
@@ -40,12 +42,12 @@ const PURPOSES: [(&str, &[Action]); 8] = {
     ]
 };
 
-/// The least width of a column, with the blanks behind it.
+/// The minimum width of a help column, including the gap after it.
 const COLUMN: usize = 25;
 const MOST_COLUMNS: usize = 4;
 const GAP: usize = 2;
 
-/// A line of a column.
+/// One line in a column of the help.
 #[derive(Clone)]
 enum Cell {
     Blank,
@@ -53,16 +55,16 @@ enum Cell {
     Key { key: String, label: String },
 }
 
-/// The content of the window.
+/// The help window's content, laid out in columns.
 pub(crate) struct Help {
-    /// What the screen is about.
+    /// The description of the current screen, wrapped into lines.
     about: Vec<String>,
     columns: Vec<Vec<Cell>>,
     room: usize,
 }
 
 impl Help {
-    /// Lists the keys of the screen that work now.
+    /// Lays out the current screen's keys, including only the actions for which `is_possible` returns true.
     pub(crate) fn new(model: &Model, is_possible: &dyn Fn(Action) -> bool) -> Self {
         let (context, keymap) = (model.focus.screen, &model.config.keymap);
         let cell = |action: &Action| {
@@ -79,7 +81,7 @@ impl Help {
         let page = popup_page(model).saturating_sub(about.len() + 1);
         let least = groups.iter().map(Vec::len).max().unwrap_or(0);
         let whole = (least..=page).map(|height| packed(&groups, height)).find(|columns| columns.len() <= count);
-        // Where whole groups do not fit, they go on in the next column.
+        // If whole groups do not fit, let groups continue in the next column.
         let columns = whole.unwrap_or_else(|| {
             let cells = groups.concat();
             cells.chunks(cells.len().div_ceil(count).max(1)).map(<[Cell]>::to_vec).collect()
@@ -87,12 +89,12 @@ impl Help {
         Self { about, columns, room }
     }
 
-    /// Returns the number of its lines.
+    /// Returns the height of the help's content, in lines.
     pub(crate) fn height(&self) -> usize {
         self.about.len() + 1 + self.columns.iter().map(Vec::len).max().unwrap_or(0)
     }
 
-    /// Returns for each column the width of its keys, and its whole width. The widest give way until all fit.
+    /// Returns the key width and the total width of each column. The widest columns shrink until all columns fit.
     fn widths(&self) -> Vec<(usize, usize)> {
         let of = |column: &Vec<Cell>| {
             let widest = |(keys, labels): (usize, usize), cell: &Cell| match cell {
@@ -140,7 +142,7 @@ impl Help {
     }
 }
 
-/// Puts whole groups into columns of this height, each into the first that has room.
+/// Packs groups into columns of this height. Each group goes, unsplit, into the first column with enough room.
 fn packed(groups: &[Vec<Cell>], height: usize) -> Vec<Vec<Cell>> {
     let mut columns: Vec<Vec<Cell>> = Vec::new();
     for group in groups {

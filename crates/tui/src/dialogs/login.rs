@@ -1,4 +1,4 @@
-//! The dialog for a login to a registry.
+//! The dialog in which the operator enters registry credentials for this session.
 
 use std::fmt;
 
@@ -19,7 +19,7 @@ use crate::widgets::line_input::LineInput;
 use crate::widgets::popup::window;
 use crate::wrap::wrapped;
 
-/// The form for a login to a registry.
+/// The form for entering registry credentials.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct LoginForm {
     pub cluster: ClusterId,
@@ -30,24 +30,20 @@ pub struct LoginForm {
     pub password: SecretInput,
     /// The field that receives typed text.
     pub field: LoginField,
-    /// The problem found when the form was submitted; cleared by the next edit.
+    /// The validation error from the last submission. The next edit clears the error.
     pub wrong: Option<&'static str>,
 }
 
-/// An input of the form.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum LoginField {
-    /// The registry's host.
     Host,
     User,
     Password,
 }
 
 impl LoginField {
-    /// All fields, in order.
     pub const ALL: [Self; 3] = [Self::Host, Self::User, Self::Password];
 
-    /// Returns the label in the form.
     pub fn label(self) -> &'static str {
         match self {
             Self::Host => "registry",
@@ -57,7 +53,7 @@ impl LoginField {
     }
 }
 
-/// A line with a secret: `Debug` shows three stars, however long it is.
+/// An input line for a secret. `Debug` prints `***` regardless of the secret's length.
 #[derive(Clone, Default, PartialEq, Eq)]
 pub struct SecretInput(pub(super) LineInput);
 
@@ -74,7 +70,6 @@ impl SecretInput {
         (before.chars().count(), after.chars().count())
     }
 
-    /// Returns the line for editing.
     pub(crate) fn line(&mut self) -> &mut LineInput {
         &mut self.0
     }
@@ -85,14 +80,15 @@ impl SecretInput {
 }
 
 impl LoginForm {
-    /// Makes a form for this registry; typing begins at the user if the registry is not empty.
+    /// Creates a form for a registry. The cursor starts in the user field, or in the registry field if `host` is empty.
     pub fn new(cluster: ClusterId, host: &str) -> Self {
         let field = if host.is_empty() { LoginField::Host } else { LoginField::User };
         let (user, password) = (LineInput::default(), SecretInput::default());
         Self { cluster, host: LineInput::new(host), user, password, field, wrong: None }
     }
 
-    /// Moves between the fields, or submits the form by enter in the last field. Returns the login, once it is complete.
+    /// Moves between the fields, or submits the form when enter is pressed in the last field. Returns the login effect
+    /// after a valid submission.
     pub(crate) fn run(&mut self, action: Action) -> Option<Effect> {
         let at = LoginField::ALL.iter().position(|field| *field == self.field).unwrap_or(0);
         let last = LoginField::ALL.len() - 1;
@@ -110,7 +106,7 @@ impl LoginForm {
         None
     }
 
-    /// Returns the line of the active field.
+    /// Returns the input line of the field that has the cursor.
     pub(crate) fn line(&mut self) -> &mut LineInput {
         match self.field {
             LoginField::Host => &mut self.host,
@@ -119,10 +115,11 @@ impl LoginForm {
         }
     }
 
-    /// Returns the registry, the user and the password.
+    /// Validates the form, and returns the registry, the user and the password.
     ///
     /// # Errors
-    /// Returns the first field that is not valid, and the reason.
+    ///
+    /// Returns the first invalid field, and the reason.
     pub(crate) fn taken(&self) -> Result<(String, String, Redacted), (LoginField, &'static str)> {
         let host = host_of(self.host.text())
             .ok_or((LoginField::Host, "enter the registry as `host` or `host:port`, such as ghcr.io"))?;
@@ -130,7 +127,7 @@ impl LoginForm {
         if user.is_empty() {
             return Err((LoginField::User, "enter a user name"));
         }
-        // A user with a `:` would end there on the wire (RFC 7617).
+        // Basic authentication would cut off the user name at the `:` (RFC 7617).
         if user.contains(':') {
             return Err((LoginField::User, "a user name cannot contain `:`"));
         }
@@ -142,8 +139,8 @@ impl LoginForm {
     }
 }
 
-/// Returns the registry that a text names, in the form that references use. A scheme and a path are removed,
-/// and each name of Docker Hub becomes `docker.io`.
+/// Normalizes a typed registry to the form that image references use. The scheme and path are removed, and every name
+/// of Docker Hub becomes `docker.io`.
 fn host_of(text: &str) -> Option<String> {
     let text = text.trim();
     let text = text.strip_prefix("https://").or_else(|| text.strip_prefix("http://")).unwrap_or(text);
@@ -156,9 +153,9 @@ fn host_of(text: &str) -> Option<String> {
     ImageRef::parse(&format!("{host}/image")).ok().filter(|image| is_host && image.host == host).map(|image| image.host)
 }
 
-/// Makes the form for the cluster and the registry that a login is most likely for: a registry that refused an image on
-/// the screen, else any that refused, else the registry of the first image on the screen, beginning with the
-/// selected one.
+/// Creates a login form with the most likely registry filled in. The first choice is a registry that refused access and
+/// has an image on the screen, then any registry that refused access, and then the registry of the selected or first
+/// image.
 pub(crate) fn likely(model: &Model, selection: Selection<'_>, listed: Vec<String>) -> LoginForm {
     let Selection { cluster, image, .. } = selection;
     let selected = image.map(|image| image.text);
@@ -175,7 +172,7 @@ pub(crate) fn likely(model: &Model, selection: Selection<'_>, listed: Vec<String
     LoginForm::new(cluster, &host)
 }
 
-/// Edits the active field.
+/// Edits the field that has the cursor, and clears the validation error.
 pub(crate) fn edit(form: &mut LoginForm, change: impl FnOnce(&mut LineInput)) {
     change(form.line());
     form.wrong = None;
@@ -190,7 +187,6 @@ const LABEL: usize = 10;
 /// The note shown below the fields.
 const KEPT: &str = "Kept in memory until you quit; never written to disk.";
 
-/// Draws the form.
 pub fn view(frame: &mut Frame<'_>, area: Rect, model: &Model, form: &LoginForm) {
     let room = CELLS.min(usize::from(area.width).saturating_sub(6));
     let kept = wrapped(form.wrong.unwrap_or(KEPT), room);

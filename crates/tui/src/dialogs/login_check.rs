@@ -1,4 +1,5 @@
-//! The window that waits while the operator's login is tried at a registry, before the plan that sends it to a service.
+//! The window shown while the operator's credentials are checked with a registry, before pinnace plans to send them to
+//! a service.
 
 use pinnace_core::plan::Hotfix;
 use pinnace_core::swarm::GroupKey;

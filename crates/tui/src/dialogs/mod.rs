@@ -1,4 +1,8 @@
-//! Dialogs: windows over a screen that receive all keys. Each sees the model and its own state.
+//! Dialogs are windows that open over a screen and receive all keys. Each dialog sees only the model and its own state.
+//!
+//! `app/dialog.rs` opens the dialogs and passes keys to them. `texts.rs` has the simplest ones: messages, details and
+//! confirmations. `palette/` and `picker.rs` are searchable lists, `footer_input.rs` is the input line, and `help.rs`
+//! lists the keys. The other files each handle one subject, such as registry credentials or environment variables.
 
 pub(crate) mod footer_input;
 pub(crate) mod help;

@@ -1,4 +1,4 @@
-//! The list of what can be done with nodes; the picked action opens its plan.
+//! The list of actions on nodes, such as drain and promote. Choosing an action opens its plan.
 
 use pinnace_core::diagnosis::cause::is_suspect_node;
 use pinnace_core::plan::{NodeAction, NodeLabels};
@@ -11,8 +11,8 @@ use crate::dialogs::picker::{PickerChoice, PickerItem, PickerState};
 use crate::widgets::line_input::LineInput;
 use crate::wrap::middle;
 
-/// Returns the list of actions on these nodes, and its title. The cursor is on the action that makes it take tasks
-/// again, else on the pause that a diagnosis advises, else on the first that changes something.
+/// Returns the list of actions for these nodes, and the list's title. The cursor starts on activate if a node is not
+/// active, on pause if the diagnosis blames the nodes, and otherwise on the first available action.
 pub(crate) fn list(world: &World, nodes: &[&Node]) -> (PickerState, String) {
     let item = |action: NodeAction| PickerItem {
         pick: PickerChoice::Nodes(nodes.iter().map(|node| node.id.clone()).collect(), action),
@@ -42,7 +42,7 @@ pub(crate) fn list(world: &World, nodes: &[&Node]) -> (PickerState, String) {
     (PickerState { line: LineInput::default(), at, items }, title)
 }
 
-/// Returns the item that sets a label, and one for the removal of each label that the node has.
+/// Returns one item for setting a label, and one item for removing each of the node's labels.
 fn label_items(node: &Node) -> Vec<PickerItem> {
     let item = |pick, name, help| PickerItem { pick, name, help, why_not: None };
     let help = "Sets a label. The plan shows which tasks start or stop.";
@@ -56,8 +56,8 @@ fn label_items(node: &Node) -> Vec<PickerItem> {
     items
 }
 
-/// Returns the reason why an action is not offered for these nodes; `None` if it is. A removal must be possible for each of
-/// them, any other action needs one that is not so yet.
+/// Returns why an action is unavailable for these nodes, or `None` if it is available. A removal must be possible for
+/// every node. Any other action must change at least one node.
 pub(crate) fn why_not(nodes: &[&Node], action: NodeAction) -> Option<String> {
     if action == NodeAction::Remove {
         let refused = nodes.iter().find_map(|node| Some((node, removal_obstacle(node)?.why)));
@@ -75,7 +75,7 @@ pub(crate) fn why_not(nodes: &[&Node], action: NodeAction) -> Option<String> {
     })
 }
 
-/// Describes what a node is that needs this action no more.
+/// Names the role or availability that makes an action unnecessary for a node, such as `a manager` for a promotion.
 fn present(node: &Node, action: NodeAction) -> String {
     match action {
         NodeAction::Promote => "a manager".to_owned(),

@@ -1,7 +1,7 @@
-//! The window with the values of a rollback's parts.
+//! The window that shows the current and earlier values of the settings that a rollback restores.
 //!
-//! The values are in no message and not in the state, so that nothing which records or copies those can have them. The view draws
-//! blanks; only the terminal gets the window drawn once more, with the values.
+//! The values may be secret, so they are never in a message or in the state, where they could be recorded or copied.
+//! The view draws placeholders. The window is then drawn again with the values, only for the terminal.
 
 use pinnace_core::plan::{PlannedPart, Step};
 use pinnace_core::swarm::PartKey;
@@ -20,22 +20,23 @@ use crate::wrap::{end, wrapped};
 /// The width of the labels in front of the values, with their indentation, in cells.
 const LABEL: usize = 11;
 
-/// What stands in the place of a value everywhere but on the terminal.
+/// The placeholder that replaces a value everywhere except on the terminal.
 pub(super) const BLANK: &str = "(shown on the screen only)";
 
-/// The window, without the values.
+/// The state of the window that shows a rollback's values. The values themselves are stored elsewhere.
 #[derive(Clone, Debug)]
 pub struct ValuesDialog {
     pub(crate) service: ServiceId,
     name: String,
     pub(crate) parts: Vec<PlannedPart>,
-    /// The index of the first part shown.
+    /// The index in `parts` of the first visible setting.
     pub(crate) top: usize,
-    /// The end of the reading, with the reason if it failed; `None` until then.
+    /// The result of reading the values, or `None` while they are being read.
     pub(crate) read: Option<Result<(), String>>,
 }
 
-/// The values of one part of a service; each is `None` if that revision lacks the part.
+/// The current and the earlier value of one setting of a service. A value is `None` if that revision does not have the
+/// setting.
 #[derive(Clone, Debug)]
 pub struct ShownValues {
     pub service: ServiceId,
@@ -45,14 +46,15 @@ pub struct ShownValues {
 }
 
 impl ValuesDialog {
-    /// Makes the window for the parts of a step besides its image; `None` for a step that is not about a service's image.
+    /// Creates the window for the settings that a step changes, other than the image. Returns `None` if the step does
+    /// not change a service's image or revision.
     pub(crate) fn of(step: &Step) -> Option<Self> {
         let parts = step.parts().iter().filter(|part| !part.is_image()).cloned().collect();
         Some(Self { service: step.image()?.service.clone(), name: clean(&step.name), parts, top: 0, read: None })
     }
 }
 
-/// Draws the window. Its size does not depend on the values, so that a recording does not tell their length.
+/// Draws the window at a fixed size, so that a recording does not reveal the length of the values.
 pub(crate) fn view(frame: &mut Frame<'_>, area: Rect, model: &Model, dialog: &ValuesDialog, values: &[ShownValues]) {
     let theme = model.theme();
     let title = end(&format!("values of {}", dialog.name), usize::from(area.width).saturating_sub(6));
@@ -66,7 +68,7 @@ pub(crate) fn view(frame: &mut Frame<'_>, area: Rect, model: &Model, dialog: &Va
     if let Some((role, text)) = note {
         return draw_lines(frame, inner, 0, wrapped_lines(theme, room, 0, role, &text));
     }
-    // The first part fits as a whole, above the line that counts the others.
+    // Limit each value, so that the first setting fits completely above the line that counts the settings.
     let most = (height.saturating_sub(3) / 2).max(1);
     let (mut lines, mut shown) = (Vec::new(), 0);
     for (at, part) in dialog.parts.iter().enumerate().skip(dialog.top) {
@@ -100,7 +102,7 @@ pub(crate) fn view(frame: &mut Frame<'_>, area: Rect, model: &Model, dialog: &Va
     draw_lines(frame, inner, 0, &lines);
 }
 
-/// Wraps a value into `most` lines; the last one says so if there are more.
+/// Wraps a value into at most `most` lines. If the value is longer, the last line says how many lines are hidden.
 pub(super) fn pieces(text: &str, cells: usize, most: usize) -> Vec<String> {
     let mut pieces = wrapped(text, cells);
     if pieces.len() > most {

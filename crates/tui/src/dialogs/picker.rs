@@ -1,4 +1,4 @@
-//! Lists that are filtered by typing: themes, and actions on a node.
+//! Short lists that the operator filters by typing: the themes, and the actions on a node.
 
 use pinnace_core::plan::{NodeAction, NodeLabels};
 use pinnace_core::swarm::id::NodeId;
@@ -16,7 +16,7 @@ use crate::wrap::width;
 /// A list to pick from, filtered by typed text.
 #[derive(Clone, Debug)]
 pub struct PickerState {
-    /// The typed text.
+    /// The text that filters the items.
     pub line: LineInput,
     /// The index of the selected item among those that match.
     pub at: usize,
@@ -24,26 +24,23 @@ pub struct PickerState {
     pub items: Vec<PickerItem>,
 }
 
-/// An item of the list.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct PickerItem {
-    /// The effect of picking it.
     pub pick: PickerChoice,
-    /// The name, as shown.
     pub name: String,
 
-    /// A sentence about it; empty for themes.
+    /// A one-sentence description of the item. Empty for themes.
     pub help: String,
-    /// The reason why it is not possible now; none if it is.
+    /// Why the item is unavailable, or `None` if it can be picked.
     pub why_not: Option<String>,
 }
 
 /// The effect of picking an item.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum PickerChoice {
-    /// Uses the theme of this name.
+    /// Switches to the theme with this name.
     Theme(String),
-    /// Plans an action on the nodes with these ids.
+    /// Plans an action, such as a drain, on these nodes.
     Nodes(Vec<NodeId>, NodeAction),
     /// Asks for a label to set on this node.
     SetLabel(NodeId),
@@ -61,13 +58,13 @@ impl PickerState {
         found.into_iter().map(|(_, item)| item).collect()
     }
 
-    /// Returns the selected item.
+    /// Returns the item under the cursor, or `None` if nothing matches.
     pub fn chosen(&self) -> Option<&PickerItem> {
         self.matches().get(self.at).copied()
     }
 }
 
-/// Lists the themes, with the one in use selected.
+/// Builds the list of themes, with the current theme selected.
 pub fn themes(model: &Model) -> PickerState {
     let items = model.config.themes.iter().map(|theme| PickerItem {
         pick: PickerChoice::Theme(theme.name().to_owned()),
@@ -81,7 +78,7 @@ pub fn themes(model: &Model) -> PickerState {
     PickerState { line: LineInput::default(), at, items }
 }
 
-/// Scores an item: a match of the name ranks before a match of only the sentence.
+/// Scores an item against the typed text. A match in the name ranks above a match in the description.
 fn score(fuzzy: &mut Fuzzy, item: &PickerItem) -> Option<(bool, u32)> {
     let by_name = fuzzy.score(&item.name);
     by_name.map(|score| (true, score)).or_else(|| fuzzy.score(&item.help).map(|score| (false, score)))

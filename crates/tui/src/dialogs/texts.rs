@@ -1,4 +1,4 @@
-//! The windows that only show text: messages, a text in full, a question.
+//! Draws the windows that only show text: the message list, details, and confirmations.
 
 use pinnace_core::finding::Severity;
 use ratatui::Frame;

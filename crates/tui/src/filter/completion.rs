@@ -1,4 +1,4 @@
-//! Help while the fleet's filter is typed: completions of its keys and values, and its first mistake.
+//! Completes the field names and values of the main screen's filter, and finds the filter's first mistake.
 
 use std::collections::BTreeSet;
 use std::ops::Range;
@@ -12,13 +12,13 @@ use pinnace_core::world::World;
 use crate::filter::{FIELDS, FilterQualifier, badge_is, has, label_is, state_is};
 use crate::model::badges::Badge;
 
-/// The most completions that are offered.
+/// The maximum number of completions to offer.
 const MOST: usize = 50;
 
-/// The word that stands for all states that need attention.
+/// The `state:` value that matches every state that needs attention.
 const TROUBLE: &str = "trouble";
 
-/// The states that `state:` can name.
+/// The states that a `state:` term can match.
 const STATES: [HealthState; 15] = [
     HealthState::Failing,
     HealthState::CrashLoop,
@@ -37,37 +37,37 @@ const STATES: [HealthState; 15] = [
     HealthState::Stopped,
 ];
 
-/// Help for the word under the cursor, and for the whole filter.
+/// The completions for the word under the cursor, and the first mistake in the whole filter.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct FilterHelp {
     /// The texts that can replace the word under the cursor, the best first.
     pub(crate) completions: Vec<String>,
-    /// The index of the completion that was inserted.
+    /// The index of the completion that was inserted last, if any.
     pub(crate) inserted: Option<usize>,
-    /// The first mistake.
+    /// The first term that cannot match anything.
     pub(crate) mistake: Option<FilterMistake>,
-    /// The place of the word that a completion replaces, in bytes.
+    /// The byte range of the word that a completion replaces.
     word: Range<usize>,
 }
 
-/// A part of a filter that cannot match.
+/// A filter term that cannot match any service.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct FilterMistake {
-    /// Its place in the text, in bytes.
+    /// The term's byte range in the filter text.
     pub range: Range<usize>,
-    /// The reason, with the word that may be meant.
+    /// The error message, which may suggest a correction.
     pub text: String,
 }
 
 impl FilterHelp {
-    /// Returns the help for a text with the cursor at this byte; `worlds` are the clusters that are listed, and `clusters`
-    /// the names that `cluster:` can have.
+    /// Computes the completions and the first mistake for a filter with the cursor at byte `cursor`. `worlds` are the
+    /// listed clusters, and `clusters` are the valid values of `cluster:`.
     pub(crate) fn of((worlds, clusters): (&[&World], &[String]), typed: &str, cursor: usize) -> Self {
         let words = words(typed);
         let here = words.iter().find(|word| word.start <= cursor && cursor <= word.end);
         let word = here.cloned().unwrap_or(cursor..cursor);
         let completions = complete((worlds, clusters), &typed[word.clone()]);
-        // A word that can still become a right one is no mistake yet.
+        // A word that still has completions is not a mistake yet.
         let is_unfinished = |range: &Range<usize>| *range == word && !completions.is_empty();
         let wrong = |range: &Range<usize>| {
             let text = mistake((worlds, clusters), &typed[range.clone()])?;
@@ -77,7 +77,7 @@ impl FilterHelp {
         Self { completions, inserted: None, mistake, word }
     }
 
-    /// Chooses the next or the previous completion; returns it with the place of the text that it replaces.
+    /// Steps to the next or previous completion. Returns the byte range to replace, and the completion.
     pub(crate) fn turn(&mut self, forward: bool) -> Option<(Range<usize>, String)> {
         let last = self.completions.len().checked_sub(1)?;
         let at = match (self.inserted, forward) {
@@ -100,7 +100,7 @@ impl FilterHelp {
     }
 }
 
-/// Returns the places of the words of a filter.
+/// Returns the byte range of each word in a filter.
 fn words(typed: &str) -> Vec<Range<usize>> {
     let mut found = Vec::new();
     let mut rest = 0;
@@ -112,7 +112,7 @@ fn words(typed: &str) -> Vec<Range<usize>> {
     found
 }
 
-/// Divides a word into its `!`, its key with the colon, and the value; the key is empty if the word has none.
+/// Splits a term such as `!state:ok` into `!`, `state:` and `ok`. Missing parts are empty.
 fn parts(word: &str) -> (&str, &str, &str) {
     let (inverse, rest) = word.split_at(usize::from(word.starts_with('!')));
     let (key, value) = rest.split_at(rest.find(':').map_or(0, |colon| colon + 1));
@@ -124,7 +124,7 @@ fn field(key: &str) -> Option<FilterQualifier> {
     FIELDS.iter().find(|(known, _)| *known == name).map(|(_, field)| *field)
 }
 
-/// Lists the words that begin like this one, then those that contain its value.
+/// Lists the completions for a term: first the values that start with the typed value, then the values that contain it.
 fn complete((worlds, clusters): (&[&World], &[String]), word: &str) -> Vec<String> {
     let (inverse, key, value) = parts(word);
     let wanted = value.to_lowercase();
@@ -137,7 +137,7 @@ fn complete((worlds, clusters): (&[&World], &[String]), word: &str) -> Vec<Strin
         }
         None => return Vec::new(),
     };
-    // A text without a key may be anything: only its beginning is completed.
+    // A word without a field could be anything, so only prefix matches are offered.
     let is_near = |text: &&String| !key.is_empty() && has(text, &wanted);
     let begins = |text: &&String| text.to_lowercase().starts_with(&wanted);
     let near = values.iter().filter(|text| !begins(text)).filter(is_near);
@@ -147,7 +147,7 @@ fn complete((worlds, clusters): (&[&World], &[String]), word: &str) -> Vec<Strin
     if all.len() == 1 && all[0] == word { Vec::new() } else { all }
 }
 
-/// Lists the values that a field has in these clusters.
+/// Lists the values to offer for a filter field in these clusters.
 fn values(worlds: &[&World], field: FilterQualifier, wanted: &str) -> Vec<String> {
     let services = || worlds.iter().flat_map(|world| world.services.values());
     let found: BTreeSet<String> = match field {
@@ -162,7 +162,7 @@ fn values(worlds: &[&World], field: FilterQualifier, wanted: &str) -> Vec<String
             let trouble = present.iter().any(|state| state.is_trouble()).then_some(TROUBLE);
             let states = trouble.into_iter().chain(present.iter().map(|state| state.label())).map(str::to_owned);
             let mut words: Vec<String> = states.collect();
-            // A rollout can be paused in any state, so that word is one of both.
+            // `paused` is both a state and a badge, so avoid listing it twice.
             let badges = Badge::ALL.map(|badge| badge.label().replace(' ', "-")).into_iter();
             words.extend(badges.filter(|badge| present.iter().all(|state| state.label() != badge)));
             return words;
@@ -172,7 +172,7 @@ fn values(worlds: &[&World], field: FilterQualifier, wanted: &str) -> Vec<String
         FilterQualifier::Member => services().map(member_of).collect(),
         FilterQualifier::Label => {
             let labels = services().flat_map(|service| &service.labels);
-            // The keys are few, their values may be many.
+            // Offer label values only after the `=`, because there may be many.
             if wanted.contains('=') {
                 labels.map(|(key, value)| format!("{key}={value}")).collect()
             } else {
@@ -180,7 +180,7 @@ fn values(worlds: &[&World], field: FilterQualifier, wanted: &str) -> Vec<String
             }
         }
     };
-    // A blank ends a word of the filter.
+    // A space ends a filter term, so values with whitespace cannot be typed.
     found.into_iter().filter(|text| *text == clean(text) && !text.contains(char::is_whitespace)).collect()
 }
 
@@ -188,13 +188,13 @@ fn nodes<'a>(worlds: &[&'a World]) -> impl Iterator<Item = &'a Node> {
     worlds.iter().flat_map(|world| world.nodes.values())
 }
 
-/// Returns the last part of a repository's name with the tag.
+/// Returns an image's last path component with its tag, such as `api:1.2`.
 fn image_name(image: &str) -> &str {
     let named = image.split('@').next().unwrap_or(image);
     named.rsplit('/').next().unwrap_or(named)
 }
 
-/// Returns what is wrong with a word, if it can match no service.
+/// Returns an error message if a term cannot match any service.
 fn mistake((worlds, clusters): (&[&World], &[String]), word: &str) -> Option<String> {
     let (_, key, value) = parts(word);
     let services = || worlds.iter().flat_map(|world| world.services.values());
@@ -205,7 +205,7 @@ fn mistake((worlds, clusters): (&[&World], &[String]), word: &str) -> Option<Str
     let Some(field) = field(key) else {
         let name = key.strip_suffix(':')?;
         let meant = nearest(name, FIELDS.map(|(known, _)| known))?;
-        // It may be the name of an image with its tag.
+        // The word may be an image name with a tag.
         let is_text = services().any(|service| has(service.image(), &word.to_lowercase()));
         return (is_all_known && !is_text).then(|| format!("no key `{name}:`; did you mean `{meant}:`?"));
     };
@@ -234,7 +234,7 @@ fn mistake((worlds, clusters): (&[&World], &[String]), word: &str) -> Option<Str
             let is_known = services().any(|service| label_is(service, &wanted));
             (is_all_known && !is_known).then(|| format!("no service has the label `{value}`"))
         }
-        // What a missing service had is not searched here.
+        // These terms may match a missing service, which is not checked here.
         FilterQualifier::Any
         | FilterQualifier::Image
         | FilterQualifier::Member

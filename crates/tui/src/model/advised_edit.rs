@@ -1,4 +1,4 @@
-//! The edit of a limit or a constraint that a service's diagnosis advises.
+//! Finds the edit of a limit or constraint that a service's diagnosis recommends.
 
 use pinnace_core::diagnosis::cause::outgrows_memory_limit;
 use pinnace_core::diagnosis::concerns;
@@ -9,7 +9,8 @@ use pinnace_core::text::command::Flag;
 use super::Model;
 use super::clusters::ClusterId;
 
-/// Only the kind of a limit matters, because the operator types its value. `None` also where the cluster is read-only.
+/// Returns the limit or constraint edit that the diagnosis recommends for a service. Only the kind of a limit matters,
+/// because the operator types the value. Always `None` for a read-only cluster.
 pub(crate) fn advised_edit(model: &Model, cluster: ClusterId, service: &Service) -> Option<Flag> {
     let world = &model.clusters[cluster].world;
     if model.guard(cluster).read_only().is_some() {
@@ -26,7 +27,7 @@ pub(crate) fn advised_edit(model: &Model, cluster: ClusterId, service: &Service)
     edit
 }
 
-/// Returns whether the window of variables can open with the line for these options of `set`.
+/// True if these `pinnace set` flags are a single edit that the variables window can open an input line for.
 pub(crate) fn is_edit(flags: &[Flag]) -> bool {
     matches!(flags, [Flag::LimitMemory(_) | Flag::LimitCpu(_) | Flag::ConstraintAdd(_)])
 }

@@ -1,4 +1,4 @@
-//! The badges of services, and what they mean.
+//! Badges are short labels, such as `drift` or `tag moved`, that flag something about a service besides its state.
 
 use pinnace_core::history::returned;
 use pinnace_core::image::registry::{Fact, Facts, ResolvedImage};
@@ -11,27 +11,27 @@ use pinnace_core::world::World;
 /// Something notable about a service besides its state.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Badge {
-    /// A rollout that is paused, beside a state that says something worse or nothing of it.
+    /// The service's update is paused, but its state shows something else, such as a failure.
     Paused,
-    /// An image or a revision that was rolled back, and that another tool deployed again.
+    /// Another tool has redeployed an image or revision that was rolled back.
     Returned,
-    /// Drift: the service runs another image than the pin in force names.
+    /// The service's image differs from its pinned image.
     Drifted,
-    /// An image that the registry no longer has.
+    /// The registry no longer has the service's image.
     Gone,
-    /// A tag that names another image now.
+    /// The image's tag points to a different digest than the one the service runs.
     TagMoved,
-    /// A tag that the registry no longer has, while it still has the image.
+    /// The registry still has the image, but no longer has its tag.
     TagRemoved,
-    /// An automatic rollback by the engine after the last update.
+    /// Docker automatically rolled back the last update.
     RolledBack,
-    /// A task that failed recently and was replaced.
+    /// A task failed recently and was replaced.
     Restarted,
-    /// A service that runs well again after several recent failures.
+    /// The service is healthy again after several recent failures.
     Recovered,
-    /// An image that is built on an older build of its base image.
+    /// The image was built on an outdated build of its base image.
     BaseOld,
-    /// A tag without a digest: the next restart may bring another image.
+    /// The image has a tag but no digest, so a restart may pull a different image.
     ByTag,
 }
 
@@ -51,7 +51,6 @@ impl Badge {
         Self::ByTag,
     ];
 
-    /// Returns the label of the badge, one or two words.
     pub fn label(self) -> &'static str {
         match self {
             Self::Paused => "paused",
@@ -68,7 +67,8 @@ impl Badge {
         }
     }
 
-    /// Returns its words in the line below a row; `None` if it needs no action now, and stands in a column.
+    /// Returns the text shown in the line below a service's row. Returns `None` for a badge that needs no immediate
+    /// action, which is shown in a column instead.
     pub(crate) fn news(self) -> Option<&'static str> {
         match self {
             Self::Paused => Some("update paused"),
@@ -82,7 +82,8 @@ impl Badge {
         }
     }
 
-    /// Explains a badge about the service's image in one sentence; `None` for the others, which other facts explain.
+    /// Explains a badge that is about the service's image. Returns `None` for other badges, which are explained
+    /// elsewhere.
     pub fn describe(self) -> Option<&'static str> {
         match self {
             Self::Gone => Some("no longer in the registry"),
@@ -97,7 +98,7 @@ impl Badge {
     }
 }
 
-/// Returns the badges of a service, in their order.
+/// Returns a service's badges, the most notable first.
 pub(crate) fn badges((world, facts): (&World, &Facts), service: &Service, has_drifted: bool) -> Vec<Badge> {
     let mut marks = image_badges(service.image(), facts);
     if has_drifted {
@@ -107,7 +108,7 @@ pub(crate) fn badges((world, facts): (&World, &Facts), service: &Service, has_dr
         marks.push(Badge::Returned);
     }
     let health = world.health(&service.id);
-    // The engine pauses the update of a one-shot because its task ended.
+    // Docker pauses the update of a one-off service when its task exits, which is not a problem.
     if service.is_rollout_paused() && !matches!(world.state(&service.id), HealthState::Paused | HealthState::Finished) {
         marks.push(Badge::Paused);
     }
@@ -123,7 +124,7 @@ pub(crate) fn badges((world, facts): (&World, &Facts), service: &Service, has_dr
     marks
 }
 
-/// Adds the badges that a filter finds, although they are not shown: a service that recovered has restarted too.
+/// Adds badges that are not shown but that a filter should match: a recovered service has also restarted.
 pub(crate) fn with_implied(mut badges: Vec<Badge>) -> Vec<Badge> {
     if badges.contains(&Badge::Recovered) {
         badges.push(Badge::Restarted);
@@ -131,7 +132,7 @@ pub(crate) fn with_implied(mut badges: Vec<Badge>) -> Vec<Badge> {
     badges
 }
 
-/// Returns the badges about an image, from what the registry answered.
+/// Returns the badges that apply to an image, based on its reference and the registry's answers.
 pub(crate) fn image_badges(image: &str, facts: &Facts) -> Vec<Badge> {
     let mut marks = Vec::new();
     let bare = image.split('@').next().unwrap_or_default();
@@ -141,7 +142,7 @@ pub(crate) fn image_badges(image: &str, facts: &Facts) -> Vec<Badge> {
         }
         (None, Fact::Failed { why, .. }) if why.is_missing() => marks.push(Badge::Gone),
         (Some(_), Fact::Failed { why, .. }) if why.is_missing() => {
-            // A removed tag does not mean that its image is gone: the digest decides.
+            // The image may still exist after its tag was removed, so check the digest.
             match facts.image(image) {
                 Fact::Failed { why, .. } if why.is_missing() => marks.push(Badge::Gone),
                 Fact::Known { .. } => marks.push(Badge::TagRemoved),

@@ -15,13 +15,13 @@ use crate::model::clusters::ClusterId;
 pub struct Banner {
     /// The problem, in one line.
     pub text: String,
-    /// The recommended action.
+    /// What the operator can do about the problem.
     pub hint: String,
-    /// The full cause.
+    /// The untruncated cause, for the details window.
     pub cause: String,
 }
 
-/// The most managers that a hint names.
+/// The maximum number of alternative managers that a hint suggests.
 const NAMED: usize = 2;
 
 /// Names the managers that were reachable when the swarm last answered, without the one that pinnace is connected to.
@@ -36,14 +36,15 @@ fn other_managers(world: &World) -> String {
     names.join(" or ")
 }
 
-/// Returns the most important problem of the cluster shown; in the list of all clusters, their headings have it.
+/// Returns the active cluster's most important problem. The list of all clusters has no banner, because each cluster's
+/// heading shows its problem.
 pub fn banner(model: &Model) -> Option<Banner> {
     let is_in_headings = model.all_clusters && model.is_at_home();
     if is_in_headings { None } else { problem(model, model.active) }
 }
 
-/// Returns the most important problem of a cluster: a lost connection, else managers that accept no changes, else an unreadable
-/// journal, else an unreachable registry that services run from, else slow answers, else lost releases.
+/// Returns a cluster's most important problem. In order of importance: a lost connection, managers that accept no
+/// changes, an unreadable journal or list, an unreachable registry, slow responses, and lost releases.
 pub(crate) fn problem(model: &Model, cluster: ClusterId) -> Option<Banner> {
     let banner = worst_problem(model, cluster)?;
     Some(Banner { hint: model.invocation(cluster).sentence(&banner.hint), ..banner })

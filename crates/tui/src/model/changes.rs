@@ -1,4 +1,4 @@
-//! The changes that this console carries out or carried out, and the words for what a change does.
+//! Tracks the changes that this console runs or has run, and describes unfinished changes from the journal.
 
 use std::collections::{BTreeSet, VecDeque};
 use std::time::Duration;
@@ -16,33 +16,30 @@ use pinnace_core::time::Time;
 use crate::model::failures::Failures;
 use crate::model::step_stage::StepStage;
 
-/// A change that this console carries out or carried out.
+/// A change that this console is running or has run.
 #[derive(Clone, Debug)]
 pub struct LocalChange {
-    /// The plan that the change carries out.
     pub plan: Box<Plan>,
-    /// The time at which the change was requested here.
+    /// When the operator requested the change in this console.
     pub since: Time,
-    /// The stage that the change has reached in this console.
     pub stage: ChangeStage,
-    /// The state of each step, the open question and the outcome, folded from the change's events.
+    /// The state of each step, the open question and the outcome, accumulated from the change's events.
     pub progress: Progress,
-    /// The largest share of the work that was done at any time, in thousandths: what is shown never goes back.
+    /// The highest progress reached so far, in thousandths, so that the displayed progress never decreases.
     pub reached: u64,
-    /// The furthest stage of each step so far. A row that falls behind its stage has to say why.
+    /// The furthest stage that each step has reached. If a step returns to an earlier stage, its row must explain why.
     pub furthest: Vec<StepStage>,
-    /// What was failing when the change was requested, as far as the plan could fix it.
+    /// The failures that the plan could fix, as of when the change was requested.
     pub failures: Failures,
-    /// Set if the plan was not made from the draft of the group's pins, which then stays.
+    /// True if the plan did not come from the draft of the group's pins, so the draft must not be deleted afterwards.
     pub keeps_draft: bool,
-    /// The ids of the services that needed attention when the change was requested; `None` if it was taken over.
+    /// The services that needed attention when the change was requested. `None` for a change that was taken over.
     pub troubled_before: Option<BTreeSet<ServiceId>>,
-    /// What became of the other plans of its queue, if it was the last to begin.
+    /// Messages about how the queue of plans ended. Only the queue's last started change has any.
     pub queue_end: Vec<(Severity, String)>,
 }
 
 impl LocalChange {
-    /// Creates a change that was requested just now.
     pub(crate) fn new(plan: Box<Plan>, stage: ChangeStage, progress: Progress, now: Time) -> Self {
         Self {
             furthest: vec![StepStage::Waiting; plan.steps.len()],
@@ -58,7 +55,7 @@ impl LocalChange {
         }
     }
 
-    /// Applies an event of the change.
+    /// Updates the change's progress with an event.
     pub(crate) fn apply(&mut self, event: &ChangeEvent) {
         self.progress.apply(event);
         self.reached =
@@ -80,7 +77,7 @@ impl LocalChange {
         }
     }
 
-    /// Returns whether `id` identifies this change.
+    /// True if `id` identifies this change. A plan id matches only until the change has an id of its own.
     pub fn is(&self, id: &ChangeKey) -> bool {
         match id {
             ChangeKey::Plan(plan) => self.change().is_none() && self.plan.id == *plan,
@@ -88,61 +85,56 @@ impl LocalChange {
         }
     }
 
-    /// Returns whether the change was requested and has not started yet.
+    /// True if the change was requested but has not started yet.
     pub(crate) fn is_starting(&self) -> bool {
         matches!(self.stage, ChangeStage::Claiming | ChangeStage::TakingOver { .. })
     }
 
-    /// Returns whether this console is starting or running the change. A change that has its outcome only writes its log.
+    /// True if this console is starting or running the change. False once the change has an outcome, even if it is
+    /// still writing its log.
     pub(crate) fn is_at_work(&self) -> bool {
         self.is_starting() || (matches!(self.stage, ChangeStage::Running { .. }) && self.progress.ended.is_none())
     }
 }
 
-/// The stage of a change in this console.
+/// Where a change is in its life cycle in this console.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum ChangeStage {
     /// A requested change that is not in the journal yet, so it has no id.
     Claiming,
     /// An unfinished change that this console is about to take over.
     TakingOver {
-        /// The change's id in the journal.
         change: ChangeId,
     },
-    /// A change that did not start: nothing was posted to the engine, and it has no id.
+    /// The change did not start. No update was sent to Docker, and the change has no id.
     Refused {
-        /// The reason.
         why: String,
-        /// The remedy, as a hint to the operator; may be empty.
+        /// What the operator can do about the refusal. May be empty.
         hint: String,
     },
-    /// A change that is running in this console.
     Running {
-        /// The change's id in the journal.
         change: ChangeId,
-        /// The stop that the operator requested.
         stop: StopRequest,
     },
-    /// A change that ended, or that this console gave up.
+    /// The change has ended, or this console has detached from it.
     Over {
-        /// The change's id in the journal.
         change: ChangeId,
         /// The outcome in one line.
         text: String,
     },
 }
 
-/// The stop requested of a running change.
+/// Whether and how the operator has asked a running change to stop.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum StopRequest {
     No,
-    /// A stop after the current step.
+    /// Stop after the current step.
     AfterUnit,
-    /// A release of the change: this console gives it up, and another operator can finish it.
+    /// Detach from the change, so that another operator can finish it.
     Detached,
 }
 
-/// The identity of the change on a screen.
+/// Identifies a change in the console, even before the journal has given the change an id.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum ChangeKey {
     /// The plan's id, until the change has an id.
@@ -151,42 +143,42 @@ pub enum ChangeKey {
     Change(ChangeId),
 }
 
-/// Finds the newest change of this console with this identity.
+/// Finds the newest change that `id` identifies.
 pub fn find<'a>(changes: &'a [LocalChange], id: &ChangeKey) -> Option<&'a LocalChange> {
     changes.iter().rev().find(|change| change.is(id))
 }
 
-/// The choice to pause a change after each step.
+/// Whether a change pauses after each step.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum PauseMode {
-    /// A pause after each step, with a question to the operator.
+    /// Pause after each step, and ask the operator how to proceed.
     On,
-    /// No pauses.
     Off,
 }
 
-/// The last lines of the task that failed first, as far as they were read.
+/// The last log lines of a step's first failed task.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct FailedTaskLog {
-    /// The index of the task's step.
+    /// The index of the plan step that the task belongs to.
     pub unit: usize,
-    /// The id of the task.
+    /// The task's id.
     pub task: String,
-    /// The slot and the node of the task.
+    /// A display name made of the task's slot and node.
     pub name: String,
-    /// The engine's error of the task.
+    /// The error that Docker reported for the task.
     pub error: String,
-    /// Set if no other task of the step failed before: the engine forgets tasks, the oldest first.
+    /// True if no other task of the step failed earlier. Docker deletes the oldest tasks, so the first failure may be
+    /// gone.
     pub is_first: bool,
-    /// The last lines, or the reason why they cannot be read; `None` while they are read.
+    /// The log lines, or the reason why they cannot be read. `None` while they are being read.
     pub lines: Option<Result<Vec<LogEntry>, String>>,
 }
 
-/// The most logs that are kept of a cluster's failed tasks.
+/// The maximum number of failed tasks' logs to keep per cluster.
 const MOST: usize = 20;
 
-/// The logs that were read of failed tasks, with the change of each, the newest last. The engine deletes old tasks, and their
-/// logs with them.
+/// A cache of failed tasks' logs by change, the newest last. The logs are kept because Docker deletes old tasks
+/// together with their logs.
 #[derive(Clone, Debug, Default)]
 pub struct FailedTaskLogs(VecDeque<(ChangeKey, FailedTaskLog)>);
 
@@ -224,14 +216,14 @@ pub fn describe(entry: &ChangeEntry) -> String {
     }
 }
 
-/// True if a change is running and needs no answer, as far as the heartbeats of its owner show.
+/// True if a change is running and needs no answer, judging by its owner's heartbeats.
 pub(crate) fn runs_unattended(entry: &ChangeEntry) -> bool {
     let labels = &entry.ticket.labels;
     labels.state == ChangeState::Running && entry.missing_owner().is_none() && labels.question().is_none()
 }
 
-/// Describes who holds an unfinished change, in a sentence that ends with `begun` (its start time in words, may
-/// be empty). The second sentence, if any, is its open question or advice on taking it over.
+/// Describes who owns an unfinished change. The first sentence ends with `begun`, the start time in words, which may be
+/// empty. The optional second sentence is the change's open question, or advice on taking over.
 pub(crate) fn holder(entry: &ChangeEntry, begun: &str) -> (String, Option<String>) {
     let by = clean(&entry.ticket.labels.by);
     let question = entry.ticket.labels.question().map(|open| clean(&open.text));
@@ -261,7 +253,7 @@ pub(crate) fn holder(entry: &ChangeEntry, begun: &str) -> (String, Option<String
     }
 }
 
-/// Describes what the takeover of a change waits for, and until when.
+/// Describes what taking over a change is waiting for, and for how long.
 pub(crate) fn takeover(change: Option<&ChangeEntry>) -> String {
     let Some(entry) = change.filter(|entry| matches!(entry.owner, OwnerState::Owned | OwnerState::Overdue)) else {
         return "Taking over the change: recording the new owner in the journal".to_owned();

@@ -1,4 +1,5 @@
-//! The clusters of a console, what is known of each, and the id by which all other code refers to one of them.
+//! The console's clusters. [`ClusterState`] holds what is known about one cluster, and other code refers to a cluster
+//! by its [`ClusterId`].
 
 use std::collections::BTreeMap;
 use std::ops::{Index, IndexMut};
@@ -20,7 +21,7 @@ use crate::model::failures::Failures;
 use crate::model::returned::ReturnedServices;
 use crate::model::widest::WidestTexts;
 
-/// The id of a cluster. It is assigned at the start and does not change while the console runs.
+/// Identifies a cluster. Ids are assigned at startup, and never change while the console runs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Default)]
 pub struct ClusterId(usize);
 
@@ -35,17 +36,16 @@ impl ClusterId {
     }
 }
 
-/// The clusters of a console; at least one.
+/// The console's clusters. The list is never empty.
 #[derive(Clone, Debug)]
 pub struct Clusters(Vec<ClusterState>);
 
 impl Clusters {
-    /// Takes the clusters; for an empty list, makes one cluster without observations.
+    /// Wraps the clusters. An empty list is replaced by one placeholder cluster.
     pub(crate) fn new(clusters: Vec<ClusterState>) -> Self {
         Self(if clusters.is_empty() { vec![ClusterState::new("docker", "")] } else { clusters })
     }
 
-    /// Returns the cluster with this id, if it exists.
     pub fn get(&self, id: ClusterId) -> Option<&ClusterState> {
         self.0.get(id.0)
     }
@@ -58,12 +58,10 @@ impl Clusters {
         self.0.len()
     }
 
-    /// Returns the ids of the clusters, in list order.
     pub(crate) fn ids(&self) -> impl Iterator<Item = ClusterId> + use<> {
         (0..self.0.len()).map(ClusterId)
     }
 
-    /// Iterates over the clusters with their ids, in list order.
     pub(crate) fn iter(&self) -> impl Iterator<Item = (ClusterId, &ClusterState)> {
         ClusterId::numbered(&self.0)
     }
@@ -72,9 +70,12 @@ impl Clusters {
         ClusterId::numbered(&mut self.0)
     }
 
-    /// Gives all entries of one swarm its strictest protection: a swarm can be reached by several addresses.
-    /// The configuration can name the swarm of a cluster that does not answer. If that id is outdated, the cluster is refused,
-    /// and its guard holds for the swarm that its address leads to.
+    /// Gives all clusters that lead to the same swarm the strictest protection among them, because a swarm can have
+    /// several addresses.
+    ///
+    /// The configuration can name a cluster's swarm id, so that this also works while the cluster is unreachable. If
+    /// that id is outdated, the connection is refused, and the cluster's protection applies to the swarm that its
+    /// address actually leads to.
     pub(crate) fn share_guards(&mut self, id: ClusterId, settings: &Settings) {
         let world = &self[id].world;
         let swarms: Vec<String> = world.refused_swarms.iter().chain([&world.engine.swarm]).cloned().collect();
@@ -82,7 +83,7 @@ impl Clusters {
             let configured = settings.protection_of_swarm(&swarm);
             let guard_for = |cluster: &ClusterState| match &cluster.world {
                 world if world.engine.swarm == swarm => Some(cluster.guard),
-                // What it shares with the entries of its own swarm says nothing about another one.
+                // Protection inherited from entries for its own swarm must not spread to a different swarm.
                 world => world.refused_swarms.contains(&swarm).then_some(cluster.own_guard.unwrap_or(cluster.guard)),
             };
             let guard = self.0.iter().filter_map(guard_for).fold(configured, Ord::max);
@@ -93,12 +94,12 @@ impl Clusters {
         }
     }
 
-    /// Returns the id of the cluster at this position of the list.
+    /// Returns the id of the cluster at a zero-based list position.
     pub(crate) fn at(&self, place: usize) -> Option<ClusterId> {
         (place < self.0.len()).then_some(ClusterId(place))
     }
 
-    /// Returns the position of a cluster in the list; for an unknown id, the last position.
+    /// Returns a cluster's position in the list, or the last position for an unknown id.
     pub(crate) fn place(&self, id: ClusterId) -> usize {
         id.0.min(self.0.len() - 1)
     }
@@ -122,40 +123,41 @@ impl IndexMut<ClusterId> for Clusters {
 /// A Docker endpoint and the swarm behind it.
 #[derive(Clone, Debug)]
 pub struct ClusterState {
-    /// The configured name, or the address if it has none.
+    /// The cluster's configured name, or its address if it has no name.
     pub name: String,
     /// The address, for display.
     pub endpoint: String,
     /// The swarm as last observed.
     pub world: World,
-    /// The facts about images, as learned from this cluster.
+    /// The answers to this cluster's queries, such as registry lookups.
     pub facts: Facts,
-    /// The protection against changes.
+    /// The effective write protection, including protection shared by other entries for the same swarm.
     pub guard: WriteProtection,
-    /// The protection before that of other entries of its swarm was added; `None` until then.
+    /// The cluster's own write protection, before other entries for the same swarm were considered. `None` until that
+    /// happens.
     pub own_guard: Option<WriteProtection>,
-    /// True if the changes are journaled on this machine, and not in the swarm.
+    /// True if the journal is stored on this machine rather than in the swarm.
     pub has_local_journal: bool,
-    /// The `sudo` with which the console was started.
+    /// The `sudo` prefix for suggested commands, if the console was started with `sudo`.
     pub sudo: Option<String>,
-    /// The changes that this console carries out or carried out, newest last.
+    /// The changes that this console is running or has run, the newest last.
     pub local_changes: Vec<LocalChange>,
-    /// The logs that were read of tasks that failed in changes.
+    /// The cached logs of tasks that failed during changes.
     pub failed_logs: FailedTaskLogs,
-    /// The services that run with problems.
+    /// The services that are running but have a concern, such as logged errors or a full disk.
     pub ailing: std::collections::BTreeSet<pinnace_core::swarm::id::ServiceId>,
-    /// The services whose tasks run, and whose logs were not read.
+    /// The running services whose logs have not been read yet.
     pub unchecked: std::collections::BTreeSet<ServiceId>,
-    /// The causes that the rows show.
+    /// The root causes as of the last row update, used to detect changes.
     pub causes: std::sync::Arc<pinnace_core::world::Causes>,
-    /// What is recorded of the cluster, and whether its registries answer.
+    /// Decides what to record about the cluster, and tracks whether its registries are reachable.
     pub recorder: Recorder,
-    /// True once the operator opened the cluster from the list of all clusters.
+    /// True once the operator has opened this cluster from a list, which triggers the connection.
     pub is_wanted: bool,
-    /// By their ids, the services that do not run the image of their pin, with the image that it demands. The footer needs it for
-    /// each frame, so it is worked out with the rows of the cluster.
+    /// The pinned image of each service that runs a different image. The footer needs this for every frame, so it is
+    /// computed together with the cluster's rows.
     pub drifted: BTreeMap<ServiceId, String>,
-    /// The services that have again what was rolled back.
+    /// The services to which a rolled-back image or revision was deployed again.
     pub returned: ReturnedServices,
     pub widest: WidestTexts,
 }
@@ -167,13 +169,13 @@ impl ClusterState {
         if self.name.contains("://") && !host.is_empty() { host } else { &self.name }
     }
 
-    /// Returns the names by which a filter can name the cluster.
+    /// Returns the names that a `cluster:` filter can match.
     pub(crate) fn names(&self) -> [&str; 2] {
         [self.title(), &self.name]
     }
 
-    /// Adds a change that this console begins, and removes the ended changes of its group. The updates of a refresh are shown
-    /// together, so they stay.
+    /// Adds a new change, and removes the ended changes of its group. The updates of a refresh are kept, because they
+    /// are shown together.
     pub(crate) fn begin(&mut self, mut change: LocalChange) {
         if change.stage == ChangeStage::Claiming {
             let troubled = self.world.services.keys().filter(|id| self.world.state(id).is_trouble());
@@ -185,7 +187,7 @@ impl ClusterState {
         self.local_changes.push(change);
     }
 
-    /// Makes a cluster without observations.
+    /// Creates a cluster about which nothing is known yet.
     pub fn new(name: &str, endpoint: &str) -> Self {
         Self {
             name: name.to_owned(),
@@ -209,19 +211,20 @@ impl ClusterState {
         }
     }
 
-    /// Counts the services that need attention: those in trouble, and those that have again what was rolled back.
+    /// Counts the services that are in a problem state, or to which a rolled-back version was deployed again.
     pub(crate) fn needing_attention(&self) -> usize {
         self.world.troubled() + self.returned.ids().filter(|id| !self.world.state(id).is_trouble()).count()
     }
 
-    /// Marks the cluster as not connected: it is listed, and connects when the operator opens it.
+    /// Marks the cluster as not connected. The cluster is listed, and connects when the operator opens it.
     #[must_use]
     pub fn closed(mut self) -> Self {
         self.world.link = ConnectionState::Closed;
         self
     }
 
-    /// Drops the tag lists and tag digests that are old or failed to load, so that the screen being opened reads them again.
+    /// Discards tag lists and tag digests that are old or failed to load, so that a newly opened screen loads them
+    /// again.
     pub(crate) fn renew_old_tags(&mut self, is_wanted: impl Fn(&FactQuery) -> bool, now: Time) {
         self.facts.renew_tags_from_before(now.before(OLD_TAGS), is_wanted);
     }
@@ -230,30 +233,30 @@ impl ClusterState {
         self.local_changes.iter().rfind(|local| local.plan.group == *group && local.is_at_work())
     }
 
-    /// Returns the plan of a group's open change, if that is known.
+    /// Returns the plan of a group's running or unfinished change, if the plan has been loaded.
     pub(crate) fn open_plan(&self, group: &GroupKey) -> Option<&Plan> {
         let in_journal = || Some(&self.world.history(group).unfinished()?.record.as_ref()?.plan);
         self.at_work_in(group).map(|local| &*local.plan).or_else(in_journal)
     }
 
-    /// Returns the newest change of this console with this id.
+    /// Returns the newest of this console's changes that `id` identifies.
     pub(crate) fn local_change(&mut self, id: &ChangeKey) -> Option<&mut LocalChange> {
         self.local_changes.iter_mut().rev().find(|local| local.is(id))
     }
 }
 
-/// The age from which a list of tags is loaded again when it is opened.
+/// Cached tags older than this are reloaded when a screen that lists them opens.
 const OLD_TAGS: Duration = Duration::from_secs(15);
 
-/// Drops the facts about an image if they may be out of date.
+/// Discards the cached facts about an image if they may be out of date.
 pub(crate) fn forget_image(one: &mut ClusterState, image: &str, now: Time) {
     if is_old(&one.facts, image, now) {
         one.facts.forget(image);
     }
 }
 
-/// Returns whether the facts about an image may be out of date: after a minute for a tag, which may move; after five
-/// seconds for a failed look-up, which may succeed the next time. A known digest never ages.
+/// True if the facts about an image may be out of date. A tag expires after a minute, because it can move. A failed
+/// lookup expires after five seconds, because a retry may succeed. A known digest never expires.
 fn is_old(facts: &Facts, image: &str, now: Time) -> bool {
     match facts.image(image) {
         Fact::Known { at, .. } => digest_of(image).is_none() && now.since(*at).as_secs() >= 60,
@@ -262,7 +265,7 @@ fn is_old(facts: &Facts, image: &str, now: Time) -> bool {
     }
 }
 
-/// Returns the open change of a group: the one that this console runs, else an unfinished one in the journal.
+/// Returns a group's open change: the change that this console is running, or else an unfinished change in the journal.
 pub(crate) fn open_in(cluster: &ClusterState, group: &GroupKey) -> Option<ChangeKey> {
     if let Some(local) = cluster.at_work_in(group) {
         let id = local.change().map(|change| ChangeKey::Change(change.to_owned()));
@@ -278,7 +281,7 @@ pub fn at_work(model: &Model) -> impl Iterator<Item = (ClusterId, &LocalChange)>
     all.filter(|(_, change)| change.is_at_work())
 }
 
-/// Returns the number of services in the cluster about whose images no registry has answered yet.
+/// Counts the active cluster's services whose images have not been looked up in a registry yet.
 pub(crate) fn unchecked(model: &Model) -> usize {
     let one = model.cluster();
     let is_open = |service: &&Service| {

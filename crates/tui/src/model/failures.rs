@@ -1,4 +1,5 @@
-//! The failures that a plan could fix: those of its own services, and those that are blamed on one of its services or nodes.
+//! Finds the failures that a plan could fix: failures of the plan's own services, and failures that are blamed on its
+//! services or nodes.
 
 use std::collections::BTreeSet;
 
@@ -14,14 +15,14 @@ use pinnace_core::world::World;
 #[derive(Clone, Debug, Default)]
 pub struct Failures {
     pub services: Vec<FailingService>,
-    /// The error of the first service. There is room to show only one.
+    /// The first service's error. The summary has room for only one error.
     pub error: String,
 }
 
 #[derive(Clone, Debug)]
 pub struct FailingService {
     pub id: ServiceId,
-    /// The name without that of the plan's stack.
+    /// The service's name, without the prefix of the plan's stack.
     pub name: String,
 }
 
@@ -41,7 +42,7 @@ impl Failures {
         }
     }
 
-    /// Adds the failures of a later plan.
+    /// Appends the failing services of a later plan. The first service's error is kept.
     pub(crate) fn joined(mut self, later: Self) -> Self {
         if self.services.is_empty() {
             return later;
@@ -58,7 +59,7 @@ pub(crate) fn is_failing(world: &World, service: &ServiceId) -> bool {
 fn affected_by<'a>(world: &'a World, step: &'a Step) -> Vec<&'a ServiceId> {
     let mut ids = Vec::new();
     if let Some(service) = step.service() {
-        // More or fewer tasks do not repair a service, but they may help its clients.
+        // Scaling does not repair a service, but it may help the service's clients.
         ids.extend(step.replicas().is_none().then_some(service.id));
         ids.extend(causes(world).roots.get(service.id).iter().flat_map(|root| root.victims.iter().chain(&root.erring)));
     } else if step.node_action() == Some(NodeAction::Activate) {
@@ -69,7 +70,8 @@ fn affected_by<'a>(world: &'a World, step: &'a Step) -> Vec<&'a ServiceId> {
     ids
 }
 
-/// Prefers the program's own words to what Docker reports.
+/// Returns a service's error message, preferring the program's own log to the error that Docker reports. Empty if no
+/// error is known.
 pub(crate) fn error_of(world: &World, facts: &Facts, service: &Service) -> String {
     let last_words = ServiceReport::of(world, facts, service).diagnosis.and_then(|diagnosis| diagnosis.last_words);
     let logged = || world.recurring_error(&service.id).map(|error| clean(&error.words.message));

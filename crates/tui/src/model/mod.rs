@@ -1,4 +1,14 @@
-//! The model: what every screen and dialog may read. It names none of them.
+//! The data that every screen and dialog may read. The model does not depend on any screen or dialog.
+//!
+//! Start at [`Model`]. The main files are:
+//!
+//! - `clusters.rs`: what is known about each cluster.
+//! - `changes.rs`: the changes that this console runs.
+//! - `selection.rs`: the item under the cursor, which actions apply to.
+//! - `unavailable.rs`: the reasons why an action can be unavailable.
+//! - `widest.rs` and `room.rs`: column widths, and the division of the terminal.
+//!
+//! The other files derive values that several screens show, such as badges, the banner and the rollback target.
 
 pub(crate) mod advised_edit;
 pub mod badges;
@@ -41,58 +51,57 @@ use crate::action::KeyContext;
 use crate::config::{Config, Theme};
 use crate::layout::TerminalSize;
 
-/// What every screen and dialog may read.
+/// The part of the console's state that every screen and dialog may read.
 #[derive(Clone, Debug)]
 pub struct Model {
-    /// The clusters; at least one.
+    /// Never empty.
     pub clusters: Clusters,
-    /// The cluster that is shown; if all are listed, that of the selected row.
+    /// The cluster that is shown. In the list of all clusters, this is the cluster of the selected row.
     pub active: ClusterId,
-    /// True if all clusters are listed, and not only the active one.
+    /// True if the main screen lists the services of all clusters, rather than only the active cluster's.
     pub all_clusters: bool,
-    /// Settings, keymaps, themes and contracts.
     pub config: Config,
-    /// The time of the newest message.
+    /// The arrival time of the newest message, which is the console's only clock.
     pub now: Time,
     /// The offset of local time, in seconds east of UTC.
     pub offset: i32,
-    /// The time at which the console was opened.
+    /// When the console was started.
     pub opened: Time,
-    /// The time of the last key press; none before the first.
+    /// The time of the last key press or mouse input, or `None` before the first.
     pub last_key: Option<Time>,
     pub size: TerminalSize,
-    /// Set if the operator hid the pane about the selected row.
+    /// True if the operator has hidden the details pane.
     pub is_pane_hidden: bool,
-    /// Set if the operator hid the lists of clusters and nodes; the header has them then.
+    /// True if the operator has hidden the cluster and node lists. The header then shows the clusters and nodes.
     pub are_lists_hidden: bool,
-    /// The masked ends of the logs that a pane follows, by the ids of their tasks. An error says why one cannot be read.
+    /// The last log lines of the tasks that a pane follows, by task id, with secrets masked. An error says why a log
+    /// cannot be read.
     pub(crate) output: BTreeMap<String, Result<Vec<OutputLine>, String>>,
-    /// The mouse; off until the operator turns it on.
     pub mouse: MouseState,
-    /// The notice shown in the lower border, until the next key.
+    /// The notice shown in the bottom border until the next key press.
     pub notice: Option<Notice>,
     /// The notice of the last copy to the clipboard, and what was copied.
     pub(crate) last_copy: Option<(Notice, String)>,
     /// The notices of this session, oldest first.
     pub messages: VecDeque<Notice>,
-    /// The tour; only the demo has one.
+    /// The progress of the guided tour, or `None` outside the demo.
     pub tour: Option<Tour>,
     pub(crate) focus: Focus,
-    /// The filters of lists that are not shown, by cluster and by the name that each list chose for itself.
+    /// The saved filters of lists that are not on the screen, by cluster and list name.
     pub(crate) filters: BTreeMap<(ClusterId, &'static str), String>,
-    /// The number of logs that were read; the newest reading has this number.
+    /// The number of log requests so far, which is also the id of the newest request.
     pub(crate) logs_read: u64,
-    /// The rollback of the selected service, as of the last message.
+    /// The cached rollback search for the selected service, as of the last message.
     pub(crate) rollback: Option<SelectedRollback>,
 }
 
-/// Where the next key goes, as sections of the keymap. The room of a screen depends on it.
+/// The screen, dialog and cluster that the next key goes to. The layout also depends on the focused screen.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Focus {
     pub screen: KeyContext,
-    /// The section of the open dialog, which takes all keys.
+    /// The keymap section of the open dialog, or `None` if no dialog is open.
     pub dialog: Option<KeyContext>,
-    /// The cluster of what is selected.
+    /// The cluster of the selected item.
     pub cluster: ClusterId,
 }
 
@@ -135,49 +144,48 @@ impl Model {
         }
     }
 
-    /// Returns whether the console shows the screen that it starts with.
+    /// True if the main screen is on top.
     pub(crate) fn is_at_home(&self) -> bool {
         self.focus.screen == KeyContext::Fleet
     }
 
-    /// Returns the time since the last key, or since the start.
+    /// Returns the time since the last key press, or since startup if no key was pressed.
     pub(crate) fn unused_for(&self) -> Duration {
         self.now.since(self.last_key.unwrap_or(self.opened))
     }
 
-    /// Returns whether the operator counts as active.
+    /// True if the operator pressed a key or started the console recently.
     pub(crate) fn is_in_use(&self) -> bool {
         self.unused_for() < IN_USE
     }
 
-    /// Returns whether the counts of a cluster are read every few seconds, not every minute: shortly after a key, and for longer
-    /// while something is wrong or changes in it.
+    /// True if a cluster's task counts are polled every few seconds rather than every minute. That is the case shortly
+    /// after a key press, and for longer while the cluster has a problem or is changing.
     pub(crate) fn reads_closely(&self, one: &ClusterState) -> bool {
         reads_closely(&one.world, self.unused_for())
     }
 
-    /// Returns the cluster that is shown.
+    /// Returns the active cluster.
     pub fn cluster(&self) -> &ClusterState {
         &self.clusters[self.active]
     }
 
-    /// Returns the theme in use.
     pub(crate) fn theme(&self) -> &Theme {
         &self.config.theme
     }
 
-    /// Returns the last observed state of the cluster that is shown.
+    /// Returns the last observed state of the active cluster.
     pub fn world(&self) -> &World {
         &self.cluster().world
     }
 
-    /// Shows a notice to the operator and keeps it.
+    /// Shows a notice to the operator, and adds it to the message list.
     pub(crate) fn say(&mut self, severity: Severity, text: impl Into<String>, hint: impl Into<String>) {
         let notice = Notice { at: self.now, severity, text: text.into(), hint: hint.into() };
         self.note(notice);
     }
 
-    /// Shows a notice and keeps it; an immediate repetition is kept once.
+    /// Shows a notice, and adds it to the message list unless it repeats the last message.
     pub fn note(&mut self, mut notice: Notice) {
         notice.text = cut(clean(&notice.text), LONGEST);
         notice.hint = cut(clean(&self.invocation(self.focus.cluster).sentence(&notice.hint)), LONGEST);
@@ -190,13 +198,13 @@ impl Model {
         self.notice = Some(notice);
     }
 
-    /// Returns what the configuration says about writes to a cluster.
+    /// Returns the write protection that the configuration sets for a cluster.
     pub(crate) fn guard(&self, cluster: ClusterId) -> Guard<'_> {
         let cluster = &self.clusters[cluster];
         Guard { settings: &self.config.settings, cluster: &cluster.name, protection: cluster.guard }
     }
 
-    /// Returns the name of a group for a message; with its cluster if another one could be meant.
+    /// Formats a group's name for a message, adding the cluster's name if the group alone could be ambiguous.
     pub(crate) fn name_of(&self, cluster: ClusterId, group: &GroupKey) -> String {
         let name = clean(&group.name);
         let is_clear = cluster == self.active && !self.all_clusters;
@@ -204,41 +212,38 @@ impl Model {
     }
 }
 
-/// The number of notices that are kept.
+/// The maximum number of notices in the message list.
 const MESSAGES: usize = 500;
 
-/// The longest text of a notice, in bytes.
+/// The maximum length of a notice's text or hint, in bytes.
 const LONGEST: usize = 4000;
 
 /// A message to the operator with a recommended action.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Notice {
-    /// The time at which it was raised.
     pub at: Time,
     pub severity: Severity,
-    /// The message.
     pub text: String,
     /// The recommended action; may be empty.
     pub hint: String,
 }
 
-/// Formats the age of a time. Under a minute it is `now`, since the screen is not redrawn every second.
+/// Formats the time since `at`, such as `12m`. Under a minute is `now`, because the screen is not redrawn every second.
 pub fn ago(model: &Model, at: Time) -> String {
     let since = model.now.since(at);
     if since.as_secs() < 60 { "now".to_owned() } else { age(since) }
 }
 
-/// Formats the age of a time in words: `just now`, `12m ago`.
+/// Formats the time since `at` for a sentence, such as `just now` or `12m ago`.
 pub(crate) fn ago_in_words(model: &Model, at: Time) -> String {
     let since = model.now.since(at);
     if since.as_secs() < 60 { "just now".to_owned() } else { format!("{} ago", age(since)) }
 }
 
-/// The mouse as the console uses it.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct MouseState {
-    /// True if the console receives the mouse; else the terminal selects text with it.
+    /// True if the console receives mouse events. Otherwise, the mouse selects text in the terminal.
     pub is_on: bool,
-    /// The time and the row of the last click.
+    /// The time and row of the last click, used to detect double clicks.
     pub(crate) last: Option<(Time, u16)>,
 }

@@ -1,4 +1,4 @@
-//! A node that is looked at, and the tasks on nodes.
+//! The node that the operator is viewing, and the tasks on a node.
 
 use std::cmp::Reverse;
 use std::sync::Arc;
@@ -13,14 +13,14 @@ use crate::model::Model;
 use crate::model::clusters::ClusterId;
 use crate::model::tasks::{is_bad, is_past};
 
-/// A node that is looked at, with the newest report on it.
+/// A node that the operator is viewing, with its latest report.
 #[derive(Clone, Debug)]
 pub struct WatchedNode {
     pub cluster: ClusterId,
     pub node: NodeId,
     /// The host name, kept so that it is known after the node is removed.
     pub name: String,
-    /// The time since which it is looked at: tasks that were read before may be out of date.
+    /// When the operator started viewing the node. Tasks that were read earlier may be out of date.
     pub opened: Time,
     pub report: Option<Arc<NodeReport>>,
 }
@@ -30,7 +30,7 @@ impl WatchedNode {
         Self { cluster, node: node.id.clone(), name: node.hostname.clone(), opened: now, report: None }
     }
 
-    /// Makes the report if there is none yet, or if something was observed since the last one.
+    /// Rebuilds the node's report if there is none yet, or if new observations have arrived.
     pub(crate) fn follow_up(&mut self, model: &Model, has_news: bool) {
         if has_news || self.report.is_none() {
             self.report =
@@ -39,8 +39,8 @@ impl WatchedNode {
     }
 }
 
-/// Lists the tasks of the screen's node: those that stop, those that run, with an error first, and the past ones, the
-/// newest first. Until all of them were read, these are the known ones.
+/// Lists a node's tasks: first the stopping tasks, then the running tasks with errors first, and then the ended tasks
+/// with the newest first. Until the node's full task list has been read, only the already known tasks are listed.
 pub(crate) fn watched_tasks<'a>(world: &'a World, watched: &WatchedNode) -> Vec<&'a Task> {
     let mut tasks: Vec<&Task> = if let Some(tasks) = world.tasks_on_node(&watched.node, watched.opened) {
         tasks.iter().collect()
@@ -57,8 +57,8 @@ pub(crate) fn watched_tasks<'a>(world: &'a World, watched: &WatchedNode) -> Vec<
     tasks
 }
 
-/// Counts the tasks that run on a node. Those that are to stop count only where it matters that they are still there: on a
-/// node that is drained, or does not respond. One that came back has not reported their end yet.
+/// Counts the running tasks on a node. Tasks that should stop are counted only on a drained or unresponsive node, where
+/// it matters that they remain. A node that has just come back may not have reported their end yet.
 pub(crate) fn tasks_on(model: &Model, node: &Node) -> usize {
     let world = model.world();
     let tasks = world.services.keys().flat_map(|id| world.tasks(id));

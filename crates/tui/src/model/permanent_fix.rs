@@ -1,4 +1,5 @@
-//! The permanent fix for the selection: what to put into a stack file or a database's spec.
+//! Builds the permanent fix for the selection: the lines to add to a stack file or database spec, so that the next
+//! deploy keeps a change.
 
 use pinnace_core::history::returned;
 use pinnace_core::pinning::export;
@@ -16,14 +17,15 @@ fn can_keep(plan: &Plan) -> bool {
     if plan.active().any(|(_, step)| step.labels_node()) {
         return true;
     }
-    // No file describes a swarm's nodes, and the spec of a database has no number of replicas.
+    // No file describes a swarm's nodes, and a database spec has no replica count.
     if plan.group.kind == GroupKind::Nodes || (plan.kind == PlanKind::Scale && plan.group.kind == GroupKind::Database) {
         return false;
     }
     plan.pins_after.is_some() || plan.active().next().is_some()
 }
 
-/// Checks whether a permanent fix exists. The check is cheap and so approximate, because the footer repeats it for each frame.
+/// Checks whether the selection has a permanent fix. The check is approximate, because it must be cheap enough for the
+/// footer to run on every frame.
 pub(crate) fn check(model: &Model, selection: &Selection<'_>) -> Result<(), Unavailable> {
     let is_there = match selection.fix.clone()? {
         FixSource::InForce => {

@@ -1,5 +1,7 @@
-//! The services of a cluster that have again what was rolled back. Header and footer need them for each frame, and of every
-//! cluster, so they are worked out when an observation arrives, for the groups that it affects.
+//! Tracks the services to which a rolled-back image or revision was deployed again.
+//!
+//! The header and the footer need this for every cluster on every frame, so it is computed when an observation arrives,
+//! and only for the affected groups.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -10,13 +12,14 @@ use pinnace_core::swarm::GroupKey;
 use pinnace_core::swarm::id::ServiceId;
 use pinnace_core::world::World;
 
-/// The groups in which something has returned, or whose records are still needed to tell.
+/// The services to which a rolled-back version was deployed again, by group. Also includes groups whose journal records
+/// must be read before this can be decided.
 #[derive(Clone, Debug, Default)]
 pub struct ReturnedServices(BTreeMap<GroupKey, GroupReturns>);
 
 impl ReturnedServices {
-    /// Looks at the affected groups again. After news of the journal also at those that it has: a record that turns out not to
-    /// exist affects no group.
+    /// Rechecks the affected groups. Unless the observations were only about services, also rechecks every tracked
+    /// group, because a journal record that turns out not to exist affects no group.
     pub(crate) fn update(&mut self, world: &World, affected: &BTreeSet<GroupKey>, is_only_services: bool) {
         let known = self.0.keys().filter(|group| !is_only_services && !affected.contains(group));
         let known: Vec<GroupKey> = known.cloned().collect();
@@ -38,13 +41,13 @@ impl ReturnedServices {
         self.0.values().any(|found| found.services.contains_key(service))
     }
 
-    /// Returns whether something has returned to a service in this part of a group.
+    /// True if a rolled-back version was deployed again to any service within `scope` of a group.
     pub(crate) fn any_in(&self, world: &World, group: &GroupKey, scope: &Scope) -> bool {
         let ids = self.0.get(group).into_iter().flat_map(|found| found.services.keys());
         ids.filter_map(|id| world.services.get(id)).any(|service| scope.holds(service))
     }
 
-    /// Returns the queries for the records that are still needed.
+    /// Returns the queries for the journal records that are still needed.
     pub(crate) fn queries(&self) -> impl Iterator<Item = FactQuery> {
         self.0.values().flat_map(|found| found.wants.iter().cloned())
     }

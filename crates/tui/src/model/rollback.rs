@@ -1,4 +1,4 @@
-//! The rollback target of the selected service, shown in the footer before `R` is pressed.
+//! Finds the selected service's rollback target, so that the footer can show it before the operator presses `R`.
 
 use std::borrow::Cow;
 use std::collections::BTreeSet;
@@ -23,29 +23,29 @@ use crate::model::selection::Selection;
 /// The target of a rollback of the selected service, as the footer shows it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct RollbackTargetSummary {
-    /// The image, in the shortest form that tells it from the present one. A question mark says that it may be another tag of the
-    /// same build: a plan looks their digests up.
+    /// The target image, in the shortest form that distinguishes it from the current image. A trailing `?` means that
+    /// it may be another tag of the same build, which the plan checks by comparing digests.
     pub image: String,
-    /// Set if a rollback replaced the image: the key takes that rollback back.
+    /// True if an earlier rollback replaced the target image, so that returning to the image undoes that rollback.
     pub undoes_rollback: bool,
 
-    /// When another image replaced it, or when its task ended if only an old task shows it.
+    /// A note on the target's origin, such as `replaced 4m ago` or `from release 3`. May be empty.
     pub note: String,
-    /// `None` if only the image goes back.
+    /// The other settings that the rollback restores, or `None` if it restores only the image.
     pub parts: Option<UndoneParts>,
 }
 
 /// What a rollback restores besides the image.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct UndoneParts {
-    /// Their names, at least one: `DB_URL`, `command`.
+    /// The names of the restored settings, such as `DB_URL` or `command`. Never empty.
     pub names: Vec<String>,
-    /// Set if the image goes back too.
+    /// True if the rollback also changes the image.
     pub with_image: bool,
 }
 
 impl RollbackTargetSummary {
-    /// Says what a rollback would do: `Roll back to 2.8.0 (replaced 4m ago), and undo REDIS_URL.`
+    /// Describes the rollback, for example `Roll back to 2.8.0 (replaced 4m ago), and undo REDIS_URL.`
     pub(crate) fn describe(&self) -> String {
         let verb = if self.undoes_rollback { "Undo the rollback, and return" } else { "Roll back" };
         let note = if self.note.is_empty() { String::new() } else { format!(" ({})", self.note) };
@@ -59,25 +59,24 @@ impl RollbackTargetSummary {
     }
 }
 
-/// The rollback of the selected service. It is kept: the footer and the availability of several
-/// actions need it.
+/// The result of searching for the selected service's rollback target. It is cached, because the footer and several
+/// availability checks need it.
 #[derive(Clone, Debug)]
 #[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 pub struct SelectedRollback {
     cluster: ClusterId,
     service: ServiceId,
-    /// The time of the search.
+    /// When the search was made.
     pub(crate) at: Time,
-    /// The result of the search.
     pub(crate) search: TargetSearch,
-    /// Set if the service has no rollback target of its own and other images to choose from: none is proven to have run, or the
-    /// last change already rolled back.
+    /// True if there is no clear rollback target, so the operator must choose among earlier images. Either no image is
+    /// proven to have worked, or the last change was already a rollback.
     pub(crate) is_choice: bool,
-    /// Set if the service has not run well since an edit of more than its image.
+    /// True if the service has been unhealthy since an edit that changed more than its image.
     pub(crate) has_other_edit: bool,
-    /// Set if the service never had another image, and a plan offers the other parts that changed.
+    /// True if the service never had another image, but a rollback plan can restore other settings.
     pub(crate) offers_parts: bool,
-    /// Set if all that is wrong is the delay of an earlier hold.
+    /// True if the service's only problem is the endless update delay that an earlier canary hold left behind.
     pub(crate) ends_hold: bool,
     pub(crate) summary: Option<RollbackTargetSummary>,
 }
@@ -96,7 +95,7 @@ fn search(
         _ => None,
     };
     let has_other_edit = one.world.other_edit(service).is_some();
-    // Its plan could only try what Docker rolled back.
+    // A plan could only retry the update that Docker has rolled back.
     let would_undo =
         one.world.state(&service.id).is_trouble() && DockerRollback::of(&one.world, &group, service).is_some();
     let is_choice =
@@ -125,7 +124,7 @@ fn summary(now: Time, one: &ClusterState, service: &Service, way: &RollbackTarge
     let ago = match way.at {
         _ if let CandidateSource::Release(number) = way.source => format!("from release {number}"),
         _ if past.in_sibling => "runs on another db node".to_owned(),
-        // The task itself tells when it ended; a change only tells when its image replaced this one.
+        // An old task records when it ended. A change only records when the image was replaced.
         Some(at) if way.source == CandidateSource::OldTask => format!("ran until {} ago", age(now.since(at))),
         Some(at) => format!("replaced {} ago", age(now.since(at))),
         None => String::new(),
@@ -151,15 +150,17 @@ fn undone_parts(one: &ClusterState, service: &Service, way: &RollbackTarget) -> 
     })
 }
 
-/// Returns the rollback of the selected service; `None` if no service is selected.
+/// Returns the rollback search for the selected service, from the cache if possible. Returns `None` if no service is
+/// selected.
 pub(crate) fn selected_rollback<'a>(model: &'a Model, selection: &Selection<'_>) -> Option<Cow<'a, SelectedRollback>> {
     let (cluster, selected) = (selection.cluster, selected_service(model, selection)?);
     let known = model.rollback.as_ref().filter(|known| known.cluster == cluster && known.service == selected.2.id);
-    // The selection can move before the message that moved it is done.
+    // The selection can move before the cache is updated at the end of the message.
     Some(known.map_or_else(|| Cow::Owned(search(model, cluster, selected)), Cow::Borrowed))
 }
 
-/// Returns the rollback target of the selected service, once it is known.
+/// Returns the selected service's rollback target. Returns `None` if no target is known, or if the rollback key would
+/// roll back the root cause instead.
 pub(crate) fn target_summary(model: &Model, selection: &Selection<'_>) -> Option<RollbackTargetSummary> {
     if super::root_cause::offer(model, selection).is_some() {
         return None;
@@ -167,7 +168,7 @@ pub(crate) fn target_summary(model: &Model, selection: &Selection<'_>) -> Option
     selected_rollback(model, selection)?.summary.clone()
 }
 
-/// Returns the queries that must be answered before the target is known.
+/// Returns the queries that must be answered before the selected service's rollback target is known.
 pub(crate) fn target_queries(model: &Model) -> BTreeSet<FactQuery> {
     match &model.rollback {
         Some(SelectedRollback { search: TargetSearch::Needs(wants), .. }) => wants.clone(),
@@ -175,7 +176,7 @@ pub(crate) fn target_queries(model: &Model) -> BTreeSet<FactQuery> {
     }
 }
 
-/// Returns the service that a rollback here is about, with its cluster and its group.
+/// Returns the service that the rollback key applies to, with its cluster and group.
 pub(crate) fn selected_service<'a>(
     model: &'a Model,
     selection: &Selection<'_>,

@@ -1,4 +1,7 @@
-//! The division of the terminal. It follows the names of all clusters, so it stays when another one is shown.
+//! Divides the terminal between the cluster and node lists and the screen.
+//!
+//! The widths are based on the names in all clusters, as measured in `widest.rs`, so the layout does not shift when the
+//! operator switches clusters.
 
 use ratatui::layout::Rect;
 
@@ -7,22 +10,24 @@ use crate::action::KeyContext;
 use crate::layout::{FrameLayout, Lists, OptionalParts, Panes, to_cells};
 use crate::wrap::width;
 
-/// The least width of a screen beside the lists.
+/// The minimum width that must remain for a screen beside the cluster and node lists.
 const SCREEN: usize = 90;
-/// The least and the greatest width of the lists of clusters and nodes.
+/// The minimum and maximum width of the cluster and node lists.
 const LISTS: (usize, usize) = (22, 40);
-/// With a single cluster of at most so many nodes, the lists would be mostly empty. The header shows the nodes then.
+/// With a single cluster of at most this many nodes, the lists would be mostly empty, so the header shows the nodes
+/// instead.
 const FEW_NODES: usize = 8;
-/// What a line of these lists has besides a name: borders and a sign, and then a state if there is room.
+/// The cells that the borders and the status symbol add to a name in the cluster and node lists.
 const AROUND_NAME: usize = 6;
 const STATE: usize = " tasks fail".len();
-/// What stands beside the full name of a service: the tabs of its page.
+/// The cells that the service screen's tabs need beside the service's full name.
 const BESIDE_NAME: usize = 46;
-/// What a row of the list has besides its name, tasks and tag: borders, gaps and the state.
+/// The cells that a service row needs for borders, gaps and the state, besides its name, task count and tag.
 const BESIDE_ROW: usize = 20;
 
 impl Model {
-    /// Returns the room for the lists of clusters and nodes; `None` if no width would show them. A log needs the whole width.
+    /// Returns the widths that the cluster and node lists need, or `None` if the lists are hidden at any terminal size.
+    /// The logs screen always hides them, because logs need the full width.
     fn lists(&self) -> Option<Lists> {
         let (mut name, mut line, mut beside) = (0, 0, SCREEN);
         for (_, cluster) in self.clusters.iter() {
@@ -30,7 +35,7 @@ impl Model {
             let own = if self.clusters.count() > 1 { width(cluster.title()) } else { 0 };
             let row = widest.row_name(false) + widest.task_counts() + widest.tag + BESIDE_ROW;
             name = name.max(widest.node).max(width(cluster.title()));
-            // The state of a single cluster is in the title of its services.
+            // With a single cluster, the title of the service list shows the cluster's state.
             line = line.max(widest.node.max(own) + STATE).max(width(cluster.title()) + " x9".len());
             beside = beside.max(widest.name + own + BESIDE_NAME).max(row);
         }
@@ -44,12 +49,13 @@ impl Model {
         self.lists().map_or(0, |lists| lists.width_in(self.size))
     }
 
-    /// Returns whether the lists of clusters and nodes stand beside the screen.
+    /// True if the cluster and node lists are shown beside the screen.
     pub(crate) fn has_lists(&self) -> bool {
         self.lists_width() > 0
     }
 
-    /// Returns the width that decides which columns a table has, and how much of a name it shows.
+    /// Returns the width that decides which columns a table shows and how far names are shortened. This width never
+    /// shrinks as the terminal grows.
     pub(crate) fn assured_width(&self) -> u16 {
         self.lists().map_or(self.size.width, |lists| lists.assured_in(self.size))
     }
@@ -64,22 +70,23 @@ impl Model {
         FrameLayout::new(self.size, shown)
     }
 
-    /// Returns the area of a screen, with its borders.
+    /// Returns the area of the top screen, including its borders.
     pub(crate) fn body(&self) -> Rect {
         self.frame_layout().body
     }
 
-    /// Divides the screen for a table with so many lines of rows, and a pane that would like to have so many lines.
+    /// Divides the screen between a table with `rows` lines and a pane that wants `pane_lines` lines.
     pub(crate) fn panes(&self, rows: usize, pane_lines: usize) -> Panes {
         Panes::new(self.body(), rows, pane_lines)
     }
 
-    /// Divides the screen for a table with so many lines of rows, and a pane whose text grows and shrinks: it keeps half.
+    /// Divides the screen between a table with `rows` lines and a pane that keeps half of the height, for panes whose
+    /// text changes in length.
     pub(crate) fn halves(&self, rows: usize) -> Panes {
         self.panes(rows, usize::from(self.body().height / 2).saturating_sub(1))
     }
 
-    /// Returns the most lines of rows that a table can have above a pane that asks for nothing.
+    /// Returns the maximum number of table lines that fit above a pane of minimum height.
     pub(crate) fn page(&self) -> usize {
         self.panes(usize::MAX, 0).page()
     }

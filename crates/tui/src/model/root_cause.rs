@@ -1,4 +1,4 @@
-//! The way back that `R` offers where another service is to blame.
+//! The rollback that `R` offers when the selected service fails because of another service.
 
 use pinnace_core::diagnosis::cause::{causes, root_cause, way_before_last_deploy};
 use pinnace_core::history::TargetSearch;
@@ -12,11 +12,12 @@ use crate::model::selection::Selection;
 
 pub(crate) struct RootOffer {
     pub goal: Goal,
-    /// What is rolled back: the service to blame, or its stop.
+    /// A label for what is undone: the name of the service to blame, or `NAME's stop` if that service was stopped.
     pub name: String,
 }
 
-/// Returns the way back of the root of the selected service, or of all that fails in the selected group.
+/// Returns the goal that undoes the root cause of the selected service's failure. For a selected group, all failing
+/// services must share the same root cause.
 pub(crate) fn offer(model: &Model, selection: &Selection<'_>) -> Option<RootOffer> {
     let one = model.clusters.get(selection.cluster)?;
     let world = &one.world;

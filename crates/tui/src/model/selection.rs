@@ -1,6 +1,7 @@
-//! The selection: everything under the cursor of a screen.
+//! The selection describes what is under a screen's cursor.
 //!
-//! Code that acts on "this service" or "this image" reads it, and so works the same on every screen.
+//! Code that acts on "this service" or "this image" reads the [`Selection`], and therefore works the same on every
+//! screen.
 
 use pinnace_core::pins;
 use pinnace_core::pins::{PinDoc, PinOptions};
@@ -19,50 +20,48 @@ pub struct Selection<'a> {
     pub cluster: ClusterId,
     pub node: Option<NodeId>,
     pub group: Option<GroupKey>,
-    /// The part of the group that a plan made here covers; none if no plan can be made.
+    /// The part of the group that a plan for this selection covers, or `None` if no plan can be made.
     pub scope: Option<Scope>,
     pub service: Option<SelectedService>,
-    /// The task, by id.
+    /// The task's id.
     pub task: Option<String>,
     pub image: Option<SelectedImage<'a>>,
     pub change: Option<ChangeId>,
-    /// The reason why the selection has no more than this.
+    /// The reason to report when an action needs something that the selection does not have.
     pub(crate) missing: Unavailable,
-    /// True if a rollback here is about nodes, although a service is selected.
+    /// True if the rollback key undoes a change to nodes, even though a service is selected.
     pub(crate) rolls_back_nodes: bool,
-    /// The id of the node that would have to be activated for the service's pending tasks.
+    /// The node that must be activated before the service's pending tasks can be scheduled.
     pub(crate) lacking_node: Option<NodeId>,
     pub(crate) replicas: SelectedReplicas,
-    /// What a permanent fix is made from, or why there is none.
+    /// The source of the permanent fix, or the reason why this selection has no fix.
     pub(crate) fix: Result<FixSource<'a>, Unavailable>,
 }
 
 /// The service under the cursor, which may no longer exist.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct SelectedService {
-    /// The id; none once the service no longer exists.
+    /// `None` if the service no longer exists.
     pub id: Option<ServiceId>,
-    /// The name, also when the service no longer exists.
+    /// The service's name, which is known even if the service no longer exists.
     pub name: String,
-    /// The member name within the group; none if unknown.
+    /// The service's short name within its group, if known.
     pub member: Option<String>,
 }
 
-/// The image under the cursor.
 #[derive(Clone, Debug)]
 pub struct SelectedImage<'a> {
-    /// The reference, as written.
+    /// The image reference, as written.
     pub text: String,
-    /// The id of the service that the image is for, if known.
+    /// The service that the image is meant for, if known.
     pub service: Option<ServiceId>,
-    /// The pins that may name the base image and the contract.
+    /// The pins in which to look up the image's base image and contract.
     pub pins: PinDocRevision<'a>,
 }
 
-/// The source of the pins for a selected image; they are read only when its rules are requested.
+/// Which version of the pins applies to a selected image. The pins are parsed only when the image's rules are needed.
 #[derive(Clone, Copy, Debug)]
 pub enum PinDocRevision<'a> {
-    /// No pins.
     None,
     InForce,
     Edited(&'a PinDoc),
@@ -70,7 +69,8 @@ pub enum PinDocRevision<'a> {
 }
 
 impl<'a> Selection<'a> {
-    /// Starts a selection in a cluster; `missing` is the reason given for each part that is not added.
+    /// Creates an empty selection in a cluster. `missing` is the reason to report when an action needs something that
+    /// was not added.
     pub(crate) fn new(cluster: ClusterId, missing: Unavailable) -> Self {
         Self {
             cluster,
@@ -89,19 +89,17 @@ impl<'a> Selection<'a> {
         }
     }
 
-    /// Adds a group.
     pub(crate) fn with_group(mut self, group: &GroupKey) -> Self {
         self.group = Some(group.clone());
         self
     }
 
-    /// Adds the part of the group that a plan covers.
     pub(crate) fn with_scope(mut self, scope: Scope) -> Self {
         self.scope = Some(scope);
         self
     }
 
-    /// Adds a service by its id, and by its name if it no longer exists.
+    /// Selects a service. `name` is used only if the service no longer exists.
     pub(crate) fn with_service(mut self, one: &ClusterState, id: &ServiceId, name: &str) -> Self {
         let service = one.world.services.get(id);
         self.service = Some(SelectedService {
@@ -112,7 +110,7 @@ impl<'a> Selection<'a> {
         self
     }
 
-    /// Adds the service of a step, if it has one.
+    /// Selects the service of a plan step, if the step has a service.
     pub(crate) fn with_step(self, one: &ClusterState, step: &Step) -> Self {
         match step.service() {
             Some(of) => self.with_service(one, of.id, &step.name),
@@ -120,7 +118,7 @@ impl<'a> Selection<'a> {
         }
     }
 
-    /// Adds the current image of a live service.
+    /// Selects the image that a service currently has.
     pub(crate) fn with_image_of(mut self, service: Option<&Service>) -> Self {
         self.image = service.map(|service| SelectedImage {
             text: service.image().to_owned(),
@@ -130,7 +128,7 @@ impl<'a> Selection<'a> {
         self
     }
 
-    /// Adds the image that a step of a plan brings.
+    /// Selects the image that a plan step would deploy.
     pub(crate) fn with_image_after(mut self, plan: &'a Plan, step: &Step) -> Self {
         let image = |of: StepService<'_>| SelectedImage {
             text: of.to.image.clone(),
@@ -145,29 +143,31 @@ impl<'a> Selection<'a> {
         self.group.as_ref().ok_or_else(|| self.missing.clone())
     }
 
-    /// Returns the service, also when it no longer exists.
+    /// Returns the selected service, even if it no longer exists.
     pub fn service(&self) -> Result<&SelectedService, Unavailable> {
         self.service.as_ref().ok_or_else(|| self.missing.clone())
     }
 
-    /// Returns the id of the service.
+    /// Returns the id of the selected service.
     ///
     /// # Errors
-    /// Returns the reason why none is selected, or that the service no longer exists.
+    ///
+    /// Fails if no service is selected, or if the service no longer exists.
     pub fn service_id(&self) -> Result<&ServiceId, Unavailable> {
         self.service()?.id.as_ref().ok_or(Unavailable::Gone)
     }
 
-    /// Returns the group and the part of it that a plan made here covers.
+    /// Returns the group and scope that a plan for this selection covers.
     pub(crate) fn planned(&self) -> Result<(GroupKey, Scope), Unavailable> {
         let group = self.group()?.clone();
         Ok((group, self.scope.clone().ok_or(Unavailable::NotHere)?))
     }
 
-    /// Returns the image, parsed.
+    /// Parses the selected image's reference.
     ///
     /// # Errors
-    /// Returns the reason why none is selected, or the error in its reference.
+    ///
+    /// Fails if no image is selected, or if the reference is invalid.
     pub(crate) fn image_ref(&self) -> Result<ImageRef, Unavailable> {
         let is_gone = self.service.as_ref().is_some_and(|service| service.id.is_none());
         let missing = || if is_gone { Unavailable::Gone } else { self.missing.clone() };
@@ -176,7 +176,7 @@ impl<'a> Selection<'a> {
             .map_err(|error| Unavailable::Obstacle(format!("`{text}` is not an image reference: {error}")))
     }
 
-    /// Returns the base image and the contract that the pins name for the image.
+    /// Returns the base image and the contract that the pins specify for the selected image.
     pub fn rules(&self, world: &World) -> PinOptions {
         let Some(image) = &self.image else { return PinOptions::default() };
         let Some(service) = image.service.as_ref().and_then(|id| world.services.get(id)) else {
@@ -198,21 +198,21 @@ impl<'a> Selection<'a> {
     }
 }
 
-/// The number of replicas that the keys for scaling start from.
+/// The replica count that the scaling keys start from.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum SelectedReplicas {
-    /// The number in the service's spec.
+    /// The count in the service's spec.
     Present,
-    /// The number in the plan that is shown, if it has one for the service.
+    /// The count in the displayed plan, if the plan has a count for the service.
     Planned(Option<u64>),
-    /// None: a plan is shown that is about something else.
+    /// Scaling is unavailable, because the displayed plan is not a scaling plan.
     Fixed,
 }
 
-/// What a permanent fix is made from.
+/// The pins or the plan from which a permanent fix is generated.
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum FixSource<'a> {
-    /// The pins in force of the selected group.
+    /// The selected group's current pins.
     InForce,
     Edited {
         doc: &'a PinDoc,

@@ -1,4 +1,4 @@
-//! The settings of a service and the names in its spec, in the words of the console.
+//! Formats a service's settings for display: mode, placement, update policy, ports, mounts, labels and more.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -14,13 +14,13 @@ use pinnace_core::world::World;
 pub enum ServiceSettingLine {
     /// The heading of a section.
     Title(&'static str),
-    /// A name and a value.
+    /// A setting's name and value.
     Pair(String, String),
     /// A warning about the update policy.
     Danger(String),
 }
 
-/// Lists a service's settings: its tasks, its update policy, the names in its spec, and its labels.
+/// Builds the lines of the settings tab, with sections for tasks, updates, containers and labels.
 pub fn settings(world: &World, service: &Service) -> Vec<ServiceSettingLine> {
     let pair = |name: &str, value: String| ServiceSettingLine::Pair(name.to_owned(), value);
     let mode = match &service.mode {
@@ -91,7 +91,7 @@ fn policy_values(service: &Service) -> [(&'static str, String); 4] {
     ]
 }
 
-/// Lists the dangers in a service's update policy.
+/// Returns warnings about a service's update policy, such as an update that stops all tasks at once.
 pub(crate) fn dangers(service: &Service) -> Vec<String> {
     let policy = &service.policy;
     let many = match service.mode {
@@ -124,7 +124,8 @@ fn seconds(duration: Duration) -> String {
     }
 }
 
-/// Lists the names in a service's spec by their kind, without the kinds that it does not have.
+/// Lists a service's ports, mounts, networks, secrets, configs and environment variable names, grouped by kind. Empty
+/// kinds are omitted.
 pub(crate) fn spec_names(world: &World, service: &Service) -> Vec<(&'static str, Vec<String>)> {
     let names = &service.names;
     let network = |id: &str| match world.network_name(id) {
@@ -146,7 +147,7 @@ pub(crate) fn spec_names(world: &World, service: &Service) -> Vec<(&'static str,
     all.into_iter().filter(|(_, names)| !names.is_empty()).collect()
 }
 
-/// Returns the queries for the names of a service's networks, which its spec names by id.
+/// Returns the queries for a service's unknown network names. The spec refers to networks only by id.
 pub(crate) fn network_queries(world: &World, service: &Service) -> BTreeSet<FactQuery> {
     let unread = service.names.networks.iter().filter(|id| world.network_name(id).is_none());
     unread.map(|id| FactQuery::Network(id.to_owned())).collect()

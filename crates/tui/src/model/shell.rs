@@ -1,4 +1,4 @@
-//! The command for a shell in a task.
+//! Builds the command that opens a shell in a task's container.
 
 use pinnace_core::diagnosis::health_check::shell_command;
 use pinnace_core::swarm::{Task, TaskState};
@@ -8,18 +8,19 @@ use crate::model::clusters::ClusterId;
 use crate::model::selection::Selection;
 use crate::model::unavailable::Unavailable;
 
-/// Returns its words; `None` unless the task runs.
+/// Returns the command line that opens a shell in a task, or `None` if the task is not running.
 pub(crate) fn command(model: &Model, cluster: ClusterId, task: &Task) -> Option<Vec<String>> {
     let one = &model.clusters[cluster];
     shell_command(&one.world, task, &one.endpoint, model.config.settings.shell_host())
 }
 
-/// Returns them for the selected task, else for a task of the selected service: on the connected node, if one runs there.
+/// Returns the command line that opens a shell in the selected task, or else in a task of the selected service. A task
+/// on the connected node is preferred.
 pub(crate) fn of_selection(model: &Model, selection: &Selection<'_>) -> Result<Vec<String>, Unavailable> {
     if model.guard(selection.cluster).read_only().is_some() {
         return Err(Unavailable::ReadOnly);
     }
-    // The names of its nodes may be those of real machines.
+    // The demo's node names could match real machines.
     if model.tour.is_some() {
         return Err(Unavailable::Obstacle("the demo has no real containers to open a shell in".to_owned()));
     }

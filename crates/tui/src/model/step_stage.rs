@@ -1,4 +1,4 @@
-//! The stages of a step, as its row names them. The executor has more phases, and may repeat some of them.
+//! The simplified stages that a step's row shows. The executor has more phases, and may repeat some of them.
 
 use pinnace_core::change::{StepPhase, StepProgress, TaskLine, Wait, replaced_tasks};
 use pinnace_core::plan::{GateWait, Step, StepState};
@@ -10,7 +10,7 @@ pub enum StepStage {
     #[default]
     Waiting,
     Restarting,
-    /// The new tasks run, and have yet to prove that they work.
+    /// The new tasks are running, and are being watched for failures.
     Watching,
     Done,
 }

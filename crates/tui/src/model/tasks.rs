@@ -1,4 +1,4 @@
-//! The tasks of a service: their order and their hosts.
+//! Helpers for listing tasks: their display order, their hosts, and whether they failed or ended.
 
 use std::sync::Arc;
 
@@ -7,7 +7,8 @@ use pinnace_core::swarm::{Task, TaskState};
 use pinnace_core::text::sanitize::clean;
 use pinnace_core::world::World;
 
-/// Returns the places of a service's tasks in the world's list: by slot, or by node for a global service, and the newest first.
+/// Returns the indexes of a service's tasks in display order: by slot, or by node for a global service, and then with
+/// the newest first.
 pub(crate) fn order(world: &World, service: &ServiceId) -> Arc<[usize]> {
     let tasks = world.tasks(service);
     let mut order: Vec<usize> = (0..tasks.len()).collect();
@@ -26,18 +27,18 @@ pub fn place(world: &World, task: &Task) -> (u64, Option<String>) {
     }
 }
 
-/// Returns the host name of a task's node, or the node's id if the node is unknown; empty without a node.
+/// Returns the host name of a task's node, or the node's id if the node is unknown. Empty if the task has no node.
 pub fn host(world: &World, task: &Task) -> String {
     let Some(id) = &task.node else { return String::new() };
     world.nodes.get(id).map_or_else(|| clean(id), |node| clean(&node.hostname))
 }
 
-/// Returns whether a task failed, or should run and reports an error.
+/// True if a task has failed, or should be running but reports an error.
 pub(crate) fn is_bad(task: &Task) -> bool {
     task.state.is_failure() || (!task.error.is_empty() && task.desired == TaskState::Running)
 }
 
-/// Returns whether a task has ended, or is to end.
+/// True if a task has ended, or Docker wants it to stop.
 pub(crate) fn is_past(task: &Task) -> bool {
     task.state.is_over() || task.desired > TaskState::Complete
 }

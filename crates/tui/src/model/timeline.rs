@@ -1,22 +1,21 @@
-//! The part of the history that a list shows.
+//! Selects the history entries to list for a cluster, a group or a service.
 
 use pinnace_core::history::{HistoryEntry, history_entries, incident_entries};
 use pinnace_core::plan::Scope;
 use pinnace_core::swarm::GroupKey;
 use pinnace_core::world::World;
 
-/// The range of changes to list.
+/// The part of the history to list.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum HistoryScope {
-    /// All that happened in the cluster: changes, but also services in trouble and registries that did not answer.
+    /// Everything that happened in the cluster, including changes, failing services and unreachable registries.
     All,
-    /// The changes of a group.
     Group(GroupKey),
-    /// The changes of a group that edited this service, by name.
+    /// The changes of a group that affected the named service.
     Service(GroupKey, String),
 }
 
-/// Returns the changes and events of a span, newest first.
+/// Returns the changes and events within a scope, the newest first.
 pub fn entries<'a>(world: &'a World, span: &HistoryScope) -> Vec<HistoryEntry<'a>> {
     match span {
         HistoryScope::All => incident_entries(world, None),

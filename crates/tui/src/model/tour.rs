@@ -1,22 +1,20 @@
-//! The steps of the tour through the demo, and those that are done.
+//! The steps of the demo's guided tour, and the operator's progress through them.
 
 use std::collections::BTreeSet;
 
-/// One lesson of the tour, done by a key or an event.
+/// One lesson of the demo's guided tour.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum TourStep {
     /// Reading the log of the failing service.
     Logs,
-    /// Making a plan.
+    /// Opening a plan.
     Plan,
-    /// Applying the plan.
     Apply,
     /// Watching the change until it ends.
     Watch,
 }
 
 impl TourStep {
-    /// All steps, in order.
     pub const ALL: [Self; 4] = [Self::Logs, Self::Plan, Self::Apply, Self::Watch];
 
     pub(crate) fn describe(self) -> &'static str {
@@ -38,7 +36,7 @@ pub struct Tour {
 }
 
 impl Tour {
-    /// Returns the step after the furthest one that is done; none at the end.
+    /// Returns the step after the furthest completed step, or `None` when the tour is finished.
     pub fn next(&self) -> Option<TourStep> {
         let at = self.done.last().map_or(0, |last| TourStep::ALL.iter().position(|step| step == last).unwrap_or(0) + 1);
         TourStep::ALL.get(at).copied()

@@ -1,90 +1,86 @@
-//! The reasons why an action is not possible now. The footer dims such an action, and its key shows the reason.
+//! The reasons why an action can be unavailable. The footer hides or dims such an action, and pressing its key shows
+//! the reason.
 
 use crate::action::Action;
 
-/// The reason why an action is not possible now.
+/// Why an action is currently unavailable. `Display` gives the message for the operator.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Unavailable {
-    /// No service under the cursor.
     NoService,
-    /// No node under the cursor.
     NoNode,
-    /// No row under the cursor.
     NoRow,
     NoFilter,
-    /// No problem to show or to jump to.
+    /// There is no problem to show or to jump to.
     NothingWrong,
-    /// No foldable row under the cursor.
     NothingToFold,
-    /// A service or group that no longer exists, and so has neither tasks nor logs.
+    /// The selected service or group no longer exists, so it has no tasks or logs.
     Gone,
-    /// Marks on services or nodes that no longer exist.
+    /// The marked services or nodes no longer exist.
     MarksGone,
-    /// No known earlier image that ran well.
+    /// No earlier image is known to have worked.
     NoRollbackTarget,
-    /// A rollback that was already made and still stands, with the name of its change.
+    /// The service was already rolled back by the named change, and that rollback is still in effect.
     AlreadyRolledBack(String),
-    /// An action that this screen does not have.
+    /// The current screen does not support the action.
     NotHere,
-    /// Data that is still being read.
+    /// The data that the action needs is still loading.
     Reading,
-    /// Pin text that equals the pins in force.
+    /// The edited pins are the same as the current pins.
     NotEdited,
     NothingNewer,
     NoOwnPin,
     NoSameRepository,
-    /// No pinned image here.
+    /// The selection has no pinned image to make permanent.
     NoPins,
-    /// No image at the text cursor.
+    /// The text cursor is not on an image.
     NoImage,
-    /// Another obstacle, as a message: what blocks the plan, or why an image reference is invalid.
+    /// Any other reason, as a message, such as what blocks the plan or why an image reference is invalid.
     Obstacle(String),
-    /// No drift: what runs matches the pins in force, or there is no pin.
+    /// The running images match their pins, or nothing is pinned.
     NoDrift,
-    /// The image that the service already has.
+    /// The service already has the chosen image.
     RunsIt,
-    /// A plan without warnings.
+    /// The plan has no warnings to acknowledge.
     NoWarnings,
-    /// A plan without steps that roll back to an image that no registry confirms.
+    /// No step of the plan rolls back to an image that the registry cannot verify.
     AllVerified,
-    /// A plan without anything that the action applies to.
+    /// The plan has no step that the action applies to.
     NothingPlanned,
-    /// A plan that is not a redeploy.
+    /// The action is only available in a restart plan.
     NoRedeploy,
     NotPaused,
-    /// A plan that does not set the number of replicas.
+    /// The displayed plan does not change replica counts.
     NoScaling,
-    /// A plan or a question that the operator had no time to read.
+    /// The plan or question appeared too recently for the operator to have read it.
     ShownJustNow,
-    /// An incomplete or stale plan.
+    /// The plan is incomplete or out of date.
     Stale,
-    /// A read-only cluster or console.
+    /// The cluster or the whole console is read-only.
     ReadOnly,
-    /// A change that is not finished.
+    /// The action must wait until an unfinished change has ended.
     Unfinished,
-    /// A change that has not begun yet.
+    /// The change has not started yet.
     Starting,
-    /// A change that has ended.
+    /// The change has already ended.
     Ended,
-    /// A change that ended without success.
+    /// The change ended without success.
     NotDone,
-    /// A change that this console does not carry out.
+    /// The change is not running in this console.
     ForeignChange,
-    /// A change that waits for the operator's answer.
+    /// The change is waiting for the operator's answer.
     Asking,
-    /// A change that does not wait for an answer.
+    /// The change is not waiting for an answer.
     NotAsking,
-    /// A change that is already rolling back.
+    /// The change is already being rolled back.
     RollingBack,
-    /// No search in this log.
     NoSearch,
-    /// No line that matches the search.
+    /// No log line matches the search.
     NoMatch,
-    /// No other task in the slot, or none that has ended.
+    /// The slot has no other task, or no task has ended.
     NoOtherTask,
-    /// No tour; only the demo has one.
+    /// Only the demo has a tour.
     NoTour,
-    /// No closed screen that can be opened again.
+    /// There is no closed screen to reopen.
     NothingClosed,
 }
 
@@ -141,7 +137,7 @@ impl std::fmt::Display for Unavailable {
 }
 
 impl Unavailable {
-    /// Returns the actions that help.
+    /// Returns the actions to suggest to the operator instead of the unavailable one.
     pub(crate) fn remedies(&self) -> &'static [Action] {
         match self {
             Self::NoRollbackTarget | Self::AlreadyRolledBack(_) => &[Action::PickImage, Action::Pins],

@@ -1,4 +1,7 @@
-//! The widest names of a cluster. They and the size of the terminal decide the layout; no state does.
+//! Measures the widest names in a cluster as observations arrive.
+//!
+//! A column whose texts change gets its width from these measurements in advance, and `room.rs` divides the terminal by
+//! them too. The layout therefore depends only on names and the terminal's size, never on a service's state.
 
 use std::collections::BTreeSet;
 
@@ -10,48 +13,52 @@ use pinnace_core::world::{Observation, World};
 use crate::distinct::SharedEnds;
 use crate::wrap::width;
 
-/// The cells that a longer tag finds free: `1.9` becomes `1.10`.
+/// Spare cells in a tag column, so that a slightly longer tag still fits, as when `1.9` becomes `1.10`.
 pub(crate) const HEADROOM: usize = 2;
-/// The longest host name that keeps the prefix which all nodes share.
+/// If any host name without its domain is longer than this, node labels drop the prefix that all nodes share.
 const SHORT_HOST: usize = 14;
-/// The fold and the sign before a name.
+/// The cells in front of a row's name, for the fold marker and the status symbol.
 const SIGNS: usize = 4;
 
-/// Widths in cells. Those of services only grow, so that no column goes back and forth with deploys.
+/// The widths of a cluster's longest names, in cells. Widths that depend on services never shrink, so that deploys do
+/// not shift columns back and forth.
 #[derive(Clone, Debug, Default)]
 pub struct WidestTexts {
-    /// The full name of a service.
+    /// The width of the longest full service name.
     pub name: usize,
-    /// The name of a service within its group, and that of a group.
+    /// The width of the longest service name without its group's prefix.
     pub member: usize,
     pub group: usize,
-    /// The name of a group with its kind.
+    /// The width of the longest group heading, which is the group's name and kind.
     heading: usize,
-    /// The name of a database's member, alone and with that of the database. Its node follows it.
+    /// The width of the longest name of a database member, without the node that follows it. `flat_instance` also
+    /// includes the database's name.
     instance: usize,
     flat_instance: usize,
     flat_name: usize,
     pub tag: usize,
-    /// A tag with the name of its repository, where that says something.
+    /// The width of the longest tag, including the repository's name where the row shows it.
     pub named_tag: usize,
     pub ports: usize,
-    /// The most tasks that a group should run.
+    /// The largest desired task count of any group.
     tasks: u64,
-    /// The full host name of a node, and its [label](Self::node_label).
+    /// The width of the longest full host name. `node` is the width of the longest [label](Self::node_label).
     pub host: usize,
     pub node: usize,
     hosts: SharedEnds,
     drops_prefix: bool,
 }
 
-/// Names an image in the row of a service. A repository that repeats the name of the service, or is that of a database, is left out.
+/// Formats an image for a service's row. The repository's name is omitted if `is_named` is false, as for databases, or
+/// if it repeats the service's name.
 pub(crate) fn image_label(image: &str, service: &str, is_named: bool) -> String {
     let label = |parsed: ImageRef| parsed.short(is_named && !service.ends_with(parsed.name()));
     ImageRef::parse(image).map_or_else(|_| image.to_owned(), label)
 }
 
 impl WidestTexts {
-    /// Measures what an observation has that the world does not know in this version yet.
+    /// Updates the widths from an observation. Call this before applying the observation, because service versions that
+    /// `world` already knows are skipped.
     pub(crate) fn see(&mut self, world: &World, seen: &Observation) {
         match seen {
             Observation::Services(services) | Observation::SomeServices(services) => {
@@ -90,7 +97,7 @@ impl WidestTexts {
             grow(&mut self.instance, width(&member));
             grow(&mut self.flat_instance, flat);
         }
-        // Old tasks may still serve.
+        // Include the previous image, because old tasks may still be running it.
         for image in service.previous.iter().map(|previous| previous.image.as_str()).chain([service.image()]) {
             grow(&mut self.tag, width(&image_label(image, &service.name, false)));
             grow(&mut self.named_tag, width(&image_label(image, &service.name, !is_instance)));
@@ -98,36 +105,37 @@ impl WidestTexts {
         grow(&mut self.ports, width(&service.describe_ports(&[])));
     }
 
-    /// Counts the tasks of groups that have changed.
+    /// Updates the largest task count from the groups that have changed.
     pub(crate) fn count_tasks(&mut self, world: &World, groups: &BTreeSet<GroupKey>) {
         let desired =
             |group| world.member_ids(group).iter().filter_map(|id| world.health(id)).map(|it| it.desired).sum();
         self.tasks = groups.iter().map(desired).fold(self.tasks, u64::max);
     }
 
-    /// Returns the width of the first column of the list of services.
+    /// Returns the width of the service list's first column.
     pub(crate) fn row_name(&self, is_flat: bool) -> usize {
         let (name, instance) =
             if is_flat { (self.flat_name, self.flat_instance) } else { (self.member, self.instance) };
         SIGNS + name.max(self.heading).max(if instance > 0 { instance + 1 + self.node } else { 0 })
     }
 
-    /// Returns the width of a service's full name, or of a database's with that of its member.
+    /// Returns the width of the longest service label: a full service name, or a database's name with a member's name.
     pub(crate) fn label(&self) -> usize {
         self.flat_name
     }
 
-    /// Returns the cells for the node behind the name of a database's member; 0 without databases.
+    /// Returns the extra cells needed to show the node after a database member's label, or 0 if there are no databases.
     pub(crate) fn host_of_instance(&self) -> usize {
         if self.instance > 0 { (self.flat_instance + 1 + self.node).saturating_sub(self.flat_name) } else { 0 }
     }
 
-    /// Returns the width of `running/desired`.
+    /// Returns the width of the `running/desired` column.
     pub(crate) fn task_counts(&self) -> usize {
         2 * self.tasks.max(10).to_string().len() + 1
     }
 
-    /// Names a node beside others, without the domain that all share. Long names also lose the prefix that all share.
+    /// Shortens a host name by removing the domain that all nodes share. If the names are long, their shared prefix is
+    /// removed too.
     pub(crate) fn node_label(&self, host: &str) -> String {
         let name = self.hosts.without_domain(host);
         clean(&if self.drops_prefix { self.hosts.without_prefix(name) } else { name.to_owned() })

@@ -35,18 +35,18 @@ use crate::widgets::table::Table;
 use crate::widgets::{chart, frame};
 use crate::wrap::left;
 
-/// The least and the most lines that the pane keeps above a chart, unless its text needs more.
+/// The minimum and maximum number of lines reserved for the pane above a chart. A pane with more text gets more lines.
 const PANE_LINES: (usize, usize) = (5, 10);
-/// The time axis, one service, and the line that names the others.
+/// The minimum height of a chart: the time axis, one service, and a line for the remaining services.
 const LEAST_CHART_LINES: usize = 3;
 
-/// How many lines the parts of a page ask for.
+/// The heights that the parts of the change page would like to have, in lines.
 #[derive(Clone, Copy)]
 pub(crate) struct WantedLines {
     pub table: usize,
-    /// The text that an operator has to read before deciding. The table gives way to it.
+    /// The lines that the operator must read before deciding. The table shrinks to make room for them.
     pub urgent: usize,
-    /// All the text of the pane. The chart gives way to it.
+    /// The lines of the pane's full text. The chart shrinks to make room for them.
     pub pane: usize,
     pub has_summary: bool,
     pub has_chart: bool,
@@ -63,7 +63,7 @@ impl ChangePage {
         let summary_lines = if wanted.has_summary { PlanSummary::LINES } else { 0 };
         let least_below = usize::from(model.body().height) * 2 / 5;
         let mut panes = model.panes(wanted.table.max(1) + summary_lines, wanted.urgent.max(least_below));
-        // In a very low terminal, the table still keeps its heading and the selected row.
+        // In a very short terminal, the table still keeps its heading and the selected row.
         let summary = panes.table.take_bottom(to_cells(summary_lines).min(panes.table.height.saturating_sub(2)));
 
         let for_pane = (panes.pane_lines() / 3).clamp(PANE_LINES.0, PANE_LINES.1).max(wanted.pane);
@@ -95,7 +95,7 @@ impl ChangePage {
         frame::text(frame, model, &self.panes, pane);
     }
 
-    /// Draws the chart of a group, if there is room. The services of the plans come first.
+    /// Draws a group's activity chart if there is room. The services that the plans change are listed first.
     pub(crate) fn view_chart(
         &self,
         frame: &mut Frame<'_>,
@@ -119,7 +119,8 @@ impl ChangePage {
     }
 }
 
-/// Returns the group whose chart goes with a plan. For a node, that is the group with the most tasks that move.
+/// Returns the group whose chart is shown with a plan. For a plan that changes nodes, this is the group with the most
+/// affected tasks.
 pub(crate) fn charted_group(world: &World, plan: &Plan) -> Option<GroupKey> {
     if plan.group.kind != GroupKind::Nodes {
         return (!world.member_ids(&plan.group).is_empty()).then(|| plan.group.clone());

@@ -1,4 +1,4 @@
-//! The activity chart of a stack, as lines of a pane or a screen.
+//! Renders a stack's activity chart as the lines of a pane.
 
 use pinnace_core::report::chart::{Chart, ChartLine};
 use pinnace_core::report::inspect::LineTone;
@@ -9,7 +9,7 @@ use crate::widgets::pane::Pane;
 use crate::widgets::styled_text::{StyledText, styled, text_width};
 use crate::wrap::{end, width};
 
-/// The lines that the events keep in a small pane, if there are so many.
+/// The number of lines reserved for events in a small pane, if there are that many events.
 const LEAST_EVENTS: usize = 3;
 
 pub(crate) fn role(tone: LineTone) -> StyleRole {
@@ -26,7 +26,7 @@ fn with_roles(line: ChartLine) -> StyledText {
     line.into_iter().map(|(tone, text)| (role(tone), text)).collect()
 }
 
-/// Says how the stack is doing. Until its logs are read, only failures are news.
+/// Returns the one-line status of a stack. A healthy status is shown only after the stack's logs have been read.
 pub(crate) fn headline(model: &Model, chart: &Chart) -> StyledText {
     match chart.headline(model.offset) {
         (LineTone::Good, _) if !chart.is_read => styled(StyleRole::Dim, "logs not checked yet"),
@@ -34,9 +34,10 @@ pub(crate) fn headline(model: &Model, chart: &Chart) -> StyledText {
     }
 }
 
-/// Adds the chart in at most so many lines, with one line for each event. The events leave room for `least_rows` services.
+/// Adds the chart to a pane in at most `lines` lines, with one line per event. The events leave room for at least
+/// `least_rows` services.
 pub(crate) fn add_brief(pane: &mut Pane<'_>, model: &Model, chart: &Chart, lines: usize, least_rows: usize) {
-    // The grid also has an axis, and a line for the services that are not shown.
+    // The grid also needs an axis, and a line for the services that are not shown.
     let for_events = chart.events.len().min(LEAST_EVENTS).min(lines / 3).min(lines.saturating_sub(least_rows + 2));
     let grid = chart.grid(pane.room, lines - for_events, model.offset);
     let mut left = lines.saturating_sub(grid.len());
@@ -50,7 +51,7 @@ pub(crate) fn add_brief(pane: &mut Pane<'_>, model: &Model, chart: &Chart, lines
     for event in chart.event_lines(left, model.offset) {
         let mut line = with_roles(event.lead);
         let room = pane.room.saturating_sub(text_width(&line));
-        // The message matters more than its place.
+        // The message matters more than where it occurred.
         let place = if event.place.is_empty() || width(&event.place) > room / 2 {
             String::new()
         } else {

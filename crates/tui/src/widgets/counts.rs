@@ -1,4 +1,4 @@
-//! The state of a whole cluster in numbers.
+//! Summarizes the state of a whole cluster, for titles, the header and the cluster list.
 
 use pinnace_core::diagnosis::cause::causes;
 use pinnace_core::journal::ChangeEntry;
@@ -13,7 +13,7 @@ use crate::model::changes::runs_unattended;
 use crate::model::clusters::{ClusterId, ClusterState};
 use crate::widgets::symbols;
 
-/// The state of the whole cluster in numbers, the most important first.
+/// A summary of a cluster's state, as phrases such as `1 node down`, the most important first.
 pub(crate) struct ClusterCounts {
     parts: Vec<String>,
 
@@ -25,14 +25,14 @@ impl ClusterCounts {
         Self { parts: vec![text], role }
     }
 
-    /// Returns all parts on one line.
+    /// Joins the summary's phrases into one line.
     pub(crate) fn text(&self) -> String {
         self.parts.join(" · ")
     }
 }
 
-/// Counts a cluster's services in trouble, nodes that are down, services that are updating or not known, and unfinished
-/// changes. Only a cluster with none of them is healthy.
+/// Summarizes a cluster by counting failing services, nodes that are down, updating or unknown services, and unfinished
+/// changes. A cluster is called healthy only if it has none of these.
 pub(crate) fn counts(model: &Model, cluster: ClusterId) -> ClusterCounts {
     let world = &model.clusters[cluster].world;
     if !world.is_painted() {
@@ -113,11 +113,11 @@ pub(crate) fn counts(model: &Model, cluster: ClusterId) -> ClusterCounts {
     counts
 }
 
-/// Counts the changes that other consoles carry out, and the unfinished ones that nobody does.
+/// Returns two counts: the changes that are running elsewhere, and the unfinished changes that need attention.
 fn unfinished(model: &Model, cluster: ClusterId) -> (usize, usize) {
     let world = &model.clusters[cluster].world;
-    // The journal's ticket can be read before this console hears that it has claimed it, and after it has ended the change. Two
-    // clusters can be one swarm.
+    // The journal can show a change as open before this console learns of its own claim, and after the console has
+    // ended the change. Check all clusters, because two of them can be the same swarm.
     let own = |entry: &ChangeEntry| {
         let mut all =
             model.clusters.iter().flat_map(|(id, one)| one.local_changes.iter().map(move |local| (id, local)));
@@ -133,12 +133,12 @@ fn unfinished(model: &Model, cluster: ClusterId) -> (usize, usize) {
     (elsewhere.len(), unfinished.len())
 }
 
-/// The state of a cluster beside its name.
+/// The status shown beside a cluster's name.
 pub(crate) struct ClusterSign {
     pub condition: Condition,
-    /// The number of services that have that condition; 0 if it is about the cluster as a whole.
+    /// The number of services in this condition, or 0 if the condition applies to the whole cluster.
     pub count: usize,
-    /// A word or two; empty if all is well.
+    /// A short description, such as `node down`. Empty if the cluster is healthy or still loading.
     pub words: String,
 }
 
@@ -164,12 +164,12 @@ impl ClusterSign {
         }
     }
 
-    /// Returns the sign with its words.
+    /// Returns the status symbol and its description, such as `✖ 3 issues`.
     pub(crate) fn text(&self) -> (StyleRole, String) {
         (symbols::role(self.condition), format!("{} {}", self.condition.sign(), self.words).trim_end().to_owned())
     }
 
-    /// Returns the same with a bare number for the services.
+    /// Returns a compact status, such as `✖3`. A status without a service count keeps its description.
     pub(crate) fn brief(&self) -> (StyleRole, String) {
         let (role, text) = self.text();
         (role, if self.count > 0 { format!("{}{}", self.condition.sign(), self.count) } else { text })

@@ -1,18 +1,18 @@
-//! The editor behind every input. It takes actions, so that keymaps apply; the text area's own keys and drawing are not used.
+//! The text editor behind every input. It is driven by actions, so that keymaps apply. The underlying text area's own
+//! key handling and drawing are not used.
 
 use pinnace_core::text::sanitize;
 use tui_textarea::{CursorMove, TextArea};
 
 use crate::action::Action;
 
-/// The most edits that can be undone.
+/// The maximum number of edits that can be undone.
 const UNDOS: usize = 1000;
 
 /// A text with a cursor and an undo history.
 #[derive(Clone, Debug, Default)]
 pub struct Editor {
     area: TextArea<'static>,
-    /// Counts the edits.
     edits: u64,
 }
 
@@ -24,12 +24,11 @@ impl Editor {
         Self { area, edits: 0 }
     }
 
-    /// Returns the whole text.
     pub fn text(&self) -> String {
         self.area.lines().join("\n")
     }
 
-    /// Returns whether the whole text is this one.
+    /// True if the editor's text equals `text`. Unlike a comparison with `text()`, this does not allocate.
     pub(crate) fn is(&self, text: &str) -> bool {
         self.size() == text.len() && self.lines().iter().map(String::as_str).eq(text.split('\n'))
     }
@@ -44,7 +43,7 @@ impl Editor {
         self.lines().iter().map(|line| line.len() + 1).sum::<usize>() - 1
     }
 
-    /// Returns the lines of the text, at least one.
+    /// Returns the lines of the text. There is always at least one line.
     pub fn lines(&self) -> &[String] {
         self.area.lines()
     }
@@ -66,7 +65,7 @@ impl Editor {
         self.area.move_cursor(CursorMove::Jump(cell(line), cell(column)));
     }
 
-    /// Selects characters of the cursor's line: what is typed next replaces them.
+    /// Selects a range of characters in the cursor's line, so that typing replaces them.
     pub(crate) fn select(&mut self, characters: &std::ops::Range<usize>) {
         let line = self.cursor().0;
         self.jump(line, characters.start);
@@ -74,7 +73,7 @@ impl Editor {
         self.move_to(line, characters.end);
     }
 
-    /// Returns the selected characters of the cursor's line; empty if there are none.
+    /// Returns the range of selected characters in the cursor's line, which is empty if nothing is selected.
     pub(crate) fn selected(&self) -> std::ops::Range<usize> {
         self.area.selection_range().map_or(0..0, |((_, from), (_, to))| from..to)
     }
@@ -86,7 +85,8 @@ impl Editor {
         self.edits += 1;
     }
 
-    /// Replaces the text by one that differs in other lines than the cursor's; the cursor stays in its line, which may move.
+    /// Replaces the whole text with a version in which the cursor's line is unchanged. The cursor follows that line if
+    /// it moves.
     pub(crate) fn replace_around_cursor(&mut self, text: &str) {
         if self.is(text) {
             return;
@@ -121,9 +121,10 @@ impl Editor {
         self.edits += 1;
     }
 
-    /// Carries out an editing action; returns false for other actions. `page` is the height of the text in lines.
+    /// Performs a movement or editing action, and returns false for any other action. `page` is the number of visible
+    /// lines.
     pub fn run(&mut self, action: Action, page: usize) -> bool {
-        // Deleting is about the selected characters; everything else ends the selection.
+        // Deletion applies to the selected characters. Every other action cancels the selection.
         if !matches!(action, Action::DeleteBack | Action::DeleteForward | Action::DeleteWordBack) {
             self.area.cancel_selection();
         }
@@ -154,7 +155,7 @@ impl Editor {
         true
     }
 
-    /// Carries out an action that changes the text; returns false for other actions.
+    /// Performs an action that changes the text, and returns false for any other action.
     fn change(&mut self, action: Action) -> bool {
         let area = &mut self.area;
         let changed = match action {
@@ -168,7 +169,7 @@ impl Editor {
             }
             Action::Undo | Action::Redo => {
                 let step = if action == Action::Undo { TextArea::undo } else { TextArea::redo };
-                // A text is replaced in two edits; between them it is empty, and nobody left it like that.
+                // Replacing the text takes two edits. Skip the empty text between them, which the operator never saw.
                 let changed = step(area);
                 if changed && area.is_empty() {
                     step(area);
@@ -181,7 +182,7 @@ impl Editor {
         true
     }
 
-    /// Deletes the cursor's line; returns whether there was anything to delete.
+    /// Deletes the cursor's line. Returns false if there was nothing to delete.
     fn delete_line(&mut self) -> bool {
         self.area.move_cursor(CursorMove::Head);
         let cells = self.lines().get(self.cursor().0).map_or(0, |line| line.chars().count());

@@ -1,4 +1,5 @@
-//! A finding as lines: its sign, then its message and its hint as sentences. Its code is in the details.
+//! Renders a finding as its symbol, followed by its message and hint as sentences. The finding's code appears only in
+//! the details.
 
 use pinnace_core::finding::{Code, Finding, Severity};
 use pinnace_core::text::sanitize::clean;
@@ -23,8 +24,8 @@ pub(crate) fn add(pane: &mut Pane<'_>, model: &Model, finding: &Finding, here: K
     pane.item(role, sign, &parts);
 }
 
-/// Returns the severity that a finding is shown with. An info looks like a warning if it names a risk, or an image that the version
-/// manifest does not have.
+/// Returns the severity to display for a finding. An info is shown as a warning if it describes a risk, or an image
+/// that is not in the version manifest.
 pub(crate) fn severity(finding: &Finding) -> Severity {
     match finding.severity {
         Severity::Info if finding.is_risk() || finding.is(Code::DiffersFromManifest) => Severity::Warning,
@@ -38,12 +39,13 @@ pub(crate) fn sign(finding: &Finding) -> (&'static str, StyleRole) {
 
 pub(crate) fn statement(finding: &Finding) -> String {
     let (subject, message) = (clean(&finding.subject), clean(&finding.message));
-    // A name such as `data` or `service` is also a word of many messages, so only the start of the message counts for it.
+    // A name such as `data` or `service` also occurs as an ordinary word, so such a name counts only at the start of
+    // the message.
     let is_word = subject.chars().all(char::is_alphabetic);
     let is_named =
         if is_word { message.split([' ', ':', '\'']).next() == Some(&subject) } else { message.contains(&subject) };
     let text = if subject.is_empty() || is_named { message } else { format!("{subject}: {message}") };
-    // A name keeps its case, also if it is a word such as `a`.
+    // Do not capitalize a name, even if it looks like a word, such as `a`.
     match text.strip_prefix(&subject).filter(|rest| !subject.is_empty() && rest.starts_with([' ', ':'])) {
         Some(rest) => subject + &sentence::statement(rest),
         None => sentence::statement(&text),

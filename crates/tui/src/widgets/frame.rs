@@ -1,4 +1,4 @@
-//! The frame of every screen: the borders around a table and its pane, with their titles.
+//! Draws the frame that all screens share: a table above a pane, with borders and titles.
 
 use ratatui::Frame;
 use ratatui::layout::{Margin, Rect};
@@ -16,7 +16,7 @@ use crate::widgets::pane::{Pane, Title};
 use crate::widgets::styled_text::{text_width, without_middle};
 use crate::widgets::table::Table;
 
-/// Draws a table with its pane.
+/// Draws a screen's table and pane, with their borders, titles and scrollbar.
 pub(crate) fn view(frame: &mut Frame<'_>, model: &Model, panes: &Panes, title: &Title, table: &Table, pane: &Pane<'_>) {
     borders(frame, model, panes, title, &pane.title);
     table.view(frame, panes, model);
@@ -24,7 +24,7 @@ pub(crate) fn view(frame: &mut Frame<'_>, model: &Model, panes: &Panes, title: &
     text(frame, model, panes, pane);
 }
 
-/// Draws the lines of a pane. The lower border counts those that have no room.
+/// Draws a pane's lines. If some lines do not fit, the bottom border shows how many.
 pub(crate) fn text(frame: &mut Frame<'_>, model: &Model, panes: &Panes, pane: &Pane<'_>) {
     draw_lines(frame, panes.pane.inner(Margin::new(1, 0)), 0, &pane.lines);
     let hidden = pane.lines.len().saturating_sub(panes.pane_lines());
@@ -37,7 +37,7 @@ pub(crate) fn text(frame: &mut Frame<'_>, model: &Model, panes: &Panes, pane: &P
 }
 
 pub(crate) fn borders(frame: &mut Frame<'_>, model: &Model, panes: &Panes, title: &Title, pane_title: &Title) {
-    // A block visits each of its cells, so only the four edges are drawn.
+    // A ratatui block visits every cell of its area, so draw only the four edges.
     let mut inner = panes.outer;
     let (top, bottom, left) = (inner.take_top(1), inner.take_bottom(1), inner.take_left(1));
     let right = Rect { x: inner.right().saturating_sub(1), width: 1, ..inner };
@@ -51,14 +51,14 @@ pub(crate) fn borders(frame: &mut Frame<'_>, model: &Model, panes: &Panes, title
     }
 }
 
-/// Draws a line with a title across a bordered area.
+/// Draws a horizontal line with a title across a bordered area.
 pub(crate) fn divider(frame: &mut Frame<'_>, model: &Model, outer: Rect, y: u16, title: &Title) {
     let joints = border::Set { top_left: line::VERTICAL_RIGHT, top_right: line::VERTICAL_LEFT, ..border::ROUNDED };
     let block = block(model, outer.width, title).borders(Borders::TOP | Borders::LEFT | Borders::RIGHT);
     frame.render_widget(block.border_set(joints), Rect { y, height: 1, ..outer });
 }
 
-/// Makes borders with a title. If name and note do not both fit, each keeps half of the line.
+/// Builds a border with a title. If the title's name and note do not both fit, each keeps half of the line.
 pub(crate) fn block(model: &Model, outer_width: u16, title: &Title) -> Block<'static> {
     const CORNERS_AND_BLANKS: usize = 7;
     let theme = model.theme();
@@ -82,7 +82,7 @@ pub(crate) fn block(model: &Model, outer_width: u16, title: &Title) -> Block<'st
         .title(padded(&title.note, for_note).right_aligned())
 }
 
-/// Shows on the right border which part of `total` lines is in view.
+/// Draws a scrollbar on the right border, if not all `total` lines fit.
 pub(crate) fn scrollbar(frame: &mut Frame<'_>, model: &Model, rows: Rect, top: usize, total: usize) {
     let page = usize::from(rows.height);
     if total <= page {

@@ -1,4 +1,8 @@
-//! A hint with the keys of the operator's keymap.
+//! Renders hints for the console.
+//!
+//! A hint from core is a sentence that contains commands, such as `pinnace rollback`. This module replaces each command
+//! with the key that does the same in the operator's keymap. A command without a key is shown as a command line, with
+//! the options that select its cluster.
 
 use pinnace_core::text::command::Command;
 use pinnace_core::text::command::Flag;
@@ -12,8 +16,8 @@ use crate::config::{Keymap, StyleRole};
 use crate::model::Model;
 use crate::model::clusters::ClusterId;
 
-/// Returns the action that does what a command does, and where it is pressed: an option of a plan is pressed there, wherever a hint
-/// names it. Without an action, the console shows the command.
+/// Returns the action that is equivalent to a command, and the context in which to press its key. A plan option always
+/// belongs to the plan screen. Returns `None` if there is no equivalent, in which case the console shows the command.
 pub(crate) fn binding(command: &Command, here: KeyContext) -> Option<(KeyContext, Action)> {
     let action = match command {
         Command::With(flag) => return option_binding(flag, here),
@@ -21,7 +25,7 @@ pub(crate) fn binding(command: &Command, here: KeyContext) -> Option<(KeyContext
         Command::Set(..) => {
             return Some((KeyContext::Service, Action::Variables));
         }
-        // On the screen of a change, the details have the cause, and a rollback undoes that change.
+        // On the change screen, the details show the cause, and a rollback undoes the change.
         Command::Why(_) | Command::Status(Some(_)) if here == KeyContext::Change => Action::Details,
         Command::Undo(_) if here == KeyContext::Change => Action::Rollback,
         Command::WhyPending(_) => Action::Why,
@@ -35,7 +39,8 @@ pub(crate) fn binding(command: &Command, here: KeyContext) -> Option<(KeyContext
         Command::Scale(..) => Action::SetReplicas,
         Command::Plan(..) => Action::Pins,
         Command::FinishUpdate(_) => Action::FinishUpdate,
-        // A login of the console is known to no shell. With the new one, Docker starts the missing tasks again.
+        // A shell command could not use credentials entered in the console. With new credentials, Docker restarts the
+        // missing tasks by itself.
         Command::Redeploy(_, flags) if flags.contains(&Flag::SendCredentials) => Action::SendLogin,
         Command::Redeploy(_, flags) if flags.is_empty() => Action::Redeploy,
         Command::PauseNode(_) | Command::ActivateNode(_) | Command::DemoteNode(_) | Command::LabelNode(..) => {
@@ -76,7 +81,7 @@ fn option_binding(flag: &Flag, here: KeyContext) -> Option<(KeyContext, Action)>
     Some((KeyContext::Plan, action))
 }
 
-/// Returns the key of a command, with its place if that is another screen.
+/// Returns the key that is equivalent to a command, followed by where to press it if that is another screen.
 fn key_of(command: &Command, keymap: &Keymap, here: KeyContext) -> Option<Vec<(StyleRole, String)>> {
     let (context, action) = binding(command, here)?;
     let mut parts = vec![(StyleRole::Key, keymap.keys_for(context, action)?.to_string())];
@@ -87,8 +92,8 @@ fn key_of(command: &Command, keymap: &Keymap, here: KeyContext) -> Option<Vec<(S
     Some(parts)
 }
 
-/// Turns the words after a key into an instruction, if the key would be the subject of a clause: "`I` lists the images"
-/// becomes "press `I` to list the images". Returns the new words after the key.
+/// Rewrites the words after a key as an instruction, if the key would be the subject of a clause. For example, "`I`
+/// lists the images" becomes "press `I` to list the images". Returns the new words after the key.
 fn purpose(before: &[(StyleRole, String)], after: &str) -> Option<String> {
     const VERBS: [(&str, &str); 2] = [(" lists", " to list"), (" shows", " to see")];
     const CLAUSE_STARTS: [&str; 6] = [". ", "; ", ": ", ", ", ", and ", ", or "];
@@ -99,7 +104,8 @@ fn purpose(before: &[(StyleRole, String)], after: &str) -> Option<String> {
     VERBS.iter().find_map(|(verb, goal)| after.strip_prefix(*verb).map(|rest| format!("{goal}{rest}")))
 }
 
-/// Returns the words and keys of a hint. A command that has no key here stays, with its cluster.
+/// Replaces the commands in a hint with keys. A command without a key stays a command line, with the options that
+/// select its cluster.
 fn resolved(hint: &Hint, keymap: &Keymap, here: KeyContext, invocation: &Invocation) -> Vec<(StyleRole, String)> {
     let mut parts: Vec<(StyleRole, String)> = Vec::new();
     let mut pieces = hint.pieces().into_iter().peekable();
@@ -131,7 +137,7 @@ fn resolved(hint: &Hint, keymap: &Keymap, here: KeyContext, invocation: &Invocat
     parts
 }
 
-/// Returns a hint as the parts of a sentence.
+/// Formats a hint as a styled sentence, with keys in place of commands.
 pub(crate) fn parts(hint: &Hint, model: &Model, here: KeyContext) -> Vec<(StyleRole, String)> {
     let mut parts = resolved(hint, &model.config.keymap, here, &model.invocation(model.focus.cluster));
     parts.retain(|(_, text)| !text.is_empty());
@@ -146,12 +152,12 @@ pub(crate) fn parts(hint: &Hint, model: &Model, here: KeyContext) -> Vec<(StyleR
     parts
 }
 
-/// Returns the same for a place with one style, in which keys are quoted.
+/// Formats a hint as a plain sentence, with keys in backquotes in place of commands.
 pub(crate) fn text(hint: &Hint, model: &Model, here: KeyContext) -> String {
     joined(parts(hint, model, here))
 }
 
-/// Returns a hint as a clause that follows a label, with its keys quoted.
+/// Formats a hint as a plain clause to follow a label, with keys in backquotes in place of commands.
 pub(crate) fn clause(hint: &Hint, model: &Model, here: KeyContext) -> String {
     joined(resolved(hint, &model.config.keymap, here, &model.invocation(model.focus.cluster)))
 }
@@ -161,7 +167,8 @@ fn joined(parts: Vec<(StyleRole, String)>) -> String {
 }
 
 impl Model {
-    /// Returns what a command needs to reach a cluster from a shell. The swarm of the demo cannot be reached.
+    /// Returns the options that a suggested shell command needs to reach a cluster. The demo has none, because a shell
+    /// cannot reach its swarm.
     pub(crate) fn invocation(&self, cluster: ClusterId) -> Invocation {
         let Some(cluster) = self.clusters.get(cluster).filter(|_| self.tour.is_none()) else {
             return Invocation::default();
@@ -175,12 +182,12 @@ impl Model {
         invocation
     }
 
-    /// Names the keys of an action for a sentence.
+    /// Formats an action's keys for use in a sentence, or the action's name if it is unbound.
     pub(crate) fn key(&self, context: KeyContext, action: Action) -> String {
         self.config.keymap.name_keys(context, action)
     }
 
-    /// Returns the last line of a confirmation.
+    /// Returns the last line of a confirmation dialog, which names the keys that confirm and cancel.
     pub(crate) fn how_to_answer(&self, verb: &str) -> String {
         format!(
             "press {} to {verb}, {} to cancel",

@@ -1,4 +1,5 @@
-//! The checks of an image for some services, as a list. The chooser and the pin table show the same one.
+//! Lists the results of checking an image for a set of services. The image list and the pin table show the same
+//! results.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -21,15 +22,15 @@ use crate::widgets::pane::Pane;
 use crate::widgets::styled_text::{StyledText, plain, styled};
 use crate::widgets::{finding, hint};
 
-/// The width of a column with the brief form of a check.
+/// The width of the table column that summarizes an image's checks.
 pub(crate) const CHECK: usize = 19;
 
-/// Names a finding in a few words.
+/// Summarizes a finding in a few words, for a table column.
 pub(crate) fn brief(finding: &Finding) -> String {
     if finding.is(Code::FailedHere) { "had problems before".to_owned() } else { clean(&finding.code.replace('-', " ")) }
 }
 
-/// The checks that a list of images shows in its own way.
+/// Identifies the checks that the image list displays specially.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum CheckTopic {
     FailedHere,
@@ -38,12 +39,12 @@ pub(crate) enum CheckTopic {
     Other,
 }
 
-/// One line of the list.
+/// The result of one check of an image, shown as one item in the list of checks.
 #[derive(Clone, Debug)]
 pub(crate) struct Check {
     pub sign: &'static str,
     pub role: StyleRole,
-    /// A few words for a column.
+    /// A summary in a few words, for a table column.
     pub brief: String,
     pub topic: CheckTopic,
     text: StyledText,
@@ -81,7 +82,8 @@ impl Check {
         Self::new("…", StyleRole::Dim, "incomplete tag", "Keep typing, or choose a row.")
     }
 
-    /// Only an error has its hint here: the plan has those of the warnings, with the keys that they name.
+    /// Converts a finding to a check result. Only an error includes its hint, because the hints of warnings name keys
+    /// that work only in the plan.
     pub(crate) fn of_finding(model: &Model, finding: &Finding, lookup: Option<&LookupError>) -> Self {
         let (sign, role) = finding::sign(finding);
         let brief = match lookup {
@@ -110,7 +112,7 @@ impl Check {
     }
 }
 
-/// An image that is meant for some services.
+/// An image to check, with the services that would run it.
 pub(crate) struct CheckedImage<'a> {
     pub cluster: &'a ClusterState,
     pub services: &'a [&'a Service],
@@ -118,7 +120,8 @@ pub(crate) struct CheckedImage<'a> {
 }
 
 impl CheckedImage<'_> {
-    /// Lists the findings about it, and then what it has passed. The first line says most.
+    /// Lists the image's errors and warnings, then the checks that it passed, and then the infos. The first entry is
+    /// the most important.
     pub(crate) fn checks<'f>(&self, model: &Model, findings: impl IntoIterator<Item = &'f Finding>) -> Vec<Check> {
         let facts = &self.cluster.facts;
         let image = ImageRef::parse(self.image).ok().filter(|_| self.image != MANIFEST);
@@ -139,7 +142,7 @@ impl CheckedImage<'_> {
             Some((image, Fact::Known { value, .. })) => {
                 checks.extend(self.older(&image));
                 let passed = self.passed(model, &image, value).into_iter();
-                // A tick would read as an approval of the image.
+                // For an image that has failed, a check mark would look like an approval.
                 let has_failed = self.is_failing()
                     || risks.iter().any(|finding| finding.is(Code::FailedHere) || finding.is(Code::FailsElsewhere));
                 let plain = |check: Check| Check { sign: "·", role: StyleRole::Dim, ..check };
@@ -147,11 +150,11 @@ impl CheckedImage<'_> {
                     passed.map(|check| if has_failed && check.role == StyleRole::Ok { plain(check) } else { check }),
                 );
             }
-            // Any other failure has a finding.
+            // Any other lookup failure produces a finding.
             Some((_, Fact::Failed { .. })) if risks.iter().all(|finding| finding.severity == Severity::Info) => {
                 checks.push(Check::passed("built here", "The image is not in a registry, but the node has it."));
             }
-            // Its date may be known without the rest.
+            // The build date may be known before the rest of the lookup.
             Some((image, Fact::Unknown | Fact::Pending)) => {
                 checks.extend(self.older(&image).into_iter().chain([Check::waiting()]));
             }
@@ -161,7 +164,8 @@ impl CheckedImage<'_> {
         checks
     }
 
-    /// Warns of a build that is older than what runs, unless the services have had it.
+    /// Returns a note if the image was built before the running image, unless one of the services has had the image
+    /// before.
     fn older(&self, image: &ImageRef) -> Option<Check> {
         let ClusterState { world, facts, .. } = self.cluster;
         let has_had = |service: &&Service| images_had(world, service).into_iter().any(|had| is_named(self.image, had));
@@ -197,7 +201,8 @@ impl CheckedImage<'_> {
         checks
     }
 
-    /// Says on how many of their nodes it can run, if on any. A finding says it otherwise.
+    /// Reports how many of the services' eligible nodes the image's platforms support. Returns `None` if it supports no
+    /// node, because a finding reports that case.
     fn fit(&self, platforms: &[Platform]) -> Option<Check> {
         let candidates = self.services.iter().flat_map(|service| self.cluster.world.candidates(service));
         let nodes: BTreeMap<_, &Node> = candidates.map(|node| (&node.id, node)).collect();

@@ -1,4 +1,4 @@
-//! Lines built from parts, in the theme's styles.
+//! Builds and draws lines of text in the theme's styles.
 
 use std::borrow::Borrow;
 use std::ops::Range;
@@ -16,7 +16,7 @@ use crate::model::Model;
 use crate::widgets::styled_text::text_width;
 use crate::wrap::{end, left, width, wrapped};
 
-/// A line under construction.
+/// Builds a line from styled pieces, and truncates whatever exceeds the line's width.
 pub struct LineBuilder<'a> {
     theme: &'a Theme,
     spans: Vec<Span<'static>>,
@@ -30,12 +30,11 @@ impl<'a> LineBuilder<'a> {
         Self { theme, spans: Vec::new(), used: 0, room }
     }
 
-    /// Appends a text, cut where the line ends.
+    /// Appends a text in a role's style, truncated at the end of the line.
     pub fn put(&mut self, role: StyleRole, text: &str) -> &mut Self {
         self.put_styled(self.theme.style(role), text)
     }
 
-    /// Appends texts, each in its role.
     pub(crate) fn put_all(&mut self, parts: &[(StyleRole, String)]) -> &mut Self {
         for (role, text) in parts {
             self.put(*role, text);
@@ -43,7 +42,7 @@ impl<'a> LineBuilder<'a> {
         self
     }
 
-    /// Appends a text in a style that no role has, cut where the line ends.
+    /// Appends a text in an explicit style, truncated at the end of the line.
     pub(crate) fn put_styled(&mut self, style: Style, text: &str) -> &mut Self {
         let text = end(text, self.room.saturating_sub(self.used));
         self.used += width(&text);
@@ -51,13 +50,13 @@ impl<'a> LineBuilder<'a> {
         self
     }
 
-    /// Appends a text in a column of `cells` cells.
+    /// Appends a text, padded or truncated to `cells` cells.
     pub fn column(&mut self, role: StyleRole, text: &str, cells: usize) -> &mut Self {
         self.put(role, &left(text, cells))
     }
 
-    /// Appends blanks. They keep the style before them if it does not show on blanks, because each change of
-    /// style costs bytes.
+    /// Appends spaces. They reuse the previous style if it is invisible on spaces, because each style change costs
+    /// bytes of terminal output.
     pub fn gap(&mut self, cells: usize) -> &mut Self {
         let shows = Modifier::UNDERLINED | Modifier::REVERSED | Modifier::CROSSED_OUT;
         let before = self.spans.last().map(|span| span.style);
@@ -68,29 +67,29 @@ impl<'a> LineBuilder<'a> {
         self
     }
 
-    /// Appends blanks up to this cell.
+    /// Pads the line with spaces up to this column.
     pub fn until(&mut self, cell: usize) -> &mut Self {
         self.gap(cell.saturating_sub(self.used))
     }
 
-    /// Returns the number of cells left.
+    /// Returns the number of cells left in the line.
     pub fn room(&self) -> usize {
         self.room.saturating_sub(self.used)
     }
 
-    /// Returns the line, and starts the next one.
+    /// Returns the finished line, and resets the builder for the next line.
     pub fn line(&mut self) -> Line<'static> {
         self.used = 0;
         Line::from(std::mem::take(&mut self.spans))
     }
 }
 
-/// Builds a line of `room` cells with one text, after `indent` blanks.
+/// Builds a line of at most `room` cells from a single text, indented by `indent` spaces.
 pub(crate) fn plain_line(theme: &Theme, room: usize, indent: usize, role: StyleRole, text: &str) -> Line<'static> {
     LineBuilder::new(theme, room).gap(indent).put(role, text).line()
 }
 
-/// Breaks a text into lines of `room` cells, each after `indent` blanks.
+/// Wraps a text into lines of at most `room` cells, each indented by `indent` spaces.
 pub(crate) fn wrapped_lines(
     theme: &Theme,
     room: usize,
@@ -119,7 +118,7 @@ pub fn draw(frame: &mut Frame<'_>, area: Rect, row: usize, line: &Line<'_>) {
     let buffer = frame.buffer_mut();
     let Ok(row) = u16::try_from(row) else { return };
     let y = area.y.saturating_add(row);
-    // The buffer cuts a line at its right edge only.
+    // Check the other edges here, because the buffer clips a line only at its right edge.
     if row < area.height && (buffer.area.top()..buffer.area.bottom()).contains(&y) && area.x >= buffer.area.x {
         let (mut x, right) = (area.x, area.right().min(buffer.area.right()));
         for span in &line.spans {
@@ -130,7 +129,7 @@ pub fn draw(frame: &mut Frame<'_>, area: Rect, row: usize, line: &Line<'_>) {
     }
 }
 
-/// Draws a text in parts as [`draw`] draws a line. One that is too long loses its end.
+/// Draws styled text in a row of an area, truncating the end if the text is too long.
 pub(crate) fn draw_parts(frame: &mut Frame<'_>, area: Rect, row: usize, theme: &Theme, parts: &[(StyleRole, String)]) {
     let room = usize::from(area.width);
     let line = match text_width(parts) {
@@ -141,8 +140,8 @@ pub(crate) fn draw_parts(frame: &mut Frame<'_>, area: Rect, row: usize, theme: &
     draw(frame, area, row, &line);
 }
 
-/// Draws a text in some columns of a row of the buffer, and returns the column behind it. The search for graphemes would be
-/// half of a frame's work, so ASCII is drawn without it.
+/// Draws a text within a range of columns, and returns the column after the text. ASCII skips grapheme segmentation,
+/// which would otherwise take half of a frame's time.
 fn draw_text(buffer: &mut Buffer, (columns, y): (Range<u16>, u16), text: &str, style: Style) -> u16 {
     if !is_printable_ascii(text) {
         return buffer.set_stringn(columns.start, y, text, columns.len(), style).0;
@@ -155,7 +154,7 @@ fn draw_text(buffer: &mut Buffer, (columns, y): (Range<u16>, u16), text: &str, s
     end
 }
 
-/// Marks a row of an area as selected: a background, and a bar in its first cell if its list has the focus.
+/// Highlights a row as selected. If the row's list has the focus (`active`), a bar also marks the first cell.
 pub fn select(frame: &mut Frame<'_>, area: Rect, row: usize, model: &Model, active: bool) {
     let theme = model.theme();
     let role = if active { StyleRole::Selection } else { StyleRole::SelectionInactive };
@@ -177,14 +176,14 @@ pub fn select(frame: &mut Frame<'_>, area: Rect, row: usize, model: &Model, acti
     }
 }
 
-/// Says how many of `total` lines are out of sight if `page` lines from `top` on are shown; `None` if all are in sight.
+/// Returns a note such as `▼ 3 more lines below` for a scrolled text, or `None` if all `total` lines are visible.
 pub(crate) fn out_of_sight((top, page): (usize, usize), total: usize) -> Option<String> {
     let below = total.saturating_sub(top + page);
     let (count, place, sign) = if below > 0 { (below, "below", "▼") } else { (top, "above", "▲") };
     (count > 0 && total > page).then(|| format!("{sign} {count} more {} {place}", plural(count, "line")))
 }
 
-/// Returns the first of `total` lines to show, so that the wanted lines are in view with some that follow.
+/// Returns the first line to show, so that the `wanted` lines and a few following lines are visible.
 pub fn window(wanted: &Range<usize>, page: usize, total: usize) -> usize {
     let below = (page / 4).min(total.saturating_sub(wanted.end));
     (wanted.end + below).saturating_sub(page).min(wanted.start).min(total.saturating_sub(page))

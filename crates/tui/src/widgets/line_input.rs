@@ -1,4 +1,4 @@
-//! A line to type into, as in the filter and the palette. It is the editor of the pins, kept to one line.
+//! A single-line text input, as in the filter and the palette. It uses the same editor as the pins.
 
 use std::ops::Range;
 
@@ -11,7 +11,7 @@ use crate::widgets::editor::Editor;
 use crate::widgets::line_builder::LineBuilder;
 use crate::wrap::{end, width};
 
-/// The longest text of a line, in bytes: tokens of registries have several thousand.
+/// The maximum length of the input, in bytes. Registry tokens can be several thousand bytes long.
 const LONGEST: usize = 16_000;
 
 /// One line of text with a cursor.
@@ -27,7 +27,7 @@ impl PartialEq for LineInput {
 impl Eq for LineInput {}
 
 impl LineInput {
-    /// Makes a line with this text and the cursor at its end.
+    /// Creates an input with this text and the cursor at the end.
     pub fn new(text: &str) -> Self {
         let mut editor = Editor::new(&clean(text));
         editor.run(Action::CursorEnd, 1);
@@ -51,8 +51,8 @@ impl LineInput {
         }
     }
 
-    /// Inserts a pasted text as one line, without control characters; inserts nothing and returns false if it is too
-    /// long. Half of a password or a token would be another one.
+    /// Inserts pasted text as one line, without control characters. If the text is too long, inserts nothing and
+    /// returns false, because a truncated password or token would be wrong.
     pub(crate) fn paste(&mut self, text: &str) -> bool {
         let text = text.trim_end();
         let fits = self.text().len() + text.len() <= LONGEST;
@@ -62,32 +62,32 @@ impl LineInput {
         fits
     }
 
-    /// Replaces a part of the text, given in bytes, and moves the cursor behind the new text.
+    /// Replaces a byte range of the text, and moves the cursor to the end of the new text.
     pub(crate) fn replace(&mut self, part: Range<usize>, text: &str) {
         let characters = |bytes: usize| self.text()[..bytes].chars().count();
         let part = characters(part.start)..characters(part.end);
         self.0.replace_in_line(part, text);
     }
 
-    /// Carries out an action for which [`edits_line`] holds.
+    /// Performs an action for which [`edits_line`] returns true.
     pub(crate) fn run(&mut self, action: Action) {
         self.0.run(action, 1);
     }
 }
 
-/// Returns whether an action moves the cursor within a line, or deletes from it.
+/// True if an action moves the cursor within a line, or deletes text.
 pub(crate) fn edits_line(action: Action) -> bool {
     is_typing(action) && !matches!(action, Action::CursorUp | Action::CursorDown | Action::Newline)
 }
 
-/// Builds the line of a typed text. The beginning of a long one gives way to the cursor.
+/// Builds a `> ` prompt with the typed text. A long text loses its beginning, so that the cursor stays visible.
 pub(crate) fn typed(line: &LineInput, theme: &Theme, room: usize) -> Line<'static> {
     let mut pen = LineBuilder::new(theme, room);
     put_typed(pen.put(StyleRole::Key, "> "), line, room.saturating_sub(3));
     pen.line()
 }
 
-/// Puts as much of a line as fits around its cursor.
+/// Writes as much of an input's text around the cursor as fits into `room` cells.
 pub(crate) fn put_typed(pen: &mut LineBuilder<'_>, line: &LineInput, room: usize) {
     let (before, after) = line.parts();
     let mut cells = 0;

@@ -1,4 +1,5 @@
-//! The newest lines of the tasks that a pane follows. They are masked, because nobody asked to see them.
+//! Shows the newest log lines of the tasks that a pane follows. Secrets are masked, because the operator did not ask to
+//! see these lines.
 
 use pinnace_core::swarm::postmortem::OutputLine;
 use pinnace_core::text::sanitize::clean;
@@ -11,12 +12,12 @@ use crate::widgets::styled_text::styled;
 pub(crate) struct LiveLog<'a> {
     /// The lines of all tasks, in the order of their times.
     lines: Vec<&'a OutputLine>,
-    /// Why there are no lines; `None` without a task.
+    /// The message to show if there are no lines. `None` if no task is followed.
     why_empty: Option<String>,
 }
 
 impl<'a> LiveLog<'a> {
-    /// Collects what was read of some tasks, given by their ids.
+    /// Collects the log lines that have been read for the tasks with these ids.
     pub(crate) fn of(model: &'a Model, tasks: impl IntoIterator<Item = &'a str>) -> Self {
         let mut log = Self { lines: Vec::new(), why_empty: None };
         for task in tasks {
@@ -33,12 +34,13 @@ impl<'a> LiveLog<'a> {
         log
     }
 
-    /// A task may write at any time, so its log asks for all the room that it can get.
+    /// Returns the height that the log wants. A task may log at any time, so a followed log asks for all available
+    /// lines.
     pub(crate) fn wanted_lines(&self) -> usize {
         if self.why_empty.is_some() { usize::MAX } else { 0 }
     }
 
-    /// Adds as many of the last lines as are free.
+    /// Adds the last `free` log lines to a pane, or a message that explains why there are none.
     pub(crate) fn add(&self, pane: &mut Pane<'_>, model: &Model, free: usize) {
         match &self.why_empty {
             Some(why) if self.lines.is_empty() && free > 0 => pane.line(&styled(StyleRole::Dim, why)),

@@ -1,4 +1,13 @@
-//! Widgets: drawing code shared by screens and dialogs. They draw from data or from the model.
+//! Drawing code that screens and dialogs share.
+//!
+//! A screen draws no borders and measures no columns. It fills a `Table` (`table.rs`) and a `Pane` (`pane.rs`), and
+//! `frame.rs` draws both in the areas that `layout.rs` assigns. Start with those three files. Plans and changes share
+//! one page, `change_page.rs`. The text of a service's row is decided in core's `report/summary.rs`, which
+//! `pinnace status` and the report also use.
+//!
+//! `styled_text.rs` and `line_builder.rs` are the basic text types, and `symbols.rs` has the status symbols.
+//! `editor.rs` and `line_input.rs` edit text, `popup.rs` draws windows, and `hint.rs` replaces the commands in hints
+//! with keys. The other files each draw one subject, such as a node or a list of tasks.
 
 pub(crate) mod change_page;
 pub(crate) mod chart;

@@ -1,4 +1,4 @@
-//! The page of a node: its tasks, and below them whether its machine can be stopped.
+//! The page of a node: a table of its tasks, above a summary that says whether the machine can be shut down.
 
 use pinnace_core::swarm::{GroupKey, GroupKind, NodeState, Task, member_of};
 use pinnace_core::text::sanitize::clean;
@@ -18,7 +18,7 @@ pub(crate) fn panes(model: &Model) -> Panes {
     model.halves(usize::MAX)
 }
 
-/// Draws the page. Without `scroll`, the cursor is elsewhere; `lead` comes before the facts about the node.
+/// Draws a node's page. `scroll` is `None` if the cursor is in another list. `lead` is shown before the node's summary.
 pub(crate) fn view(
     frame: &mut Frame<'_>,
     model: &Model,
@@ -59,7 +59,7 @@ fn why_empty(world: &World, watched: &WatchedNode) -> &'static str {
 fn name(world: &World, task: &Task) -> String {
     let slot = task.slot.map(|slot| format!(".{slot}")).unwrap_or_default();
     clean(&match world.services.get(task.service.as_str()) {
-        // The names of instances differ in their middle, which would be cut.
+        // The service names of database instances differ only in the middle, which truncation would remove.
         Some(service) if GroupKey::of(service).kind == GroupKind::Database && member_of(service) != service.name => {
             format!("{} {}{slot}", GroupKey::of(service).name, member_of(service))
         }

@@ -1,4 +1,5 @@
-//! The summary of a node: its state, whether its machine can be stopped, and what depends on it, the most important first.
+//! Summarizes a node: its state, whether its machine can be shut down, and which services depend on it. The most
+//! important lines come first.
 
 use pinnace_core::diagnosis::cause::{diagnose_node, is_suspect_node};
 use pinnace_core::report::node_report::{NodeDependent, NodeReport, RemainingTasks, describe_moves};
@@ -15,10 +16,10 @@ use crate::model::nodes::WatchedNode;
 use crate::widgets::pane::{LabelledText, labelled};
 use crate::widgets::{symbols, usage};
 
-/// The most services that a line names.
+/// The maximum number of services to name in one line.
 const NAMED: usize = 4;
 
-/// Builds the lines of the summary.
+/// Builds the labelled lines that summarize a node.
 pub(crate) fn lines(model: &Model, watched: &WatchedNode) -> Vec<LabelledText> {
     let world = &model.clusters[watched.cluster].world;
     let node = world.nodes.get(&watched.node);
@@ -63,7 +64,7 @@ pub(crate) fn lines(model: &Model, watched: &WatchedNode) -> Vec<LabelledText> {
         summary.put("removal", StyleRole::Dim, &format!("if it never comes back, press {key} to {first}remove it"));
     }
     if let Some(managers) = &report.managers {
-        // Of a single manager this is no trouble of now.
+        // A single manager is always a single point of failure, so do not highlight that as a current problem.
         let is_only = world.nodes.values().filter(|manager| manager.reachability.is_some()).count() == 1;
         let role = if report.keeps_majority || is_only { StyleRole::Text } else { StyleRole::Failing };
         let lead = if node.state == NodeState::Ready { "if this node is shut down, " } else { "" };
@@ -76,7 +77,7 @@ pub(crate) fn lines(model: &Model, watched: &WatchedNode) -> Vec<LabelledText> {
         && let Some(key) = model.config.keymap.keys_for(KeyContext::Node, Action::NodeActions)
     {
         let when = if node.state == NodeState::Ready { "" } else { "once the node is ready, " };
-        // Until the change of nodes has ended, no other can begin.
+        // No other change to nodes can start until the open one has ended.
         let is_open = history.unfinished().is_some();
         let open = model.config.keymap.keys_for(KeyContext::Node, Action::History).filter(|_| is_open);
         let back = model.config.keymap.keys_for(KeyContext::Change, Action::Rollback);
@@ -91,7 +92,8 @@ pub(crate) fn lines(model: &Model, watched: &WatchedNode) -> Vec<LabelledText> {
     summary.lines
 }
 
-/// Adds the services that miss tasks since the node takes none, and those that would be down without it.
+/// Adds the services that lack tasks because the node is unavailable, and the services that would be down without the
+/// node.
 fn put_dependents(summary: &mut Summary, report: &NodeReport) {
     if !report.short.is_empty() {
         let services =
@@ -129,7 +131,7 @@ fn put_dependents(summary: &mut Summary, report: &NodeReport) {
     }
 }
 
-/// Adds what is reserved of the node, and its labels.
+/// Adds the node's reserved resources and its labels.
 fn put_capacity(summary: &mut Summary, node: &Node, report: &NodeReport) {
     if !report.reserved.is_empty() && node.state == NodeState::Ready {
         summary.put("reserved", StyleRole::Text, &clean(&report.reserved.join(" · ")));
@@ -141,7 +143,6 @@ fn put_capacity(summary: &mut Summary, node: &Node, report: &NodeReport) {
     }
 }
 
-/// The summary under construction.
 #[derive(Default)]
 struct Summary {
     lines: Vec<LabelledText>,
@@ -165,7 +166,7 @@ fn standing(world: &World, node: &Node) -> Vec<(StyleRole, String)> {
     vec![(role, format!("{sign} {} · {availability}", node.state)), (StyleRole::Text, clean(&rest))]
 }
 
-/// Describes whether the machine of a node that takes no tasks can be stopped.
+/// Describes whether it is safe to shut down a node that no longer accepts tasks.
 fn stop(node: &Node, report: &NodeReport) -> (StyleRole, String) {
     const OUTSIDE: &str = "containers outside the swarm were not checked";
     if node.state != NodeState::Ready {
@@ -195,13 +196,13 @@ fn stop(node: &Node, report: &NodeReport) -> (StyleRole, String) {
     }
 }
 
-/// Returns the name of a service, with its place in a database.
+/// Returns a service's name, followed by its member name if it belongs to a database.
 fn name(one: &NodeDependent) -> String {
     let member = if one.member.is_empty() { String::new() } else { format!(" ({})", one.member) };
     clean(&format!("{}{member}", one.service))
 }
 
-/// Joins names, or the first of many.
+/// Joins names into a list, which is shortened if there are many.
 fn named(names: impl Iterator<Item = String>) -> String {
     join_names(&names.collect::<Vec<_>>(), NAMED)
 }

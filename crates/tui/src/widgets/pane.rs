@@ -1,4 +1,5 @@
-//! The pane about the selected row: labelled facts, paragraphs and lines of a log, wrapped to its width.
+//! The details pane for the selected row. It holds labelled facts, paragraphs and log lines, fitted to the pane's
+//! width.
 
 use pinnace_core::swarm::postmortem::OutputLine;
 use ratatui::text::Line;
@@ -15,7 +16,7 @@ use crate::wrap::{left, width};
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Title {
     pub name: StyledText,
-    /// What matters most about the content; it stands at the right end.
+    /// The most important status of the content, shown at the right end of the border.
     pub note: StyledText,
 }
 
@@ -29,7 +30,7 @@ impl Title {
     }
 }
 
-/// A fact with its label.
+/// A labelled line in a pane, such as the label `state` with a node's state.
 #[derive(Clone, Debug)]
 pub(crate) struct LabelledText {
     /// Empty for a line that continues the one above.
@@ -43,12 +44,12 @@ impl LabelledText {
     }
 }
 
-/// A pane under construction.
+/// The title and lines of a details pane, which a screen fills before drawing.
 pub(crate) struct Pane<'a> {
     pub title: Title,
     pub lines: Vec<Line<'static>>,
     pub theme: &'a Theme,
-    /// The width of a line.
+    /// The width of a line, in cells.
     pub room: usize,
 }
 
@@ -57,7 +58,7 @@ impl<'a> Pane<'a> {
         Self { title, lines: Vec::new(), theme: model.theme(), room: Panes::without_pane(model.body()).room() }
     }
 
-    /// Adds facts. Their texts begin in one column.
+    /// Adds labelled lines, with their texts aligned in one column.
     pub(crate) fn facts(&mut self, facts: &[LabelledText]) {
         let labels = facts.iter().map(|fact| width(fact.label) + 2).max().unwrap_or(0);
         for fact in facts {
@@ -69,7 +70,7 @@ impl<'a> Pane<'a> {
         self.hanging(&[], &styled(role, text));
     }
 
-    /// Adds a text whose lines all begin behind its lead, such as a sign.
+    /// Adds a text after `lead`, such as a symbol or a label. Wrapped lines are indented by the width of `lead`.
     pub(crate) fn hanging(&mut self, lead: &[(StyleRole, String)], text: &[(StyleRole, String)]) {
         let indent = text_width(lead);
         let mut pen = LineBuilder::new(self.theme, self.room);
@@ -79,17 +80,17 @@ impl<'a> Pane<'a> {
         }
     }
 
-    /// Adds a text behind a sign of this role.
+    /// Adds a list item, with `sign` as its bullet in the style of `role`.
     pub(crate) fn item(&mut self, role: StyleRole, sign: &str, text: &[(StyleRole, String)]) {
         self.hanging(&styled(role, format!("{sign} ")), text);
     }
 
-    /// Adds one line, which is cut if it is too long.
+    /// Adds one line, which is truncated rather than wrapped.
     pub(crate) fn line(&mut self, text: &[(StyleRole, String)]) {
         self.lines.push(LineBuilder::new(self.theme, self.room).put_all(text).line());
     }
 
-    /// Adds lines of a task's output, each with its time unless that repeats.
+    /// Adds a task's log lines, each with its time unless the previous line has the same time.
     pub(crate) fn output<'l>(&mut self, lines: impl IntoIterator<Item = &'l OutputLine>, offset: i32) {
         let mut last_time = String::new();
         for line in lines {
@@ -102,10 +103,10 @@ impl<'a> Pane<'a> {
     }
 }
 
-/// The width of the time before a line of a log.
+/// The width of the time column in front of a log line.
 pub(crate) const TIME: usize = 10;
 
-/// Makes facts of some texts. Only the first one gets the label.
+/// Turns texts into labelled lines, of which only the first shows the label.
 pub(crate) fn labelled(
     label: &'static str,
     role: StyleRole,
@@ -116,7 +117,7 @@ pub(crate) fn labelled(
 }
 
 impl TextDialog {
-    /// Makes the window with all the facts of a pane.
+    /// Creates a window that shows a pane's labelled lines in full.
     pub(crate) fn of_facts(title: String, facts: Vec<LabelledText>) -> Self {
         let labels = facts.iter().map(|fact| width(fact.label) + 2).max().unwrap_or(0);
         let line = |fact: LabelledText| left(fact.label, labels) + &plain(&fact.text);

@@ -1,5 +1,5 @@
-//! The labelled rows below the steps of a change: its impact, what it fixes, and how to undo it. Each row has exactly one line,
-//! so that none moves while the change runs.
+//! The summary below the steps of a change: its impact, what it fixes, and how to undo it. Each row is exactly one
+//! line, so that no row moves while the change runs.
 
 use pinnace_core::plan::{Impact, Inverse, NodeAction, Plan, PlanKind, Step, TaskImpact};
 use pinnace_core::reference::image_at;
@@ -13,10 +13,10 @@ use crate::model::failures::Failures;
 use crate::widgets::styled_text::{StyledText, styled, text_width};
 use crate::wrap::{cut_error, width};
 
-/// The heading of the table's first column. It is the longest label.
+/// The heading of the step table's first column. As the longest label, it sets the width of the label column.
 pub(crate) const CHANGES: &str = "Changes";
 pub(crate) const LABEL_WIDTH: usize = CHANGES.len() + 2;
-/// The most services that a row names.
+/// The maximum number of services to name in one row.
 pub(crate) const NAMED: usize = 2;
 
 pub(crate) struct PlanSummary {
@@ -37,7 +37,7 @@ fn room(model: &Model) -> usize {
     Panes::without_pane(model.body()).room().saturating_sub(LABEL_WIDTH)
 }
 
-/// True if a row has room for the whole text.
+/// True if the text fits into a summary row without truncation.
 pub(crate) fn fits(model: &Model, text: &StyledText) -> bool {
     text_width(text) <= room(model)
 }
@@ -83,7 +83,7 @@ pub(crate) fn impact(plans: &[&Plan], down: &[String]) -> StyledText {
     text
 }
 
-/// Joins names, and adds the singular or the plural of a verb.
+/// Joins names, and appends the singular or plural form of a verb, as in `api is`.
 pub(crate) fn with_verb(names: &[String], [singular, plural]: [&str; 2]) -> String {
     format!("{} {}", join_names(names, NAMED), if names.len() == 1 { singular } else { plural })
 }
@@ -97,7 +97,7 @@ pub(crate) fn failing(model: &Model, failures: &Failures, verb: [&str; 2]) -> St
     quoting(model, (StyleRole::Text, with_verb(&names, verb)), &failures.error)
 }
 
-/// Adds as much of an error to a text as a row has room for.
+/// Appends an error to a text, truncating the error to fit into a summary row.
 pub(crate) fn quoting(model: &Model, (role, text): (StyleRole, String), error: &str) -> StyledText {
     if error.is_empty() {
         return styled(role, text);
@@ -111,7 +111,7 @@ pub(crate) fn has_nothing_to_undo(plans: &[&Plan]) -> bool {
     active_steps(plans).iter().all(|step| step.inverse() == Inverse::Needless)
 }
 
-/// Describes what a rollback would do. `how` begins the sentence, and names the key.
+/// Describes what rolling back the plans would do. `how` is the start of the sentence, and names the key to press.
 pub(crate) fn undo(plans: &[&Plan], how: StyledText) -> StyledText {
     let steps = active_steps(plans);
     let lost = names(steps.iter().filter(|step| step.has_no_rollback() || step.inverse() == Inverse::Impossible));

@@ -1,4 +1,4 @@
-//! Windows over the screen.
+//! Draws the bordered windows in which dialogs appear.
 
 use ratatui::Frame;
 use ratatui::layout::Rect;
@@ -10,13 +10,13 @@ use crate::model::Model;
 use crate::widgets::line_builder::{draw, out_of_sight, plain_line};
 use crate::wrap::width;
 
-/// Draws an empty window for content of this size (cells, lines), and returns the area inside.
+/// Draws an empty window for content of the given width and height, and returns the content area.
 pub fn window(frame: &mut Frame<'_>, area: Rect, model: &Model, title: &str, size: (usize, usize)) -> Rect {
     let outer = layout::popup(area, to_cells(size.0).saturating_add(4), to_cells(size.1).saturating_add(2));
     boxed(frame, outer, model, title)
 }
 
-/// Says on the lower border of a window how many of its lines are out of sight.
+/// Shows on a window's bottom border how many lines are scrolled out of view.
 pub(crate) fn note_hidden(frame: &mut Frame<'_>, inner: Rect, model: &Model, (top, total): (usize, usize)) {
     let Some(text) = out_of_sight((top, usize::from(inner.height)), total) else { return };
     let border = Rect { y: inner.y + inner.height, height: 1, ..inner };
@@ -26,7 +26,7 @@ pub(crate) fn note_hidden(frame: &mut Frame<'_>, inner: Rect, model: &Model, (to
     draw(frame, place, 0, &line);
 }
 
-/// Draws an empty window in this area, and returns the area inside.
+/// Draws an empty window that fills `outer`, and returns the content area.
 pub fn boxed(frame: &mut Frame<'_>, outer: Rect, model: &Model, title: &str) -> Rect {
     let theme = model.theme();
     let block = Block::bordered()
@@ -42,15 +42,15 @@ pub fn boxed(frame: &mut Frame<'_>, outer: Rect, model: &Model, title: &str) -> 
     Rect { x: inner.x + 1, width: inner.width.saturating_sub(2), ..inner }
 }
 
-/// Returns how many lines a window's list has room for.
+/// Returns the number of content lines in a window of maximum height.
 pub(crate) fn popup_page(model: &Model) -> usize {
     usize::from(layout::popup(model.frame_layout().dialogs(), u16::MAX, u16::MAX).height.saturating_sub(2))
 }
 
-/// The number of items that a list to pick from shows below the typed text.
+/// The number of items that a picker or the palette shows below its input line.
 pub(crate) const PICKS: usize = 12;
 
-/// Widens an area inside a window to its edges, so that the bar of a selection has a cell.
+/// Widens a window's content area to the borders, so that the selection bar has a cell.
 pub(crate) fn with_margins(inner: Rect) -> Rect {
     Rect { x: inner.x.saturating_sub(1), width: inner.width + 2, ..inner }
 }

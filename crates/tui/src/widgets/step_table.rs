@@ -1,4 +1,5 @@
-//! The table of a plan, which is also that of its change: only the sign and the last column differ, so no row moves.
+//! The table of steps, shared by a plan and its change. Only the symbol and the last column differ between them, so no
+//! row moves when the plan is applied.
 
 use pinnace_core::finding::Severity;
 use pinnace_core::history::describe;
@@ -21,24 +22,24 @@ use crate::widgets::styled_text::{StyledText, dotted, styled};
 use crate::widgets::table::{Column, Fit, Row, Table};
 use crate::wrap::{left, middle, width, wrapped};
 
-/// The least width of the last column. It keeps the other columns where they are, whatever it says.
+/// The minimum width of the last column, which keeps the other columns from moving when its text changes.
 const LAST_COLUMN: usize = 24;
-/// The index of the column FROM.
+/// The index of the `FROM` column.
 const FROM: usize = 3;
 
-/// What a row says about its step besides the difference.
+/// The symbol and the last column of a step's row.
 pub(crate) struct StepStatus {
     pub sign: (&'static str, StyleRole),
     pub text: StyledText,
 }
 
 impl StepStatus {
-    /// Returns whether the row of a step that has not begun counts the tasks that restart.
+    /// True if the row of a planned step shows how many tasks restart, rather than an outage or `rolling`.
     pub(crate) fn counts_tasks(step: &Step) -> bool {
         step.impact() != Some(Impact::Down) && step.rolling_note().is_none()
     }
 
-    /// Describes a step that has not begun: its worst risk first, so that a cut never takes it.
+    /// Describes a step that has not started. The worst risk comes first, so that truncation never removes it.
     pub(crate) fn planned(plan: &Plan, step: &Step) -> Self {
         let (sign, text) = match (step.action, step.impact()) {
             (StepAction::None, _) if step.is_left_out() => (" ", styled(StyleRole::Dim, "left out")),
@@ -53,7 +54,7 @@ impl StepStatus {
                     .iter()
                     .find(|finding| finding.severity == Severity::Warning && finding.services.contains(&step.name));
                 let risk = impact.map(Impact::label).unwrap_or_default();
-                // The title says it for most steps.
+                // The title already names these common actions.
                 let action =
                     Some(plan.action_label(step)).filter(|label| !["update", "rollback", "restart"].contains(label));
                 let effect = match step.rolling_note() {
@@ -80,16 +81,16 @@ impl StepStatus {
     }
 }
 
-/// A place of the cursor among the steps of one or several plans.
+/// A cursor position in the step table, which may show several plans.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct StepPlace {
     pub plan: usize,
     pub step: usize,
-    /// The index of a part of a rollback; `None` on the step itself.
+    /// The index of the selected setting of a rollback, or `None` if the cursor is on the step itself.
     pub part: Option<usize>,
 }
 
-/// The rows of all steps, with the place of each; a heading has none.
+/// The rows of one or more plans, each with its cursor position. Group headings have no position.
 #[derive(Default)]
 pub(crate) struct StepTable {
     rows: Vec<(Option<StepPlace>, Row)>,
@@ -99,7 +100,8 @@ pub(crate) struct StepTable {
 }
 
 impl StepTable {
-    /// Adds the heading of one of several groups. The updates of a refresh share that of theirs.
+    /// Adds a group's heading, in a table with several groups. Consecutive plans for the same group, as in a refresh,
+    /// share one heading.
     pub(crate) fn add_group(&mut self, model: &Model, cluster: ClusterId, group: &GroupKey, note: StyledText) {
         if self.last_group.replace((cluster, group.clone())) == self.last_group {
             return;
@@ -129,7 +131,7 @@ impl StepTable {
         self.rows.iter().map(|(_, row)| 1 + row.below.len())
     }
 
-    /// Lists the rows that the cursor can stand on, from top to bottom.
+    /// Lists the positions that the cursor can select, from top to bottom.
     pub(crate) fn places(&self) -> Vec<StepPlace> {
         self.rows.iter().filter_map(|(place, _)| *place).collect()
     }
@@ -144,19 +146,19 @@ impl StepTable {
         scrolled(0, (line, 1 + self.rows[at].1.below.len()), panes.page(), self.lines())
     }
 
-    /// Returns the place at a cell of the screen.
+    /// Returns the cursor position of the row at a screen cell.
     pub(crate) fn place_at(&self, panes: &Panes, cursor: StepPlace, column: u16, row: u16) -> Option<StepPlace> {
         let line = self.top(panes, cursor) + panes.rows().line_at(column, row)?;
         self.rows[at_line(self.heights(), line)?].0
     }
 
-    /// Returns whether the table has room for the values that are replaced.
+    /// True if the table is wide enough to show the `FROM` column.
     pub(crate) fn shows_origins(&self, model: &Model) -> bool {
         let rows = self.rows.iter().map(|(_, row)| row.clone()).collect();
         Table { columns: self.columns(""), rows, ..Table::default() }.shows(FROM, model)
     }
 
-    /// Makes the table that has the cursor in view; `last` is the heading of its last column.
+    /// Builds the table, scrolled so that the cursor is visible. `last` is the heading of the last column.
     pub(crate) fn table(self, panes: &Panes, cursor: StepPlace, last: &str) -> Table {
         let columns = self.columns(last);
         let (top, total) = (self.top(panes, cursor), self.lines());
@@ -205,7 +207,8 @@ fn step_row(step: &Step, status: StepStatus, room: usize) -> Row {
     row
 }
 
-/// Makes the row of a part of a rollback. The row is the same at every stage, so it never says that the part was restored.
+/// Builds the row for one setting of a rollback. The row is the same at every stage, so it never claims that the
+/// setting was restored.
 fn part_row(part: &PlannedPart, all: &[PlannedPart], room: usize) -> Row {
     let words = all.iter().map(|part| width(&part.word)).max().unwrap_or(0);
     let fate = |part: &PlannedPart| if part.is_taken && part.obstacle.is_none() { String::new() } else { part.fate() };
@@ -225,7 +228,7 @@ fn part_row(part: &PlannedPart, all: &[PlannedPart], room: usize) -> Row {
     Row::new([Vec::new(), styled(role, text + &fate(part))])
 }
 
-/// Lists the effects of a step, and the fields of the spec that it edits: the full text that is one key away.
+/// Lists a step's changes, effects and edited spec fields, for the details window.
 pub(crate) fn effects(step: &Step, now: Time) -> Vec<String> {
     let notes =
         step.effects().map(|note| clean(&note.text)).chain(step.notable_lands().map(|lands| describe(lands, now)));
@@ -234,7 +237,8 @@ pub(crate) fn effects(step: &Step, now: Time) -> Vec<String> {
     changes.chain(notes.map(|note| format!("effect   {note}"))).chain(edits).collect()
 }
 
-/// Describes the new value of an edited field, if it is short; the image is named above.
+/// Returns a suffix that shows an edited field's new value or its removal. Empty for values other than numbers and
+/// booleans, such as the image, which is shown elsewhere.
 fn in_short(edit: &SpecEdit) -> String {
     match &edit.after {
         None if edit.path.starts_with(PLACEMENT) => ": removed, because any platform is allowed".to_owned(),
@@ -244,7 +248,8 @@ fn in_short(edit: &SpecEdit) -> String {
     }
 }
 
-/// Says what some plans do together. The title of one is shortened if it does not fit beside a note of so many cells.
+/// Returns the title for one or more plans. A single plan gets its short title if the full title does not fit beside a
+/// note of `note` cells.
 pub(crate) fn title(model: &Model, plans: &[&Plan], note: usize) -> String {
     if let [plan] = plans {
         let room = Panes::without_pane(model.body()).room().saturating_sub(note + 3);

@@ -1,12 +1,12 @@
-//! Texts in parts, each with its role.
+//! Styled text, stored as pieces that each have a style role.
 
 use crate::config::StyleRole;
 use crate::wrap::{middle, width, wrapped};
 
-/// A text in parts, each with its style.
+/// A text as a list of pieces, each with its style role.
 pub(crate) type StyledText = Vec<(StyleRole, String)>;
 
-/// Makes a text of one part.
+/// Creates a text that has a single style.
 pub(crate) fn styled(role: StyleRole, text: impl Into<String>) -> StyledText {
     vec![(role, text.into())]
 }
@@ -15,7 +15,7 @@ pub(crate) fn text_width(text: &[(StyleRole, String)]) -> usize {
     text.iter().map(|(_, part)| width(part)).sum()
 }
 
-/// Joins texts with dots, without the empty ones.
+/// Joins the non-empty texts with ` · `.
 pub(crate) fn dotted(parts: impl IntoIterator<Item = (StyleRole, String)>) -> StyledText {
     let parts = parts.into_iter().filter(|(_, text)| !text.is_empty());
     parts.flat_map(|part| [(StyleRole::Dim, " · ".to_owned()), part]).skip(1).collect()
@@ -31,13 +31,13 @@ pub(crate) fn without_middle(text: &[(StyleRole, String)], cells: usize) -> Styl
     text
 }
 
-/// Breaks a text in parts into lines of at most `cells` cells.
+/// Wraps styled text into lines of at most `cells` cells.
 pub(crate) fn wrapped_parts(parts: &[(StyleRole, String)], cells: usize) -> Vec<StyledText> {
     let whole = plain(parts);
     let mut source = parts.iter().flat_map(|(role, text)| text.chars().map(move |c| (*role, c))).peekable();
     let mut lines = Vec::new();
     for line in wrapped(&whole, cells) {
-        // The blanks at a break belong to no line.
+        // Drop the spaces at a line break.
         while !lines.is_empty() && source.next_if(|(_, c)| c.is_whitespace()).is_some() {}
         let mut text: StyledText = Vec::new();
         for (role, c) in source.by_ref().take(line.chars().count()) {

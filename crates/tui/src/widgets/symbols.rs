@@ -1,4 +1,4 @@
-//! The symbol, word and role of every status.
+//! The symbols, words and styles that show the status of nodes, tasks, services, changes and steps.
 
 use pinnace_core::change::ChangeState;
 use pinnace_core::diagnosis::cause::is_suspect_node;
@@ -13,7 +13,7 @@ use pinnace_core::world::{ConnectionState, World};
 use crate::config::StyleRole;
 use crate::widgets::styled_text::StyledText;
 
-/// Returns a node's symbol, word and role; the word is empty for a node without peculiarities.
+/// Returns the symbol, word and style for a node's status. The word is empty for a ready, active node without problems.
 pub fn node(world: &World, node: &Node) -> (&'static str, &'static str, StyleRole) {
     match (&node.state, &node.availability) {
         (NodeState::Down, _) => ("✖", "down", StyleRole::Failing),
@@ -22,15 +22,15 @@ pub fn node(world: &World, node: &Node) -> (&'static str, &'static str, StyleRol
         (NodeState::Ready, Availability::Pause) => ("‖", "paused", StyleRole::Waiting),
         (NodeState::Ready, _) if node.is_lost_manager() => ("▼", "no vote", StyleRole::Failing),
         (NodeState::Ready, _) if is_suspect_node(world, &node.id) => ("▼", "tasks fail", StyleRole::Failing),
-        // That it is well is not known while its cluster does not answer.
+        // While the cluster is unreachable, we cannot know that the node is healthy.
         _ if matches!(world.link, ConnectionState::Lost { .. }) => ("?", "", StyleRole::Unknown),
         (NodeState::Ready, _) => ("●", "", StyleRole::Ok),
         _ => ("?", "unknown", StyleRole::Unknown),
     }
 }
 
-/// Returns the symbol, the word and the role of a task's state. Of a node that is down, the engine keeps the states that the node
-/// reported last.
+/// Returns the symbol, word and style for a task's state. An unfinished task on a node that is down is shown as
+/// unknown, because Docker only keeps the last reported state.
 pub(crate) fn task_state<'a>(world: &World, task: &'a Task) -> (&'static str, &'a str, StyleRole) {
     let node = task.node.as_ref().and_then(|id| world.nodes.get(id));
     if !task.state.is_over() && node.is_some_and(|node| node.state == NodeState::Down) {
@@ -40,7 +40,6 @@ pub(crate) fn task_state<'a>(world: &World, task: &'a Task) -> (&'static str, &'
     (sign, if task.is_stopping() { "stopping" } else { task.state.as_str() }, role)
 }
 
-/// Returns a task's symbol and role.
 pub fn task(task: &Task) -> (&'static str, StyleRole) {
     match &task.state {
         TaskState::Failed | TaskState::Rejected => ("✖", StyleRole::Failing),
@@ -55,7 +54,6 @@ pub fn task(task: &Task) -> (&'static str, StyleRole) {
     }
 }
 
-/// Returns a change's symbol and role.
 pub fn change(state: ChangeState) -> (&'static str, StyleRole) {
     match state {
         ChangeState::Running => ("◐", StyleRole::Updating),
@@ -68,7 +66,6 @@ pub fn change(state: ChangeState) -> (&'static str, StyleRole) {
     }
 }
 
-/// Returns the symbol and role of an entry of the history.
 pub(crate) fn timeline(entry: &HistoryEntry<'_>) -> (&'static str, StyleRole) {
     match entry {
         HistoryEntry::Change(entry) if entry.missing_owner().is_some() => change(ChangeState::Detached),
@@ -96,7 +93,7 @@ fn event(event: &ExternalEvent) -> (&'static str, StyleRole) {
     }
 }
 
-/// Returns a step's symbol and role.
+/// Returns the symbol and style for the state of a plan step.
 pub fn unit(state: StepState) -> (&'static str, StyleRole) {
     match state {
         StepState::Untouched => ("·", StyleRole::Dim),
@@ -108,7 +105,6 @@ pub fn unit(state: StepState) -> (&'static str, StyleRole) {
     }
 }
 
-/// Returns the symbol and role of a finding's severity.
 pub fn severity(severity: Severity) -> (&'static str, StyleRole) {
     match severity {
         Severity::Error => ("✖", StyleRole::Error),
@@ -117,20 +113,20 @@ pub fn severity(severity: Severity) -> (&'static str, StyleRole) {
     }
 }
 
-/// Returns the symbol before a group's name, for an open or a folded group.
+/// Returns the marker in front of a group's name that shows whether the group is unfolded.
 pub fn fold(open: bool) -> &'static str {
     if open { "▾" } else { "▸" }
 }
 
-/// Returns the sign of a sorted column, whose values ascend or descend.
+/// Returns the arrow that shows a column's sort direction.
 pub(crate) fn order(ascends: bool) -> &'static str {
     if ascends { "↑" } else { "↓" }
 }
 
-/// The sign of a marked row.
+/// The symbol in front of a row that the operator has marked.
 pub(crate) const MARK: &str = "◆";
 
-/// Red is for what fails, and yellow for a risk.
+/// Returns the style for a condition. Red is reserved for failures, and yellow for risks.
 pub(crate) fn role(condition: Condition) -> StyleRole {
     match condition {
         Condition::Failing => StyleRole::Failing,
@@ -142,7 +138,7 @@ pub(crate) fn role(condition: Condition) -> StyleRole {
     }
 }
 
-/// The state of a service as a screen shows it.
+/// The symbol, style and word with which a screen shows a service's state.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct ShownStatus {
     pub sign: (StyleRole, &'static str),
@@ -151,7 +147,8 @@ pub(crate) struct ShownStatus {
 }
 
 impl ShownStatus {
-    /// What has not been read yet is not `ok`. Of a cluster that does not answer, the word says what was known last.
+    /// Prepares a status for display. `ok` is shown as `checking` until the first check has finished. For an
+    /// unreachable cluster, the symbol shows an unknown state and the word shows the last known state.
     pub(crate) fn of(world: &World, status: Status) -> Self {
         let is_unread = world.is_checking && status.condition == Condition::Ok;
         let Status { condition, word } =
@@ -160,12 +157,12 @@ impl ShownStatus {
         Self { sign: (role(known), known.sign()), role: role(condition), word }
     }
 
-    /// Returns a name behind the sign.
+    /// Returns the status symbol followed by a name.
     pub(crate) fn before(self, role: StyleRole, name: impl Into<String>) -> StyledText {
         vec![(self.sign.0, format!("{} ", self.sign.1)), (role, name.into())]
     }
 
-    /// Returns the sign and the word.
+    /// Returns the status symbol followed by the status word.
     pub(crate) fn text(self) -> StyledText {
         self.before(self.role, self.word)
     }

@@ -1,4 +1,7 @@
-//! The table of every screen. A column whose texts change without a key gets its width in advance, so that nothing moves.
+//! The table that every screen uses.
+//!
+//! A column whose texts can change without a key press gets its width in advance, so that the layout does not shift.
+//! [`Fit`] describes how columns shrink when the table is too wide.
 
 use ratatui::Frame;
 use ratatui::layout::{Margin, Rect};
@@ -12,30 +15,33 @@ use crate::widgets::line_builder::{draw, draw_parts, plain_line, select};
 use crate::widgets::styled_text::{StyledText, styled, text_width};
 use crate::wrap::width;
 
-/// The blanks between two columns.
+/// The number of spaces between two columns.
 const GAP: usize = 2;
-/// The borders of a table, and the blanks inside them.
+/// The total width of a table's left and right borders and their padding.
 const MARGINS: usize = 4;
-/// The cells that tags and the last column keep until names are cut, and that names keep until all are.
+/// A soft minimum for column widths. Tag and text columns shrink to this width before names are cut, and names shrink
+/// to it before any column gets narrower.
 const SHORT: usize = 16;
 
-/// The fewest cells in which the last column says anything.
+/// The minimum width at which the last column is still useful.
 const WORD: usize = 8;
 
-/// What becomes of a column when the table is too wide, in the order in which they give way.
+/// How a column shrinks when the table is too wide. The variants are roughly in the order in which columns give up
+/// space.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Fit {
-    /// It is left out; of several, the last first.
+    /// The column is hidden. Of several optional columns, the last is hidden first.
     Optional,
-    /// It is the last column: it gets what the others leave, and its texts lose their ends. Without a least width, it is left out.
+    /// The last column, which gets the remaining width and truncates its texts. It may be hidden unless it has a
+    /// minimum width.
     Rest,
-    /// Its texts lose their ends, like those of the last column.
+    /// The column's texts are truncated at the end.
     Text,
-    /// Tags are shortened, as [`fitted`] does it.
+    /// The column holds tags, which [`fitted`] shortens so that they stay distinguishable.
     Tag,
-    /// Names are shortened in the same way.
+    /// The column holds names, which are shortened so that they stay distinguishable.
     Name,
-    /// It keeps its width.
+    /// The column never shrinks.
     Whole,
 }
 
@@ -44,9 +50,9 @@ pub(crate) struct Column {
     heading: String,
     fit: Fit,
     is_right: bool,
-    /// A column with a least width is shown even if it is blank.
+    /// The minimum width. If it is not 0, the column is shown even when all its cells are empty.
     least: usize,
-    /// The width that it wants, in place of that of the rows on the screen.
+    /// A fixed preferred width. `None` uses the width of the widest visible cell.
     size: Option<usize>,
 }
 
@@ -59,7 +65,7 @@ impl Column {
         Self { is_right: true, ..self }
     }
 
-    /// Gives it one width, whichever rows are on the screen. 0 leaves it out.
+    /// Sets the column's preferred width, regardless of which rows are visible. A width of 0 hides the column.
     pub(crate) fn sized(self, cells: usize) -> Self {
         Self { size: Some(cells), ..self }
     }
@@ -83,11 +89,11 @@ fn total(widths: &[usize]) -> usize {
 
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Row {
-    /// If there are fewer than columns, the last one takes the rest of the line.
+    /// If the row has fewer cells than the table has columns, the last cell spans the rest of the line.
     pub cells: Vec<StyledText>,
-    /// Whole lines that belong to the row.
+    /// Additional full-width lines below the row's cells.
     pub below: Vec<StyledText>,
-    /// A sign in the margin.
+    /// A symbol in the left margin, such as the mark of a marked row.
     pub mark: Option<(StyleRole, &'static str)>,
 }
 
@@ -96,28 +102,29 @@ impl Row {
         Self { cells: cells.into(), ..Self::default() }
     }
 
-    /// Makes a row of one text.
+    /// Creates a row with a single text that spans all columns.
     pub(crate) fn line(text: StyledText) -> Self {
         Self::new([text])
     }
 }
 
-/// The rows of a list that are on the screen.
+/// The visible part of a list, as columns and rows.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Table {
     pub columns: Vec<Column>,
     pub rows: Vec<Row>,
-    /// The index of the selected one in `rows`.
+    /// The index of the selected row in `rows`.
     pub selected: Option<usize>,
-    /// The lines of the first row that are above the screen.
+    /// The number of lines at the start of `rows` that are scrolled out of view.
     pub cut_lines: usize,
-    /// The first line shown, and the number of lines in the whole list.
+    /// The first visible line of the whole list, which has `total` lines. Both are for the scrollbar.
     pub top: usize,
     pub total: usize,
 }
 
 impl Table {
-    /// Makes the page of a list that has the cursor; `row` gets the index of an item. Items take one line each.
+    /// Builds the visible page of a list of one-line items, scrolled to the cursor. `row` builds the row for an item's
+    /// index.
     pub(crate) fn paged(
         columns: impl Into<Vec<Column>>,
         panes: &Panes,
@@ -131,13 +138,13 @@ impl Table {
         Self { columns: columns.into(), rows, selected, cut_lines: 0, top, total }
     }
 
-    /// Makes a table that only says why it has no rows.
+    /// Creates a table without rows that shows the message `why`.
     pub(crate) fn empty(role: StyleRole, why: impl Into<String>) -> Self {
         Self { rows: vec![Row::line(styled(role, why))], ..Self::default() }
     }
 
-    /// Returns the width of each column in lines of `room` cells; 0 for one that is left out. Which columns there are, and how
-    /// wide the names, depends only on the `assured` cells.
+    /// Returns each column's width in a line of `room` cells, or 0 for a hidden column. Only `assured` decides which
+    /// columns are shown and how wide the names are.
     fn widths(&self, room: usize, assured: usize) -> Vec<usize> {
         let wanted: Vec<usize> = (0..self.columns.len()).map(|at| self.wanted(at)).collect();
         let mut widths = wanted.clone();
@@ -177,7 +184,7 @@ impl Table {
         widths
     }
 
-    /// Returns the width that a column would have with room enough; 0 if it is blank.
+    /// Returns a column's width in an unlimited line, or 0 if the column is empty.
     fn wanted(&self, at: usize) -> usize {
         let column = &self.columns[at];
         let cells = match column.size {
@@ -188,7 +195,7 @@ impl Table {
         if cells == 0 && column.least == 0 { 0 } else { cells.max(column.least()) }
     }
 
-    /// Returns whether a cell of a row has to keep within its column.
+    /// True if a cell is confined to its column, rather than spanning the rest of the line.
     fn is_in_column(&self, row: &Row, at: usize) -> bool {
         at + 1 < row.cells.len() || row.cells.len() == self.columns.len()
     }
@@ -201,13 +208,13 @@ impl Table {
         self.widths(panes.room(), assured_room(model))
     }
 
-    /// Returns whether the column with this index is shown.
+    /// True if the column with this index is shown at the current terminal width.
     pub(crate) fn shows(&self, column: usize, model: &Model) -> bool {
         let assured = assured_room(model);
         self.widths(assured, assured)[column] > 0
     }
 
-    /// Returns whether each of these sized columns would have all the cells that it wants, without the optional ones.
+    /// True if all fixed-width columns, except the optional ones, fit at their preferred widths.
     pub(crate) fn has_room_for(columns: &[Column], model: &Model) -> bool {
         let wanted = columns.iter().filter(|column| column.fit != Fit::Optional).map(|column| match column.size {
             Some(0) | None => 0,
@@ -223,7 +230,8 @@ impl Table {
         at_line(widths, usize::from(column - panes.table.x))
     }
 
-    /// Returns the names or tags of a column in so many cells, if one has to be shortened. Each is the longest part of its cell.
+    /// Shortens the names or tags in a column to `cells` cells. Only the longest piece of each cell is shortened.
+    /// Returns `None` if everything fits, or if the column holds other text.
     fn shortened(&self, at: usize, cells: usize) -> Option<std::vec::IntoIter<StyledText>> {
         let is_cut = self.cells_in(at).any(|text| text_width(text) > cells);
         if !is_cut || !matches!(self.columns[at].fit, Fit::Name | Fit::Tag) {
@@ -250,7 +258,7 @@ impl Table {
         let (theme, widths) = (model.theme(), self.widths_in(panes, model));
         let last = widths.iter().rposition(|cells| *cells > 0);
         let inner = panes.table.inner(Margin::new(1, 0));
-        // From the beginning of each column to the end of the line.
+        // For each column, the area from its start to the end of the line.
         let onward: Vec<Rect> = (0..=widths.len())
             .map(|at| {
                 let mut area = inner;
@@ -272,7 +280,7 @@ impl Table {
         for (at, column) in self.columns.iter().enumerate() {
             draw_cell(frame, 0, at, &styled(StyleRole::TableHeader, &column.heading));
         }
-        // The line below the headings, if it is not above the screen.
+        // Yields each line's position below the headings, or `None` if the line is scrolled out of view.
         let mut lines = (0_usize..).map(|line| line.checked_sub(self.cut_lines));
         for (nth, row) in self.rows.iter().enumerate() {
             let first = lines.next().flatten();

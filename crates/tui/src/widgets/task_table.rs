@@ -1,4 +1,4 @@
-//! Tasks in tables, and in full.
+//! Renders tasks as table rows and as a details window.
 
 use pinnace_core::diagnosis::cause::short_error;
 use pinnace_core::reference::image_at;
@@ -15,7 +15,7 @@ use crate::widgets::styled_text::{StyledText, styled};
 use crate::widgets::symbols;
 use crate::widgets::table::{Column, Fit, Row};
 
-/// Makes the columns of a table of tasks, with so many cells for their nodes.
+/// Returns the columns of a task table. `node` is the width of the node column, and 0 hides that column.
 pub(crate) fn columns(first: Column, node: usize, image: Column) -> Vec<Column> {
     vec![
         first,
@@ -27,7 +27,7 @@ pub(crate) fn columns(first: Column, node: usize, image: Column) -> Vec<Column> 
     ]
 }
 
-/// Makes the row of a task. One that should not run any more, and did not fail, is dim.
+/// Builds a task's row. The row is dimmed if the task has ended or should stop, unless it failed.
 pub(crate) fn row(model: &Model, world: &World, task: &Task, first: &str, node: &str) -> Row {
     let role = if is_past(task) && !task.state.is_failure() { StyleRole::Dim } else { StyleRole::Text };
     let (sign, word, state_role) = symbols::task_state(world, task);
@@ -41,22 +41,23 @@ pub(crate) fn row(model: &Model, world: &World, task: &Task, first: &str, node: 
     ])
 }
 
-/// Returns the error of a task, or else the engine's message.
+/// Returns the text for a task's error column: its error, or else Docker's status message.
 fn error(task: &Task) -> StyledText {
-    // Their messages repeat the state, and the exit code of a task that was told to stop is no error.
+    // In these states, Docker's message only repeats the state, and the exit code of a task that was told to stop is
+    // not an error.
     if task.error.is_empty() && matches!(task.state, TaskState::Running | TaskState::Ready | TaskState::Shutdown) {
         return Vec::new();
     }
     if task.error.is_empty() {
         return styled(StyleRole::Dim, clean(&task.end_note()));
     }
-    // The engine writes `task: non-zero exit (1)`.
+    // Shorten Docker's `task: non-zero exit (1)` to `exit 1`.
     let exit = task.exit_code.filter(|_| task.exited_with_error());
     let text = exit.map_or_else(|| short_error(&task.error, &task.image), |code| format!("exit {code}"));
     styled(symbols::task(task).1, text)
 }
 
-/// Builds the dialog with all details of a task of the service with this name.
+/// Builds the window with all details of a task. `service` is the service's name, for the title.
 pub(crate) fn task_dialog(model: &Model, cluster: ClusterId, task: &Task, service: &str) -> TextDialog {
     let (one, offset) = (&model.clusters[cluster], model.offset);
     let world = &one.world;

@@ -1,4 +1,4 @@
-//! The table of changes and events.
+//! Renders history entries, which are changes and events, as table rows and pane lines.
 
 use pinnace_core::history::HistoryEntry;
 use pinnace_core::journal::operator_name;
@@ -15,7 +15,8 @@ use crate::widgets::symbols;
 use crate::widgets::table::{Column, Fit, Row};
 use crate::wrap::left;
 
-/// Makes the columns for entries back to the oldest, with so many cells for their groups.
+/// Returns the columns of the history table. `oldest` decides whether the time column needs room for a date, and
+/// `group` is the minimum width of the group column.
 pub(crate) fn columns(model: &Model, oldest: Option<&HistoryEntry<'_>>, group: usize) -> [Column; 5] {
     let time = oldest.and_then(HistoryEntry::at).map_or(1, |at| when(model, at).len());
     [
@@ -27,7 +28,8 @@ pub(crate) fn columns(model: &Model, oldest: Option<&HistoryEntry<'_>>, group: u
     ]
 }
 
-/// Makes the row of an entry. Its `sign` says that it unfolds, or belongs to one that does; `summary` follows its description.
+/// Builds the row of a history entry. `sign` marks an entry that can be unfolded or that is part of such an entry, and
+/// `summary` is appended to the description.
 pub(crate) fn row(model: &Model, entry: &HistoryEntry<'_>, has_group: bool, sign: &str, summary: &str) -> Row {
     let (outcome, role) = symbols::timeline(entry);
     let text = if has_group { entry.describe_beside_group(model.offset) } else { entry.describe_at(model.offset) };
@@ -46,7 +48,7 @@ pub(crate) fn row(model: &Model, entry: &HistoryEntry<'_>, has_group: bool, sign
     ])
 }
 
-/// Formats a time as the clock, with the date unless that is today's.
+/// Formats a time as `HH:MM`, preceded by the month and day unless the date is today.
 fn when(model: &Model, at: Time) -> String {
     let (date, clock) = (at.date(model.offset), at.clock(model.offset));
     if date == model.now.date(model.offset) { clock[..5].to_owned() } else { format!("{} {}", &date[5..], &clock[..5]) }
@@ -56,7 +58,7 @@ fn by(entry: &HistoryEntry<'_>) -> String {
     if entry.change().is_some() { operator_name(&entry.by()) } else { entry.by() }
 }
 
-/// Says why there is no entry of this range, without a filter.
+/// Returns the message for a history that is empty without any filter, such as `no changes yet`.
 pub(crate) fn why_empty(world: &World, span: &HistoryScope) -> (StyleRole, &'static str) {
     match (world.knows_journal(), span) {
         (false, _) if world.journal_fault().is_some() => {
@@ -69,7 +71,7 @@ pub(crate) fn why_empty(world: &World, span: &HistoryScope) -> (StyleRole, &'sta
     }
 }
 
-/// Adds entries to a pane, one line each.
+/// Adds history entries to a pane, one line each.
 pub(crate) fn add_entries(pane: &mut Pane<'_>, model: &Model, entries: &[HistoryEntry<'_>]) {
     for entry in entries {
         let (sign, role) = symbols::timeline(entry);

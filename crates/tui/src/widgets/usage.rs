@@ -1,4 +1,4 @@
-//! The CPU and memory of a service against its limits, with their last readings.
+//! Shows a service's CPU and memory usage against its limits, with sparklines of the latest measurements.
 
 use std::time::Duration;
 
@@ -15,9 +15,9 @@ use crate::config::StyleRole;
 use crate::model::{Model, ago_in_words};
 use crate::widgets::pane::LabelledText;
 
-/// The readings that a sparkline shows.
+/// The number of measurements in a sparkline.
 const BARS: usize = 8;
-/// From this age on, a reading says how old it is.
+/// A measurement that is at least this old is shown with its age.
 const OLD: Duration = Duration::from_secs(15);
 
 pub(crate) fn role(gauge: &Gauge) -> StyleRole {
@@ -28,7 +28,7 @@ fn is_measuring(world: &World, service: &Service) -> bool {
     world.usage_time().is_some() && !world.state(&service.id).is_trouble()
 }
 
-/// Returns the usage of its busiest tasks, if any was measured.
+/// Returns a line with the highest CPU and memory usage among a service's tasks, or `None` if no task was measured.
 pub(crate) fn measured(model: &Model, world: &World, service: &Service) -> Option<LabelledText> {
     if !is_measuring(world, service) {
         return None;
@@ -44,7 +44,7 @@ pub(crate) fn measured(model: &Model, world: &World, service: &Service) -> Optio
     Some(LabelledText { label: "usage", text })
 }
 
-/// Says why some of its tasks are not measured.
+/// Returns a line that explains why some of a service's tasks are not measured, if that is the case.
 pub(crate) fn unmeasured(model: &Model, world: &World, service: &Service) -> Option<LabelledText> {
     let tasks = || world.running_tasks(&service.id);
     let task = tasks().find(|task| world.task_usage(task).is_none()).filter(|_| is_measuring(world, service))?;
@@ -66,7 +66,8 @@ fn busiest(
     Some((role(&gauge), format!("{:BARS$} {}", sparkline(&amounts, limit), gauge.text)))
 }
 
-/// A full bar is the limit. Without one, the highest reading gets half a bar.
+/// Renders measurements as a sparkline in which a full bar is the limit. Without a limit, the highest measurement is
+/// half a bar.
 fn sparkline(amounts: &[u64], limit: Option<u64>) -> String {
     let full = limit.unwrap_or_else(|| amounts.iter().max().map_or(0, |most| most.saturating_mul(2)));
     let mut buffer = Buffer::empty(Rect::new(0, 0, u16::try_from(amounts.len()).unwrap_or(0), 1));

@@ -1,8 +1,7 @@
-//! Colours as text and as numbers.
+//! Parses colours, converts them to RGB, and measures their distance and contrast.
 
 use ratatui::style::{Color, Modifier};
 
-/// The red, green and blue parts of a colour.
 pub(super) type Rgb = (u8, u8, u8);
 
 /// The names of the sixteen ANSI colours, and `default` for the terminal's choice.
@@ -71,7 +70,7 @@ pub(super) fn parse(text: &str) -> Option<Color> {
     NAMES.iter().find(|(name, _)| *name == text).map(|(_, color)| *color)
 }
 
-/// Returns the parts of a colour; none if the terminal chooses it.
+/// Converts a colour to RGB, assuming xterm's palette. Returns `None` for the terminal's default colour.
 pub(super) fn rgb(color: Color) -> Option<Rgb> {
     match color {
         Color::Rgb(r, g, b) => Some((r, g, b)),
@@ -101,23 +100,24 @@ pub(super) fn fixed_256() -> impl Iterator<Item = Color> {
     (16..=255).map(Color::Indexed)
 }
 
-/// Lists the sixteen named colours.
+/// Lists the sixteen ANSI colours, without `default`.
 pub(super) fn named_16() -> impl Iterator<Item = Color> {
     NAMES.iter().map(|(_, color)| *color).filter(|color| *color != Color::Reset)
 }
 
-/// Returns the colour nearest to the wanted one.
+/// Returns the colour in `colors` that looks most like `wanted`.
 pub(super) fn nearest(wanted: Rgb, colors: impl Iterator<Item = Color>) -> Option<Color> {
     colors.min_by_key(|color| rgb(*color).map_or(u32::MAX, |found| distance(wanted, found)))
 }
 
-/// Returns the visible difference of two colours. Green has the largest weight, because the eye sees it best.
+/// Returns the perceived difference between two colours. Green has the largest weight, because the eye is most
+/// sensitive to it.
 fn distance(a: Rgb, b: Rgb) -> u32 {
     let part = |a: u8, b: u8, weight: u32| weight * u32::from(a.abs_diff(b)).pow(2);
     part(a.0, b.0, 2) + part(a.1, b.1, 4) + part(a.2, b.2, 3)
 }
 
-/// Returns the contrast of two colours as WCAG defines it, from 1 to 21; text needs 4.5.
+/// Returns the WCAG contrast ratio of two colours, from 1 to 21. Text needs at least 4.5.
 pub(super) fn contrast(a: Rgb, b: Rgb) -> f64 {
     let (a, b) = (luminance(a), luminance(b));
     (a.max(b) + 0.05) / (a.min(b) + 0.05)

@@ -5,14 +5,14 @@ use ratatui::style::{Color, Modifier, Style};
 use super::color::{contrast, fixed_256, named_16, nearest, rgb};
 use super::role::StyleRole;
 
-/// The least contrast of text whose colours are replaced.
+/// The minimum WCAG contrast ratio for text after its colour is reduced to the ANSI colours.
 const LEGIBLE: f64 = 4.5;
 
 /// The number of colours that a terminal can show.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Default, serde::Serialize, serde::Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum ColorDepth {
-    /// No colours, or none wanted.
+    /// The terminal has no colours, or `NO_COLOR` is set.
     None,
     /// The sixteen ANSI colours, as the user set them in the terminal.
     Ansi16,
@@ -43,7 +43,7 @@ impl ColorDepth {
         }
     }
 
-    /// Converts the style of a text without a role, such as one of another terminal.
+    /// Converts a style that does not come from the theme, such as another program's output, to this depth.
     pub fn reduce(self, style: Style) -> Style {
         self.convert(StyleRole::Text, style, style)
     }
@@ -71,9 +71,9 @@ fn to_256(color: Color) -> Color {
 
 /// Converts a style to the sixteen ANSI colours.
 ///
-/// The nearest of the sixteen may be far from the wanted colour, so it is not used as the background of a
-/// selection, which has text of any colour: the selection is bold or underlined instead. Text gets the
-/// nearest colour with enough contrast.
+/// The nearest ANSI colour can be far from the wanted one, and a selected row has text of any colour. A selection
+/// therefore becomes bold or underlined instead of getting a background. Text gets the nearest colour with enough
+/// contrast.
 fn to_16(role: StyleRole, style: Style, screen: Style) -> Style {
     if [style.fg, style.bg].into_iter().flatten().all(|color| !matches!(color, Color::Rgb(..) | Color::Indexed(_))) {
         return style;

@@ -1,4 +1,4 @@
-//! Theme files: `[palette]` names colours, `[roles]` uses them.
+//! Parses theme files. The `[palette]` section names colours, and the `[roles]` section uses them.
 
 use std::collections::BTreeMap;
 
@@ -15,7 +15,8 @@ use pinnace_core::text::toml_entry::{TomlEntry, keep, read_each};
 
 const SECTIONS: [&str; 3] = ["inherits", "palette", "roles"];
 
-/// The style of one role in one file. Its colours are looked up when the palettes of all files are known.
+/// A role's style as written in one file. The colour names are resolved after the palettes of all files have been
+/// merged.
 #[derive(Default)]
 struct UnresolvedStyle<'a> {
     fg: Option<NamedColor<'a>>,
@@ -28,10 +29,11 @@ struct NamedColor<'a> {
     entry: TomlEntry<'a>,
 }
 
-/// Builds the styles of a chain of files, the lowest first, in the order of [`StyleRole::ALL`].
+/// Builds the styles from a chain of theme files that starts with the root. The result is in the order of
+/// [`StyleRole::ALL`].
 ///
-/// A role is taken whole from the highest file that has it, but its colours come from the merged palettes. A
-/// theme with only a palette thus recolours the roles it inherits.
+/// The last file that defines a role defines all of it, but colour names are resolved in the merged palette. A theme
+/// that has only a palette therefore recolours the roles that it inherits.
 pub(super) fn styles(layers: &[ParsedFile<'_>], warnings: &mut Vec<ConfigWarning>) -> Vec<Style> {
     let (mut palette, mut roles) = (BTreeMap::new(), BTreeMap::new());
     for section in layers.iter().flat_map(|layer| TomlEntry::all(&layer.text, &layer.table)) {
@@ -93,7 +95,7 @@ fn modifier(item: &TomlEntry<'_>) -> Result<Modifier, ConfigWarning> {
     }
 }
 
-/// A colour of the palette may not refer to another one.
+/// Parses a palette entry, which may not refer to another palette entry.
 fn palette_color(entry: &TomlEntry<'_>) -> Result<(String, Color), ConfigWarning> {
     Ok((entry.key.to_owned(), NamedColor::read(entry)?.resolve(&BTreeMap::new())?))
 }

@@ -1,4 +1,4 @@
-//! Roles of colours. They are an enum, so that a mistyped role does not compile.
+//! The roles that a theme assigns styles to. They form an enum, so that a mistyped role does not compile.
 
 use ratatui::style::Modifier;
 
@@ -6,7 +6,7 @@ use crate::named_enum::named;
 use pinnace_core::settings::AccentColor;
 
 named! {
-    /// The purpose of a colour.
+    /// The purpose of a piece of text or a background, which the theme maps to a style.
     pub enum StyleRole {
         Screen, "screen", "The background of the whole screen.";
         Text, "text", "Normal text, including healthy rows.";
@@ -66,7 +66,7 @@ impl From<AccentColor> for StyleRole {
 }
 
 impl StyleRole {
-    /// Returns the modifier that marks the role where there are no colours.
+    /// Returns the modifier that distinguishes the role on a terminal without colours.
     pub(super) const fn without_color(self) -> Modifier {
         match self {
             Self::Selection | Self::Cursor | Self::HeaderTrouble => Modifier::REVERSED,
@@ -78,7 +78,7 @@ impl StyleRole {
         }
     }
 
-    /// Returns whether the role sets only a background, for text that keeps its colour.
+    /// True if the role sets only a background, and the text on it keeps its own colour.
     pub(super) const fn is_overlay(self) -> bool {
         matches!(self, Self::Selection | Self::SelectionInactive | Self::Popup)
     }

@@ -1,4 +1,4 @@
-//! The entries of the palette: the commands of the screen, and everything in the cluster that can be opened.
+//! Collects the palette's entries: the current screen's commands, and everything in the clusters that can be opened.
 
 use std::collections::BTreeSet;
 
@@ -17,7 +17,8 @@ use crate::model::Model;
 use crate::model::badges::{Badge, badges};
 use crate::model::clusters::{ClusterId, ClusterState};
 
-/// Opens the palette on everything that is known now; `nodes` are those of the active cluster, in display order.
+/// Builds the palette from everything that is currently known. `nodes` are the active cluster's nodes, in display
+/// order.
 pub(crate) fn palette(model: &Model, nodes: Vec<&Node>) -> Palette {
     let one = model.cluster();
     let mut entries = commands(model);
@@ -35,11 +36,11 @@ pub(crate) fn palette(model: &Model, nodes: Vec<&Node>) -> Palette {
     } else {
         entries.extend(here);
     }
-    // Equal matches keep their order: what is in the shown cluster comes first.
+    // Equal matches keep their order, so entries of the active cluster come first.
     entries.extend(model.clusters.iter().filter(|(id, _)| *id != model.active).flat_map(elsewhere));
     entries.extend(changes(&one.world));
     entries.extend(findings(model).into_iter().map(|(group, finding)| {
-        // Of several instances, the name of their database or stack says more than theirs.
+        // For a finding about several services, the name of their database or stack is more useful.
         let about = if finding.services.len() > 1 { &group.name } else { &finding.subject };
         let name = format!("{}: {}", clean(about), clean(&finding.message));
         let also = [finding.code.clone(), format!("{} {}", finding.subject, finding.services.join(" "))];
@@ -48,12 +49,12 @@ pub(crate) fn palette(model: &Model, nodes: Vec<&Node>) -> Palette {
     Palette::new(entries)
 }
 
-/// Adds the name of the cluster to what finds an entry.
+/// Adds the cluster's name to an entry's search words.
 fn found_by_cluster(entry: PaletteEntry, one: &ClusterState) -> PaletteEntry {
     PaletteEntry { also: format!("{} {}", entry.also, clean(one.title())), ..entry }
 }
 
-/// Lists the services, groups and nodes of another cluster.
+/// Lists the services, groups and nodes of a cluster other than the active one.
 fn elsewhere((id, one): (ClusterId, &ClusterState)) -> Vec<PaletteEntry> {
     let mut all = services(one);
     all.extend(groups(&one.world));
@@ -65,7 +66,7 @@ fn elsewhere((id, one): (ClusterId, &ClusterState)) -> Vec<PaletteEntry> {
     all.into_iter().map(there).collect()
 }
 
-/// Lists the groups of several services.
+/// Lists the stacks and databases, but not standalone services.
 fn groups(world: &World) -> impl Iterator<Item = PaletteEntry> {
     let groups = world.groups().map(|(group, _)| group).filter(|group| group.kind != GroupKind::Service);
     groups.map(|group| PaletteEntry::new(PaletteTarget::Group(group.clone()), clean(&group.name)).also(&NAMESPACE))
@@ -86,14 +87,14 @@ fn commands(model: &Model) -> Vec<PaletteEntry> {
     actions.filter(|action| is_command(*action)).map(entry).collect()
 }
 
-/// Lists the services, those in trouble first: they come first among equal matches.
+/// Lists the services with the failing ones first, so that they rank higher among equal matches.
 fn services(one: &ClusterState) -> Vec<PaletteEntry> {
     let world = &one.world;
     let of_group = |(group, _)| world.members(group).map(move |service| (world.state(&service.id), group, service));
     let mut all: Vec<_> = world.groups().flat_map(of_group).collect();
     all.sort_by(|(a, _, one), (b, _, other)| (a, &one.name).cmp(&(b, &other.name)));
     let entry = |(_, group, service): (_, &GroupKey, &Service)| {
-        // The name of a stack's service has that of its group, and its member.
+        // The name of a stack's service already contains the stack's name and the member name.
         let member = if group.kind == GroupKind::Database { member_of(service) } else { String::new() };
         let group = if group.kind == GroupKind::Database { group.name.as_str() } else { "" };
         let target = PaletteTarget::Service(service.id.clone());
@@ -103,7 +104,7 @@ fn services(one: &ClusterState) -> Vec<PaletteEntry> {
     all.into_iter().map(entry).collect()
 }
 
-/// Returns the words by which people look for services with a badge.
+/// Returns the search words that find services with this badge.
 fn known_as(badge: Badge) -> &'static str {
     match badge {
         Badge::TagRemoved => "tag removed gone",
@@ -123,7 +124,7 @@ fn changes(world: &World) -> Vec<PaletteEntry> {
         let line = HistoryEntry::Change(entry);
         let name = format!("{}: {}", entry.ticket.name(), line.describe());
         let target = PaletteTarget::Change(entry.ticket.group()?, entry.ticket.change.clone());
-        // By these words people look for a change that waits for them.
+        // Operators use these words to look for a change that is waiting for them.
         let state = if entry.ticket.labels.state.is_terminal() { "" } else { "unfinished resume" };
         let also = [clean(&entry.ticket.change), clean(&entry.ticket.labels.why), line.by()];
         Some(PaletteEntry::new(target, name).also(&[state, line.outcome(), &also[0], &also[1], &also[2]]))
@@ -131,7 +132,8 @@ fn changes(world: &World) -> Vec<PaletteEntry> {
     all.into_iter().filter_map(entry).collect()
 }
 
-/// Returns the findings about what runs, as far as its images were looked up, with their groups; the most severe first.
+/// Returns the findings about the running images, each with its group, the most severe first. Only the data that was
+/// already looked up is used.
 fn findings(model: &Model) -> Vec<(GroupKey, Finding)> {
     let one = model.cluster();
     let looked_up: BTreeSet<&str> = one.facts.looked_up().collect();
@@ -140,7 +142,7 @@ fn findings(model: &Model) -> Vec<(GroupKey, Finding)> {
         let (tag, digest) = service.image().split_once('@').unwrap_or((service.image(), ""));
         digest.is_empty() || looked_up.contains(tag) || model.cluster().drifted.contains_key(&service.id)
     };
-    // A large swarm has many groups about which nothing can be said yet.
+    // Skip groups whose images have not been looked up, because a large swarm has many.
     let has_some = |(group, _): &(&GroupKey, &[ServiceId])| {
         (has_versions && group.kind == GroupKind::Database) || one.world.members(group).any(is_known)
     };

@@ -1,4 +1,7 @@
-//! The palette: one search over the commands and over everything in the cluster.
+//! The command palette, which searches commands, services, stacks, nodes, clusters, changes and findings.
+//!
+//! Start at [`Palette`], which ranks the entries against the typed text. `entries.rs` collects the entries, and
+//! `view.rs` draws them.
 
 pub(crate) mod entries;
 pub(crate) mod view;
@@ -18,80 +21,76 @@ use crate::model::clusters::ClusterId;
 use crate::widgets::line_input::LineInput;
 use crate::widgets::popup::PICKS;
 
-/// The greatest width of the window, in cells.
+/// The maximum width of the palette's content, in cells.
 pub(crate) const WIDEST: usize = 110;
 
-/// Returns the area of the listed entries.
+/// Returns the screen area in which the palette lists its entries.
 pub(crate) fn list_area(body: Rect) -> Rect {
     let cells = |count: usize| u16::try_from(count).unwrap_or(u16::MAX);
     let mut area = layout::popup(body, cells(WIDEST + 4), cells(PICKS + 3));
-    // The frame, and the typed text.
+    // Exclude the borders and the input line.
     let _ = (area.take_top(2), area.take_bottom(1));
     area
 }
 
-/// What k9s calls a group.
+/// The k9s terms for a group. Typing either one lists the stacks and databases.
 pub(crate) const NAMESPACE: [&str; 2] = ["ns", "namespace"];
 
-/// The most entries that are listed; more typed letters find the others.
+/// The maximum number of matches to list. The operator finds the others by typing more.
 const MOST: usize = 100;
 
-/// The palette. Its entries are those of the moment it was opened; it searches them only when the typed text changes.
+/// The state of the command palette. The entries are collected when the palette opens, and are searched only when the
+/// typed text changes.
 #[derive(Clone, Debug, Default)]
 pub struct Palette {
-    /// The typed text.
+    /// The search text.
     pub line: LineInput,
-    /// The index of the selected entry among those listed.
+    /// The cursor's index among the listed matches.
     pub at: usize,
     entries: Vec<PaletteEntry>,
     found: Vec<PaletteMatch>,
-    /// The number of entries that match, also those that are not listed.
+    /// The total number of matches, including those that are not listed.
     matching: usize,
 }
 
 /// An entry that matches the typed text.
 #[derive(Clone, Debug, PartialEq, Eq)]
 struct PaletteMatch {
-    /// The index of the entry.
+    /// The index in the palette's `entries`.
     entry: usize,
-    /// The positions of the matched characters in its name.
+    /// The positions of the matched characters in the entry's name.
     letters: Vec<usize>,
 }
 
-/// Something that the palette finds.
+/// A command, service or other item that the palette can find.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct PaletteEntry {
-    /// The effect of choosing it.
     pub target: PaletteTarget,
-    /// The name, as shown.
     pub name: String,
-    /// Other texts that find the entry, word by word; they are never shown.
+    /// Additional search words for the entry, which are never shown.
     pub(crate) also: String,
 }
 
 /// The effect of choosing an entry.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum PaletteTarget {
-    /// Runs an action.
     Action(Action),
-    /// Moves the cursor of the fleet to a group.
+    /// Selects a group on the main screen.
     Group(GroupKey),
-    /// Opens a service, by id.
     Service(ServiceId),
-    /// Opens a node, by id.
     Node(NodeId),
-    /// Shows another cluster.
+    /// Switches to another cluster.
     Cluster(ClusterId),
-    /// Opens a change of a group, by id.
+    /// Opens an unfinished change, or shows an ended change in the history.
     Change(GroupKey, ChangeId),
-    /// Shows a finding in full, and names what it concerns.
+    /// Shows a finding in a notice, and opens the service that it concerns.
     Finding(Box<pinnace_core::finding::Finding>),
-    /// Shows another cluster, and opens something there.
+    /// Switches to another cluster, and opens the target there.
     Elsewhere(ClusterId, Box<PaletteTarget>),
 }
 
 impl PaletteTarget {
-    /// Returns the word for the kind of the target.
+    /// Returns the word shown in the palette's kind column, such as `command` or `service`.
     pub(crate) fn kind(&self) -> &'static str {
         match self {
             Self::Action(_) => "command",
@@ -105,39 +104,39 @@ impl PaletteTarget {
         }
     }
 
-    /// Returns whether its name is a sentence, which is searched by whole words.
+    /// True if the entry's name is a sentence, which is matched by whole words rather than by letters.
     fn has_sentence(&self) -> bool {
         matches!(self, Self::Change(..) | Self::Finding(_))
     }
 }
 
 impl PaletteEntry {
-    /// Makes an entry that is found by its name alone.
+    /// Creates an entry without additional search words.
     pub fn new(target: PaletteTarget, name: impl Into<String>) -> Self {
         Self { target, name: name.into(), also: String::new() }
     }
 
-    /// Adds texts that also find the entry.
+    /// Sets the entry's additional search words, which are never shown.
     pub(crate) fn also(self, texts: &[&str]) -> Self {
         Self { also: texts.join(" "), ..self }
     }
 }
 
 impl Palette {
-    /// Makes a palette of these entries; equal matches keep their order.
+    /// Creates a palette. Entries that match equally well keep the given order.
     pub fn new(entries: Vec<PaletteEntry>) -> Self {
         let mut palette = Self { entries, ..Self::default() };
         palette.search();
         palette
     }
 
-    /// Returns whether a text was typed that finds nothing.
+    /// True if the search text is longer than two bytes and matches nothing.
     pub(crate) fn finds_nothing(&self) -> bool {
         self.line.text().len() > 2 && self.found.is_empty()
     }
 
-    /// Takes the entries of a new palette, and searches them, if it finds nothing, or has none of the swarm yet: it was opened
-    /// before the first lists arrived.
+    /// Reloads the entries from `fresh` if the search finds nothing, or if the palette has no services or nodes because
+    /// it was opened before the swarm's data arrived.
     pub(crate) fn complete(&mut self, fresh: impl FnOnce() -> Self) {
         let is_of_swarm =
             |entry: &PaletteEntry| matches!(entry.target, PaletteTarget::Service(_) | PaletteTarget::Node(_));
@@ -147,7 +146,7 @@ impl Palette {
         }
     }
 
-    /// Edits the typed text, and searches if that changed it.
+    /// Edits the search text, and searches again if the text changed.
     pub(crate) fn edit(&mut self, change: impl FnOnce(&mut LineInput)) {
         let before = self.line.text().to_owned();
         change(&mut self.line);
@@ -156,7 +155,7 @@ impl Palette {
         }
     }
 
-    /// Returns the selected entry.
+    /// Returns the entry under the cursor, or `None` if nothing matches.
     pub fn chosen(&self) -> Option<&PaletteEntry> {
         self.entries.get(self.found.get(self.at)?.entry)
     }
@@ -166,7 +165,7 @@ impl Palette {
         self.found.iter().map(|found| (&self.entries[found.entry], found.letters.as_slice()))
     }
 
-    /// Counts the entries that match and are not listed.
+    /// Returns how many matches are omitted because the list is too long.
     pub(crate) fn left_out(&self) -> usize {
         self.matching - self.found.len()
     }
@@ -176,7 +175,7 @@ impl Palette {
         let typed = self.line.text();
         let (mut letters, mut words) = (Fuzzy::new(typed), Fuzzy::of_words(typed));
         if letters.is_empty() {
-            // Without a text, the palette is the list of commands.
+            // With no search text, list the commands.
             let commands =
                 self.entries.iter().enumerate().filter(|(_, one)| matches!(one.target, PaletteTarget::Action(_)));
             self.found = commands.map(|(entry, _)| PaletteMatch { entry, letters: Vec::new() }).collect();
@@ -186,7 +185,7 @@ impl Palette {
         let lower = typed.trim().to_lowercase();
         let score = |(at, entry): (usize, &PaletteEntry)| {
             let rank = rank(entry, &lower, (&mut letters, &mut words))?;
-            // A short name is closer to what was typed; sentences come in their own order, such as the newest change first.
+            // A shorter name is a closer match. Sentences keep their own order, such as the newest change first.
             let length = if entry.target.has_sentence() { 0 } else { entry.name.len() };
             Some((Reverse(rank), length, at))
         };
@@ -204,7 +203,7 @@ impl Palette {
         self.found = found.collect();
     }
 
-    /// Returns the index of the listed entry at this cell.
+    /// Returns the index of the match that is shown at a screen cell.
     pub(crate) fn item_at(&self, body: Rect, column: u16, row: u16) -> Option<usize> {
         let list = list_area(body);
         let top = (self.at + 1).saturating_sub(usize::from(list.height).max(1));
@@ -212,22 +211,22 @@ impl Palette {
     }
 }
 
-/// How the typed text matches an entry; the best is last.
+/// How the typed text matches an entry, from the weakest match to the strongest.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum MatchedBy {
-    /// Its words are in any of the texts.
+    /// Each typed word appears in the entry's name, kind or additional search words.
     Text,
-    /// Its letters are in the name.
+    /// The typed letters match the entry's name fuzzily.
     Letters,
-    /// It is the start of some name of a command.
+    /// The typed text is the start of a command's label, name or synonym.
     CommandStart,
     Name,
-    /// It is another name of a command.
+    /// The typed text is exactly a command's name or synonym, or a k9s term for a group.
     Synonym,
     Command,
 }
 
-/// Returns how well an entry matches a text in lower case; `None` if it does not.
+/// Returns how well an entry matches the lowercase text `typed`, or `None` if it does not match.
 fn rank(entry: &PaletteEntry, typed: &str, (letters, words): (&mut Fuzzy, &mut Fuzzy)) -> Option<(MatchedBy, u32)> {
     let action = if let PaletteTarget::Action(action) = entry.target { Some(action) } else { None };
     if matches!(entry.target, PaletteTarget::Group(_)) && NAMESPACE.contains(&typed) {
@@ -249,17 +248,17 @@ fn rank(entry: &PaletteEntry, typed: &str, (letters, words): (&mut Fuzzy, &mut F
         (_, Some(name)) => Some((MatchedBy::CommandStart, letters.score(name)?)),
         (Some(score), None) => Some((MatchedBy::Letters, score)),
         (None, None) if is_cautious => None,
-        // Every word may be in another of the texts: `node mgr` finds the node `mgr-1`.
+        // Each word may match a different text: `node mgr` finds the node `mgr-1`.
         (None, None) => Some((MatchedBy::Text, words.score(&text_of(entry))?)),
     }
 }
 
-/// Returns all texts of an entry, its name first.
+/// Joins an entry's name, kind and additional search words, in that order.
 fn text_of(entry: &PaletteEntry) -> String {
     format!("{} {} {}", entry.name, entry.target.kind(), entry.also)
 }
 
-/// Returns the names that a command has in other tools, in lower case. They find it like its label.
+/// Returns the lowercase names that a command has in other tools. The palette also finds the command by these names.
 pub(crate) const fn synonyms(action: Action) -> &'static [&'static str] {
     match action {
         Action::Cluster => &["ctx", "context", "contexts"],
@@ -284,8 +283,8 @@ pub(crate) const fn synonyms(action: Action) -> &'static [&'static str] {
     }
 }
 
-/// Returns whether a command changes or ends something without a plan or a list to confirm. Only what is typed like the
-/// start of one of its names finds it: `anywhere` is in the description of a command that ends the console.
+/// True if a command changes or ends something without showing a plan or list first. The palette finds such a command
+/// only by text that starts like one of its names, so that a word in its description cannot trigger it.
 pub(crate) const fn acts_at_once(action: Action) -> bool {
     matches!(
         action,

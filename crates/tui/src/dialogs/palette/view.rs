@@ -1,4 +1,5 @@
-//! The view of the palette: for each entry its name with the matched letters, its kind, and what is known of it now.
+//! Draws the palette. Each row has an entry's name with the matched letters highlighted, its kind, and its current
+//! status.
 
 use pinnace_core::reference::short;
 use pinnace_core::report::summary::Status;
@@ -21,13 +22,13 @@ use crate::widgets::styled_text::plain;
 use crate::widgets::symbols::{self, ShownStatus};
 use crate::wrap::width;
 
-/// The width of the column of kinds, in cells.
+/// The width of the column that shows each entry's kind, in cells.
 pub(crate) const KIND: usize = 10;
 
-/// The width of the column of keys.
+/// The width of the column that shows a command's keys, in cells.
 const KEYS: usize = 10;
 
-/// Draws the palette.
+/// Draws the palette. `why_not` returns the reason why a command is unavailable, if it is.
 pub(crate) fn view(
     frame: &mut Frame<'_>,
     area: Rect,
@@ -76,7 +77,7 @@ pub(crate) fn view(
     }
 }
 
-/// Returns whether an entry is a change or a finding, whose sentence needs the most of a line.
+/// True if an entry is a change or a finding, whose name is a sentence that needs most of the line.
 fn is_sentence(entry: &PaletteEntry) -> bool {
     matches!(entry.target, PaletteTarget::Change(..) | PaletteTarget::Finding(_))
 }
@@ -122,7 +123,7 @@ fn row(
     pen.line()
 }
 
-/// Writes a name into at most `cells` cells, with its matched characters marked.
+/// Writes a name in at most `cells` cells, and highlights the matched characters.
 fn put_marked(pen: &mut LineBuilder<'_>, role: StyleRole, name: &str, letters: &[usize], cells: usize) {
     let is_cut = width(name) > cells;
     let end = pen.room().saturating_sub(cells.saturating_sub(usize::from(is_cut)));
@@ -144,7 +145,7 @@ fn put_marked(pen: &mut LineBuilder<'_>, role: StyleRole, name: &str, letters: &
     }
 }
 
-/// Describes a target in this swarm as it is now, in a few words.
+/// Summarizes the current status of a palette entry's target, such as a service's state and image.
 fn known(model: &Model, world: &World, target: &PaletteTarget) -> (StyleRole, String) {
     let gone = (StyleRole::Dim, "no longer exists".to_owned());
     match target {

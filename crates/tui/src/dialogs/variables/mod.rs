@@ -1,6 +1,8 @@
-//! The window with a service's limits, variables and constraints, in which one of them is edited.
+//! The window for viewing and editing a service's environment variables, limits and constraints. An edit opens a hotfix
+//! plan.
 //!
-//! Only the value that the operator asks for is read. Like what is typed for one, it is drawn on the terminal alone, and never recorded.
+//! Only the variable value that the operator asks for is read. Revealed and typed values are drawn only on the
+//! terminal, and are never recorded. Start at [`VariablesDialog`]. `view.rs` draws the window.
 
 pub(crate) mod view;
 
@@ -28,16 +30,16 @@ pub struct VariablesDialog {
     pub(crate) group: GroupKey,
     pub(crate) service: ServiceId,
     name: String,
-    /// `None` until they are read.
+    /// The service's limits, variable names and constraints, or `None` while they are being read.
     targets: Option<HotfixTargets>,
     at: usize,
-    /// The variable whose value is asked for, until the cursor leaves it.
+    /// The name of the variable whose value is revealed. Cleared when the cursor moves.
     reveal: Option<String>,
     value: Option<Redacted>,
     editor: Option<Editor>,
-    /// Set while the engine is asked what the edit makes of the service.
+    /// True while the engine is working out what the edit would change in the service.
     pub(crate) is_proposing: bool,
-    /// Why the last reading or edit failed.
+    /// The error from the last read or edit, if it failed.
     problem: Option<String>,
 }
 
@@ -58,7 +60,7 @@ enum Row {
 
 #[derive(Clone, Debug)]
 struct Editor {
-    /// `None` for a new variable.
+    /// The row being edited, or `None` for a new variable.
     row: Option<Row>,
     line: SecretInput,
 }
@@ -73,7 +75,7 @@ impl Editor {
         match &self.row {
             Some(Row::Memory) => Hotfix::memory(text),
             Some(Row::Cpu) => Hotfix::cpu(text),
-            // The key that opened the line may have been pressed twice.
+            // An empty value is probably a mistake: the key that opened the line may have been pressed twice.
             Some(Row::Variable(name)) if text.is_empty() => {
                 Err(format!("type a value; to set an empty value, add the variable as `{name}=`"))
             }
@@ -85,7 +87,8 @@ impl Editor {
 }
 
 impl VariablesDialog {
-    /// Opens the window; if the next step for the service is an edit, with the line for that.
+    /// Opens the window. If the diagnosis advises editing a limit or adding a constraint, the input line for that edit
+    /// is already open.
     pub(crate) fn open(model: &Model, cluster: ClusterId, id: &ServiceId, effects: &mut Vec<Effect>) -> Option<Self> {
         let world = &model.clusters[cluster].world;
         let service = world.services.get(id)?;
@@ -139,7 +142,7 @@ impl VariablesDialog {
         self.rows().into_iter().nth(self.at)
     }
 
-    /// Takes a reading in. The cursor stays on its row, also if another tool has added variables.
+    /// Stores the settings that were read. The cursor stays on the same row, even if another tool has added variables.
     pub(crate) fn take(&mut self, read: Result<HotfixTargets, String>) {
         let chosen = self.row().or_else(|| self.editor.as_ref()?.row.clone());
         match read {
@@ -153,7 +156,8 @@ impl VariablesDialog {
         (self.problem, self.is_proposing) = (Some(clean(why)), false);
     }
 
-    /// Returns the edit that removes the chosen variable or limit; `None` if that is not set.
+    /// Returns the edit that removes the selected variable, limit or constraint. Returns `None` if there is nothing to
+    /// remove.
     fn removal(&self) -> Option<Hotfix> {
         let targets = self.targets.as_ref()?;
         match self.row()? {
@@ -198,7 +202,7 @@ impl VariablesDialog {
         }
     }
 
-    /// Carries out an action; returns whether the window stays open.
+    /// Handles an action. Returns false if the window should close.
     pub(crate) fn run(&mut self, action: Action, effects: &mut Vec<Effect>) -> bool {
         match (&self.editor, action) {
             (None, Action::Back) => return false,
@@ -217,7 +221,7 @@ impl VariablesDialog {
                 self.problem = None;
                 effects.push(self.reading());
             }
-            // On a limit, the key only moves: nobody has chosen a value to reveal.
+            // On any other row, only move to the first variable, because the operator has not chosen a value to reveal.
             (None, Action::Values) if self.reveal.is_none() => self.at = self.first_variable().unwrap_or(self.at),
             (None, _) => {
                 self.at = motion::moved(action, self.at, self.rows().len(), PICKS).unwrap_or(self.at);
@@ -228,7 +232,7 @@ impl VariablesDialog {
         true
     }
 
-    /// Returns the value of a row, if it is revealed.
+    /// Returns the value of a row's environment variable, if the operator has revealed it.
     fn value(&self, row: &Row) -> Option<&str> {
         let is_it = matches!(row, Row::Variable(name) if self.reveal.as_ref() == Some(name));
         self.value.as_ref().filter(|_| is_it).map(Redacted::reveal)

@@ -1,4 +1,5 @@
-//! The view of a service's limits and variables. Its size does not depend on the values, so that a recording does not tell their length.
+//! Draws a service's environment variables, limits and constraints. The window's size does not depend on the values, so
+//! that a recording does not reveal their length.
 
 use pinnace_core::swarm::ResourceKind;
 use pinnace_core::text::sanitize::clean;
@@ -16,7 +17,7 @@ use crate::widgets::line_input::typed;
 use crate::widgets::popup::{window, with_margins};
 use crate::wrap::{end, middle, width};
 
-/// The lines below the list, for the input line or a long value.
+/// The number of lines reserved below the list, for the input line or a long value.
 const BELOW: usize = 3;
 
 impl Row {
@@ -92,7 +93,7 @@ fn input(editor: &Editor, theme: &Theme, room: usize, is_terminal: bool) -> Line
     }
 }
 
-/// Says what went wrong, what is waited for, or what to type.
+/// Returns the text below the list: an error, a loading message, or a hint about what to type.
 fn note(dialog: &VariablesDialog) -> Option<(StyleRole, String)> {
     if let Some(why) = &dialog.problem {
         return Some((StyleRole::Failing, why.clone()));
