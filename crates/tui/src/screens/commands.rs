@@ -1,4 +1,5 @@
-//! What the actions on the selection mean, on whichever screen it was made.
+//! Resolves the actions on the selected service, group or node, such as a rollback, a redeploy or scaling. All screens
+//! share these functions, so a key means the same everywhere.
 
 use std::collections::BTreeSet;
 
@@ -30,9 +31,12 @@ use crate::model::{Model, root_cause};
 use crate::prompts::{FooterInputPurpose, ImagePurpose, ImageRequest, PinTarget};
 use crate::screens::{Destination, Intent, LogSubject, Resolution};
 
-/// Resolves the rollback of a part of a group. Until an unfinished change of the group ends, no plan for it can be applied: the key
-/// opens that change, whose screen has the same key. A hold is ended by the plan itself. If the change is of other
-/// services, the key there would take those back, so the plan opens and waits.
+/// Resolves the rollback key for a group or some of its services.
+///
+/// No plan can be applied while the group has an unfinished change, so the key then opens that change, whose screen has
+/// the same rollback key. There are two exceptions, which open the plan anyway. If the change holds a canary, the plan
+/// itself can end the hold. If the change only concerns other services, rolling it back would affect the wrong
+/// services, so the plan waits.
 pub(crate) fn rollback(model: &Model, selection: &Selection<'_>, (group, scope): (GroupKey, Scope)) -> Resolution {
     let cluster = selection.cluster;
     let world = &model.clusters[cluster].world;
@@ -52,7 +56,7 @@ pub(crate) fn rollback(model: &Model, selection: &Selection<'_>, (group, scope):
         let rollback = selected_rollback(model, selection).ok_or(Unavailable::Gone)?;
         match &rollback.search {
             _ if rollback.is_choice => return open_candidates(model, selection),
-            // The plan names the edit, and how to undo it.
+            // The plan describes the other edit and how to undo it.
             _ if rollback.has_other_edit || rollback.offers_parts || rollback.ends_hold => {}
             TargetSearch::NoneKnown | TargetSearch::AlreadyRolledBack(_)
                 if was_scaled_last(&one.world, &group, service) =>
@@ -74,7 +78,7 @@ pub(crate) fn rollback(model: &Model, selection: &Selection<'_>, (group, scope):
     Ok(Intent::plan(cluster, Goal::Back { group, scope, to: None }))
 }
 
-/// Resolves the rollback to the state before the selected change; returns the change with it.
+/// Resolves a rollback to the state before the selected change. Also returns the change's journal entry.
 pub(crate) fn undo_change<'a>(
     model: &'a Model,
     selection: &Selection<'_>,
@@ -96,13 +100,13 @@ pub(crate) fn undo_change<'a>(
     Ok((entry, Intent::plan(cluster, Goal::Back { group, scope: Scope::Group, to })))
 }
 
-/// Opens the running or unfinished change of a group; `None` if it has none.
+/// Opens the running or unfinished change of a group. Returns `None` if the group has no such change.
 pub(crate) fn open_change(model: &Model, cluster: ClusterId, group: &GroupKey) -> Option<Intent> {
     let id = open_in(&model.clusters[cluster], group)?;
     Some(Intent::Open(Destination::Change { cluster, group: group.clone(), id }))
 }
 
-/// Opens the history of the selected service, else of the selected group.
+/// Opens the history of the selected service or group, or of the whole cluster if neither is selected.
 pub(crate) fn open_history(model: &Model, selection: &Selection<'_>) -> Intent {
     let scope = match (selection.group.clone(), &selection.service) {
         (Some(group), Some(service)) => HistoryScope::Service(group, service.name.clone()),
@@ -112,7 +116,6 @@ pub(crate) fn open_history(model: &Model, selection: &Selection<'_>) -> Intent {
     Intent::history(model.active, scope)
 }
 
-/// Opens the selected service.
 pub(crate) fn open_service(selection: &Selection<'_>) -> Resolution {
     let (id, name) = (selection.service_id()?.to_owned(), selection.service()?.name.clone());
     Ok(Intent::Open(Destination::Service { cluster: selection.cluster, id, name, group: selection.group()?.clone() }))
@@ -126,7 +129,7 @@ pub(crate) fn open_activity(selection: &Selection<'_>) -> Resolution {
     Ok(Intent::Open(Destination::Activity { cluster: selection.cluster, group }))
 }
 
-/// Returns the group, if all of it is selected and no service.
+/// Returns the selected group, unless the selection is a single service, only part of the group, or the nodes.
 fn whole_group<'a>(selection: &'a Selection<'_>) -> Option<&'a GroupKey> {
     let is_whole = selection.service.is_none() && selection.scope == Some(Scope::Group);
     selection.group.as_ref().filter(|group| is_whole && **group != GroupKey::nodes())
@@ -154,7 +157,7 @@ pub(crate) fn open_logs(model: &Model, selection: &Selection<'_>) -> Resolution 
     Ok(Intent::Open(Destination::Logs { cluster: selection.cluster, subject, task: selection.task.clone() }))
 }
 
-/// Returns the services whose logs the selection means.
+/// Returns the selected service, or all services of the selected group, for the log screen.
 fn log_subject(model: &Model, selection: &Selection<'_>) -> Result<LogSubject, Unavailable> {
     let world = &model.clusters[selection.cluster].world;
     let (name, group) = match (&selection.service, &selection.group, &selection.scope) {
@@ -167,7 +170,7 @@ fn log_subject(model: &Model, selection: &Selection<'_>) -> Result<LogSubject, U
         }
     };
     let mut services: Vec<_> = world.members(group).collect();
-    // There are not streams for any number of services: those in trouble are read first.
+    // The number of log streams is limited, so services that need attention come first.
     services.sort_by_key(|service| !world.state(&service.id).is_trouble());
     let services: Vec<ServiceId> = services.into_iter().map(|service| service.id.clone()).collect();
     if services.is_empty() {
@@ -179,7 +182,7 @@ fn log_subject(model: &Model, selection: &Selection<'_>) -> Result<LogSubject, U
 
 pub(crate) fn redeploy(model: &Model, selection: &Selection<'_>) -> Resolution {
     if selection.service.is_some() {
-        // A service that was made anew with the same name is another one.
+        // A service that was recreated under the same name is a different service.
         selection.service_id()?;
     }
     let (group, scope) = with_members(model, selection)?;
@@ -193,13 +196,14 @@ pub(crate) fn finish_update(model: &Model, selection: &Selection<'_>) -> Resolut
     Ok(Intent::plan(selection.cluster, Goal::Finish { group: GroupKey::of(service), service: service.name.clone() }))
 }
 
-/// Plans the redeploy of what is unevenly spread over the nodes.
+/// Plans a redeploy of the services whose tasks are unevenly spread over the nodes.
 pub(crate) fn spread(cluster: ClusterId, uneven: Option<&UnevenSpread>) -> Resolution {
     let uneven = uneven.ok_or_else(|| Unavailable::Obstacle("a rebalance would not help any service".into()))?;
     Ok(Intent::Plan(uneven.goals().map(|goal| (cluster, goal)).collect()))
 }
 
-/// Returns the query that asks the Patroni of the selected group.
+/// Returns the query for the Patroni status of the selected group. Fails in read-only mode, or if the group has no
+/// Patroni member.
 pub(crate) fn patroni_query(model: &Model, selection: &Selection<'_>) -> Result<DatabaseQuery, Unavailable> {
     let (one, group) = (&model.clusters[selection.cluster], selection.group()?);
     let has_members = one.world.survey(group).is_some_and(|survey| !survey.clusters.is_empty());
@@ -220,7 +224,7 @@ pub(crate) fn make_permanent(model: &Model, selection: &Selection<'_>) -> Resolu
     Ok(Intent::plan(selection.cluster, Goal::Permanent { group }))
 }
 
-/// Returns the group and the part of it that a plan would be made for, if it has services.
+/// Returns the selected group and scope for a plan. Fails if the group has no services.
 fn with_members(model: &Model, selection: &Selection<'_>) -> Result<(GroupKey, Scope), Unavailable> {
     let (group, scope) = selection.planned()?;
     if group.kind == GroupKind::Nodes {
@@ -230,7 +234,8 @@ fn with_members(model: &Model, selection: &Selection<'_>) -> Result<(GroupKey, S
     if has_any { Ok((group, scope)) } else { Err(Unavailable::Gone) }
 }
 
-/// Resolves the drift of the selected service or group.
+/// Plans to end the drift of the selected service or group, either by returning to the pinned image or by pinning the
+/// running image.
 pub(crate) fn drift(model: &Model, selection: &Selection<'_>, how: DriftResolution) -> Resolution {
     let (group, scope) = selection.planned()?;
     let history = model.clusters[selection.cluster].world.history(&group);
@@ -246,17 +251,17 @@ pub(crate) fn drift(model: &Model, selection: &Selection<'_>, how: DriftResoluti
     Ok(Intent::plan(selection.cluster, Goal::Drift { group, scope, how }))
 }
 
-/// Returns the images that the pins in force demand of the selected services which have others.
+/// Returns the pinned images of the selected services that currently run a different image.
 pub(crate) fn due_images<'a>(model: &'a Model, selection: &Selection<'_>) -> BTreeSet<&'a str> {
     let Ok((group, scope)) = selection.planned() else { return BTreeSet::new() };
     let one = &model.clusters[selection.cluster];
-    // The footer asks for each frame, and few services have drifted: only these are looked up.
+    // The footer calls this in every frame. Few services have drifted, so only those are looked up.
     let drifted = one.world.member_ids(&group).iter().filter_map(|id| Some((id, one.drifted.get(id)?.as_str())));
     let is_meant = |id| one.world.services.get(id).is_some_and(|service| scope.holds(service));
     drifted.filter(|(id, _)| is_meant(*id)).map(|(_, image)| image).collect()
 }
 
-/// A service that can be scaled, with its number of replicas: in a plan that sets it, the planned one.
+/// A replicated service and its replica count. On a plan that scales the service, the count is the planned one.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ScalableService {
     pub cluster: ClusterId,
@@ -265,7 +270,8 @@ pub struct ScalableService {
     pub replicas: u64,
 }
 
-/// Returns the service that the keys for scaling act on; an error if it has no number of replicas.
+/// Returns the service that the scaling keys act on. Fails if the service has no replica count, as a global service
+/// does not.
 pub(crate) fn scalable(model: &Model, selection: &Selection<'_>) -> Result<ScalableService, Unavailable> {
     let cluster = selection.cluster;
     let service = model.clusters[cluster].world.services.get(selection.service_id()?).ok_or(Unavailable::Gone)?;
@@ -282,7 +288,7 @@ pub(crate) fn scalable(model: &Model, selection: &Selection<'_>) -> Result<Scala
     Ok(ScalableService { cluster, group: GroupKey::of(service), name: service.name.clone(), replicas })
 }
 
-/// Plans one replica more or fewer, or opens the line for a number.
+/// Plans one replica more or fewer, or opens the input line for a replica count.
 pub(crate) fn scale(model: &Model, selection: &Selection<'_>, action: Action) -> Resolution {
     let service = scalable(model, selection)?;
     let target = match (action, service.replicas) {
@@ -295,7 +301,8 @@ pub(crate) fn scale(model: &Model, selection: &Selection<'_>, action: Action) ->
     Ok(Intent::Scale(service, target))
 }
 
-/// Lists the images for the selected service, or for all services of the selected database. For a stack, lists its releases.
+/// Opens the image chooser for the selected service, or for all services of the selected database. For a stack, opens
+/// the list of releases.
 pub(crate) fn pick_image(model: &Model, selection: &Selection<'_>) -> Resolution {
     let cluster = selection.cluster;
     let world = &model.clusters[cluster].world;
@@ -308,7 +315,7 @@ pub(crate) fn pick_image(model: &Model, selection: &Selection<'_>) -> Resolution
         world.pins(&group).map_err(|_| Unavailable::Reading)?;
         return Intent::update(vec![PinTarget { cluster, group, key: PinScope::Group }], name);
     }
-    // Of a stack, the members of its Patroni cluster have one image.
+    // In a stack, the members of a Patroni cluster share one image.
     if selection.service.is_none() && world.survey(&group).is_some() {
         let members = world.members(&group).filter(|service| world.membership(service).is_some());
         let targets: Vec<_> =
@@ -322,7 +329,7 @@ pub(crate) fn pick_image(model: &Model, selection: &Selection<'_>) -> Resolution
     }
     let service = world.services.get(selection.service_id()?).ok_or(Unavailable::Gone)?;
     let target = pin_of(model, cluster, group, service)?;
-    // The pin of a db node may cover several services, which have no revision in common.
+    // The pin of a database node may cover several services, which have no revision in common.
     if is_postgres(service) {
         let name = format!("{} {}", target.group.name, member_of(service));
         return Intent::update(vec![target], name);
@@ -338,8 +345,12 @@ fn suspect_node<'a>(model: &'a Model, selection: &Selection<'_>) -> Option<&'a N
     nodes.filter_map(|(id, _)| world.nodes.get(id)).find(|node| node.takes_tasks())
 }
 
-/// Returns the node under the cursor, else a suspect node, else the drained or paused node that the selected service would run on if it were active: the
-/// one that the diagnosis of its placement names, else one that its tasks left.
+/// Returns the node that node actions apply to. The candidates, in order, are:
+///
+/// 1. The node under the cursor.
+/// 2. The node on which the selected service's tasks fail.
+/// 3. A drained or paused node that the service needs, according to the placement diagnosis.
+/// 4. A drained or paused node that the service's tasks have left.
 pub(crate) fn selected_node<'a>(model: &'a Model, selection: &Selection<'_>) -> Result<&'a Node, Unavailable> {
     let world = &model.clusters[selection.cluster].world;
     if let Some(id) = &selection.node {
@@ -356,13 +367,13 @@ pub(crate) fn selected_node<'a>(model: &'a Model, selection: &Selection<'_>) -> 
         .ok_or(Unavailable::NoNode)
 }
 
-/// Returns whether a task of the selected service waits for a node.
+/// True if a task of the selected service is waiting to be scheduled on a node.
 pub(crate) fn is_pending(model: &Model, selection: &Selection<'_>) -> bool {
     selection.service_id().is_ok_and(|id| waits_for_placement(&model.clusters[selection.cluster].world, id))
 }
 
-/// Returns whether the selected service has no other trouble than its place: its node takes no tasks, or no node has room for it.
-/// Another image does not help then.
+/// True if the selected service's only problem is placement: its node is faulty or accepts no tasks, or no node has
+/// room. A different image would not help.
 pub(crate) fn is_misplaced(model: &Model, selection: &Selection<'_>) -> bool {
     let world = &model.clusters[selection.cluster].world;
     let Some(health) = selection.service_id().ok().and_then(|id| world.health(id)) else {
@@ -377,16 +388,17 @@ pub(crate) fn is_misplaced(model: &Model, selection: &Selection<'_>) -> bool {
         || (!has_error && (!health.left.is_empty() || waits.is_some_and(has_no_node)))
 }
 
-/// Returns whether the newest change of a service's group set the number of its tasks.
+/// True if the last finished change in the group set this service's replica count.
 fn was_scaled_last(world: &World, group: &GroupKey, service: &Service) -> bool {
     let plan = world.history(group).newest_ended().and_then(|entry| entry.record.as_ref()).map(|record| &record.plan);
     plan.is_some_and(|plan| plan.steps.iter().any(|step| step.is_on(&service.id) && step.replicas().is_some()))
 }
 
-/// The reason why the removal of a node has no way back.
+/// The message for an attempt to undo a node removal.
 pub(crate) const NO_RETURN: &str = "a node removal cannot be undone: the machine has to join the swarm again";
 
-/// Checks whether the last change of nodes can be taken back from this node: only if it is about it.
+/// Checks that the rollback key can undo the last node change. If a node is selected, the change must have affected
+/// that node.
 fn undo_on_node(model: &Model, world: &World, node: Option<&NodeId>) -> Result<(), Unavailable> {
     let older = format!("press `{}` to undo an older change", model.key(KeyContext::Fleet, Action::History));
     let newest = world.history(&GroupKey::nodes()).newest_ended();
@@ -408,7 +420,7 @@ fn undo_on_node(model: &Model, world: &World, node: Option<&NodeId>) -> Result<(
     Err(Unavailable::Obstacle(format!("the last node change was for a different node: {what}; {older}")))
 }
 
-/// Returns the pin that an image for this service alone would get.
+/// Returns the pin to edit in order to change the image of only this service.
 pub(crate) fn pin_of(
     model: &Model,
     cluster: ClusterId,
@@ -417,7 +429,7 @@ pub(crate) fn pin_of(
 ) -> Result<PinTarget, Unavailable> {
     let world = &model.clusters[cluster].world;
     let in_force = world.pins(&group).map_err(|_| Unavailable::Reading)?;
-    // A pin of this service alone is replaced: one of another kind might be shadowed by it.
+    // Prefer the service's existing pin, because that pin could shadow a new pin of another kind.
     let doc = pins::read(in_force.unwrap_or_default());
     let own =
         doc.covering(&group, service).into_iter().map(|(key, _)| key).find(|key| **key != PinScope::Group).cloned();

@@ -1,7 +1,21 @@
-//! The screens, one folder each, and the trait that they implement.
+//! The console's screens, one folder each, and the `Screen` trait that they implement. Start reading at that trait.
 //!
-//! A screen sees the [`Model`] and its own state: never the stack of screens, a dialog, or another screen. What two of
-//! them share is in the model, in the widgets, or in [`commands`].
+//! A screen sees the [`Model`] and its own state, but never the stack of screens, a dialog, or another screen. Imports
+//! point one way: `app` knows the screens and dialogs, those know the widgets, and all of them know the model. Whatever
+//! two screens share is in the model, in the widgets, or in one of these files:
+//!
+//! - [`commands`] resolves the actions on the selected service, group or node, such as a rollback.
+//! - `remedy.rs` finds the key for the next step of a diagnosis.
+//! - `service_keys.rs` chooses the footer's keys for a service.
+//! - `service_pane.rs` builds the pane that describes a service.
+//!
+//! A key press becomes an `Action`. `Screen::resolve` turns the action into an [`Intent`], or into the reason why the
+//! action is unavailable. The footer, the help, the command palette and the key itself all use that result, so they
+//! cannot disagree.
+//!
+//! A screen draws no borders and measures no columns. It fills a `Table` and a `Pane`, and `widgets/frame.rs` draws
+//! both where `layout.rs` puts them. A column with changing texts gets its width in advance from `model/widest.rs`.
+//! Screens always write Unicode; for terminals that need ASCII, one pass converts the finished frame.
 
 pub(crate) mod activity;
 pub(crate) mod change;
@@ -45,17 +59,19 @@ use crate::motion::ListState;
 use crate::msg::{Effect, Msg};
 use crate::prompts::{ActionToConfirm, FooterInputPurpose, ImagePurpose, ImageRequest, PinTarget, TextDialog};
 
-/// A screen. It sees the model and its own state, and asks for anything else with an [`Intent`] or an [`Effect`].
+/// One page of the console. A screen sees the model and its own state, and requests anything else with an [`Intent`] or
+/// an [`Effect`].
 pub(crate) trait Screen {
-    /// Returns the section of the keymap for the next key.
+    /// Returns the section of the keymap in which the next key press is looked up.
     fn context(&self) -> KeyContext;
 
-    /// Returns what the cursor is on.
+    /// Returns the service, group, node or image under the cursor, which is the target of the next action.
     fn selection<'a>(&'a self, model: &'a Model) -> Selection<'a>;
 
-    /// Returns what an action means now, or why it is not possible. Only the screen's own actions, those of every
-    /// screen, and motions come here. The footer calls it for each key in each frame, so costly work is left to
-    /// [`Self::run`].
+    /// Returns what an action would do now, or why the action is unavailable.
+    ///
+    /// Only the screen's own actions, the actions of every screen, and cursor motions are passed here. The footer calls
+    /// this method for each key in each frame, so leave costly work to [`Self::run`].
     fn resolve(&self, model: &Model, selection: &Selection<'_>, action: Action) -> Resolution {
         resolve_common(model, selection, action)
     }
@@ -65,10 +81,11 @@ pub(crate) trait Screen {
 
     fn draw(&self, frame: &mut Frame<'_>, model: &Model);
 
-    /// Lists the actions for the footer, the most useful first. It shows the first few that are possible.
+    /// Lists the actions for the footer, the most useful first. The footer shows the first few that are available.
     fn keys(&self, model: &Model, selection: &Selection<'_>) -> Vec<Action>;
 
-    /// Returns what an action would be applied to, if that is worth saying after its name: `to 2.8.0`.
+    /// Returns the words that the footer adds after an action's name, such as `to 2.8.0`, or `None` if the name is
+    /// enough.
     fn object(&self, model: &Model, selection: &Selection<'_>, action: Action) -> Option<String> {
         service_keys::object(model, selection, action)
     }
@@ -78,31 +95,32 @@ pub(crate) trait Screen {
         Vec::new()
     }
 
-    /// Takes what a message has for this screen, also while another one is on top. Lines of a log are moved out of the message.
+    /// Lets the screen read a message, even while another screen is on top. The screen may move log lines out of the
+    /// message.
     fn receive(&mut self, _model: &mut Model, _msg: &mut Msg) {}
 
-    /// Works out what follows from the messages since the last call, before the next key or frame.
+    /// Updates the screen's derived state after a batch of messages, before the next key press or frame.
     fn follow_up(&mut self, _model: &mut Model, _news: News, _effects: &mut Vec<Effect>) {}
 
-    /// Starts over with what is known now, because the operator asked for that.
+    /// Called when the operator presses the refresh key, so that the screen can start over with current data.
     fn refresh(&mut self, _model: &Model) {}
 
-    /// Returns the clusters that the screen shows.
+    /// Returns the clusters whose data is on the screen. By default, that is only the active cluster.
     fn shown_clusters(&self, model: &Model) -> Vec<ClusterId> {
         vec![model.active]
     }
 
-    /// Returns the ids of the services whose tasks the screen shows, in one of its clusters.
+    /// Returns the services of a cluster whose tasks are on the screen.
     fn in_view(&self, _model: &Model, _cluster: ClusterId) -> Vec<ServiceId> {
         Vec::new()
     }
 
-    /// Returns the queries to one of its clusters for what the screen needs: change records, images, tags.
+    /// Returns the lookups that the screen needs in a cluster, such as change records, images and tags.
     fn wanted_facts(&self, _model: &Model, _cluster: ClusterId) -> BTreeSet<FactQuery> {
         BTreeSet::new()
     }
 
-    /// Returns the group whose activity chart the screen shows, and that has to be kept current.
+    /// Returns the group whose activity chart is on the screen, so that the console keeps the chart current.
     fn charted(&self, _model: &Model) -> Option<(ClusterId, GroupKey)> {
         None
     }
@@ -112,14 +130,15 @@ pub(crate) trait Screen {
         Vec::new()
     }
 
-    /// Takes a character that is no key of the screen; returns whether it has a use for it.
+    /// Offers the screen a typed character that is not bound to an action. Returns true if the screen used the
+    /// character.
     fn type_in(&mut self, _model: &mut Model, _c: char) -> bool {
         false
     }
 
     fn paste(&mut self, _model: &mut Model, _text: &str) {}
 
-    /// Returns the present text of an input line; `None` if the screen has no such line.
+    /// Returns the initial text for an input line in the footer, or `None` if the screen has no input for this purpose.
     fn line(&self, _what: FooterInputPurpose) -> Option<&str> {
         None
     }
@@ -127,7 +146,7 @@ pub(crate) trait Screen {
     /// Stores the text typed so far in an input line.
     fn take_line(&mut self, _model: &mut Model, _what: FooterInputPurpose, _text: &str) {}
 
-    /// Takes the text that was entered in an input line. After an error, the line stays open.
+    /// Handles the text that the operator submitted in an input line. On an error, the input line stays open.
     fn enter_line(
         &mut self,
         _model: &mut Model,
@@ -138,50 +157,52 @@ pub(crate) trait Screen {
         Ok(())
     }
 
-    /// Returns what a click on this cell means. It may move the focus to another pane.
+    /// Interprets a mouse click on a terminal cell. The click may move the focus to another pane.
     fn click(&mut self, _model: &mut Model, _column: u16, _row: u16) -> Option<Click> {
         None
     }
 
-    /// Ends what the screen began, when it is closed.
+    /// Stops any work that the screen started, and returns whether the closed screen can be reopened.
     fn close(&mut self, _model: &mut Model, _effects: &mut Vec<Effect>) -> Closed {
         Closed::ForGood
     }
 }
 
-/// What an action means now, or why it is not possible. Footer, help, palette and the key itself all use it.
+/// What an action would do now, or why the action is unavailable. The footer, the help, the palette and the key itself
+/// all use this result.
 pub type Resolution = Result<Intent, Unavailable>;
 
 /// What an action does, with everything that is needed to carry it out.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Intent {
-    /// Leaves the action to the open dialog or the top screen, such as a motion.
+    /// Passes the action, such as a cursor motion, to the open dialog or the top screen.
     Local(Action),
     /// Runs an action of the console itself, such as quitting.
     Console(Action),
     Open(Destination),
     /// Opens the plans for these goals, one for each group.
     Plan(Vec<(ClusterId, Goal)>),
-    /// Plans a number of replicas: in the plan that is shown, else in a new one.
+    /// Plans a new replica count. The count goes into the plan on the screen if there is one, and otherwise into a new
+    /// plan.
     Scale(ScalableService, ReplicaTarget),
     /// Asks for whatever the operator has to confirm first, then acts.
     Confirm(ActionToConfirm),
-    /// Sends an order to the change that is shown.
+    /// Sends an operator's command, such as "roll back", to the change on the screen.
     Order(OperatorCommand),
-    /// Opens an input line. Cancelling it restores `before`, or else the text that it was opened with.
+    /// Opens an input line. Cancelling restores `before`, or the line's initial text if `before` is `None`.
     Prompt {
         what: FooterInputPurpose,
         before: Option<String>,
     },
     Show(TextDialog),
-    /// Leaves the terminal to the command with these words.
+    /// Hands the terminal over to an external command, given as the program and its arguments.
     Shell(Vec<String>),
-    /// Reads the values of the parts of a step, and shows them.
+    /// Reads and shows the old and new values of the settings that a step changes.
     ShowValues {
         cluster: ClusterId,
         step: Box<Step>,
     },
-    /// Reads the limits and variables of a service, and shows them.
+    /// Reads and shows the resource limits and environment variables of a service.
     ShowVariables {
         cluster: ClusterId,
         service: ServiceId,
@@ -191,9 +212,9 @@ pub enum Intent {
         service: ServiceId,
     },
     ChooseImage(ImageRequest),
-    /// Closes the chooser, and puts the image into the draft of the pins below it.
+    /// Closes the image chooser, and writes the image into the draft on the pins screen below.
     SetPin(PinTarget, String),
-    /// Lists what can be done with these nodes of the active cluster, by their ids.
+    /// Opens the menu of node actions for these nodes of the active cluster.
     PickNodeAction(Vec<NodeId>),
 }
 
@@ -202,7 +223,7 @@ impl Intent {
         Self::Plan(vec![(cluster, goal)])
     }
 
-    /// Opens the chooser for an update of these pins; `name` says what they cover.
+    /// Opens the image chooser to update these pins. `name` describes the pinned services in the chooser's title.
     pub(crate) fn update(mut targets: Vec<PinTarget>, name: String) -> Resolution {
         let target = (!targets.is_empty()).then(|| targets.remove(0)).ok_or(Unavailable::Gone)?;
         Ok(Self::ChooseImage(ImageRequest {
@@ -230,19 +251,19 @@ pub enum Destination {
         cluster: ClusterId,
         id: NodeId,
     },
-    /// The history; the cursor is on the newest entry of `newest_of`, if that is given.
+    /// The history screen. If `newest_of` is set, the cursor starts on the newest entry of that group.
     History {
         cluster: ClusterId,
         scope: HistoryScope,
         newest_of: Option<GroupKey>,
     },
-    /// The logs of services; only those of `task`, by its id, if that is given.
+    /// The log screen. If `task` has a task id, only that task's lines are shown.
     Logs {
         cluster: ClusterId,
         subject: LogSubject,
         task: Option<String>,
     },
-    /// The pins of a group; the cursor is on that of `service`, by its name.
+    /// The pins of a group. If `service` has a service name, the cursor starts on that service's pin.
     Pins {
         cluster: ClusterId,
         group: GroupKey,
@@ -263,21 +284,21 @@ pub enum Destination {
         cluster: ClusterId,
         group: GroupKey,
     },
-    /// What is outdated in a cluster.
+    /// The list of available image updates in a cluster.
     Outdated(ClusterId),
     Usage(ClusterId),
-    /// The details of the selected image.
+    /// The registry's details about an image.
     Image(ImageRef),
 }
 
-/// The result of [`Screen::run`].
+/// Tells the app whether [`Screen::run`] handled an action, and what remains to be done.
 #[must_use]
 #[derive(Debug)]
 pub(crate) enum ActionOutcome {
     Handled,
-    /// The action means nothing to the screen, or nothing now.
+    /// The screen has no use for the action, at least in its current state.
     NotMine,
-    /// The rest is left to the app.
+    /// The screen has done its part, and the app must carry out this intent.
     Then(Intent),
 }
 
@@ -298,19 +319,19 @@ impl ActionOutcome {
 /// What happened since the last [`Screen::follow_up`].
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct News {
-    /// Set if what is known of the swarm or of images changed.
+    /// True if new data about the swarm or about images has arrived.
     pub knowledge: bool,
-    /// Set if the details of an image may read differently.
+    /// True if the details of an image may have changed.
     pub image: bool,
-    /// Set if the screen is shown. One below another may put its work off.
+    /// True if the screen is visible. A screen that is covered by another may postpone its work.
     pub is_on_top: bool,
 }
 
-/// What a click means.
+/// A screen's interpretation of a mouse click: a key press, or the choice of a list item.
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum Click {
     Press(Action),
-    /// A click on an item of a list, with its index and that of the selected one.
+    /// A click on a list item, with the indexes of the selected item and the clicked item.
     Item {
         selected: usize,
         clicked: usize,
@@ -318,23 +339,24 @@ pub(crate) enum Click {
 }
 
 impl Click {
-    /// Finds the row at a cell of the screen, in a table of `count` rows with one line each.
+    /// Finds the clicked row in a table of `count` rows that take one line each.
     fn on_row(panes: &Panes, scroll: ListState, count: usize, column: u16, row: u16) -> Option<Self> {
         let clicked = scrolled(scroll.top, (scroll.at, 1), panes.page(), count) + panes.rows().line_at(column, row)?;
         (clicked < count).then_some(Self::Item { selected: scroll.at, clicked })
     }
 }
 
-/// What becomes of a closed screen.
+/// Whether a closed screen can be reopened with the forward key.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Closed {
-    /// It is dropped, because it was made for a moment that has passed.
+    /// The screen is dropped, because its content is no longer valid.
     ForGood,
-    /// It is kept, so that it can be opened again.
+    /// The screen is kept, so that the operator can return to it.
     ForNow,
 }
 
-/// Resolves an action as it is meant on any screen.
+/// Resolves the actions that mean the same on every screen. Any other action is passed to the screen as
+/// [`Intent::Local`].
 pub(crate) fn resolve_common(model: &Model, selection: &Selection<'_>, action: Action) -> Resolution {
     match action {
         Action::Rollback => commands::rollback(model, selection, selection.planned()?),
@@ -372,7 +394,7 @@ pub(crate) fn resolve_common(model: &Model, selection: &Selection<'_>, action: A
     }
 }
 
-/// Leaves an action to the screen if it is possible.
+/// Passes the action to the screen if `is_possible` is true, and otherwise refuses the action with `reason`.
 pub(crate) fn local_if(is_possible: bool, action: Action, reason: Unavailable) -> Resolution {
     if is_possible { Ok(Intent::Local(action)) } else { Err(reason) }
 }
@@ -414,13 +436,13 @@ pub(crate) const EVERYWHERE: &[Action] = &[
     Action::MakePermanent,
 ];
 
-/// The services whose log is read.
+/// The services whose logs the log screen shows.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct LogSubject {
     pub group: GroupKey,
     pub services: Vec<ServiceId>,
-    /// The name of the service, or of the group for all of its services.
+    /// The name of the service, or the name of the group if the logs of the whole group are shown.
     pub name: String,
-    /// Set for all services of the group.
+    /// True if the logs of all of the group's services are shown.
     pub is_group: bool,
 }

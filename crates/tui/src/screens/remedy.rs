@@ -1,4 +1,5 @@
-//! The key that takes the next step of a diagnosis.
+//! Finds the key that carries out the next step of a diagnosis, so that the console can show a key instead of a
+//! command.
 
 use pinnace_core::diagnosis::ServiceReport;
 use pinnace_core::diagnosis::{Remedy, SuspectKind};
@@ -16,12 +17,12 @@ use crate::screens::{Screen, commands};
 use crate::widgets::hint;
 use crate::widgets::styled_text::{StyledText, styled};
 
-/// Returns the action that applies the remedy of a report from the selected row, if one does now.
+/// Returns the action that applies the report's remedy from the selected row, or `None` if no such action is available.
 fn action(model: &Model, screen: &dyn Screen, selection: &Selection<'_>, report: &ServiceReport<'_>) -> Option<Action> {
     let own = report.service;
     let offers_root = || root_cause::offer(model, selection).is_some();
     let command = report.next.as_ref()?.command.as_ref()?;
-    // A key acts on the selected row, or on the service that is to blame for it.
+    // A key acts on the selected row, or on the service that caused the row's failure.
     let action = match report.attribution.remedy.as_ref()? {
         Remedy::Start(id, _) if *id == own.id => Action::ScaleUp,
         Remedy::RollBack(id) | Remedy::Start(id, _) if (*id == own.id) != offers_root() => Action::Rollback,
@@ -52,14 +53,14 @@ fn is_about_selection(model: &Model, selection: &Selection<'_>, own: &str, comma
     }
 }
 
-/// Returns it for the diagnosis of the selected service.
+/// Returns the action that the diagnosis of the selected service recommends, for the first place in the footer.
 pub(crate) fn of_selection(model: &Model, screen: &dyn Screen, selection: &Selection<'_>) -> Option<Action> {
     let one = &model.clusters[selection.cluster];
     let service = one.world.services.get(selection.service_id().ok()?)?;
     let report = ServiceReport::of(&one.world, &one.facts, service);
     let suspects = report.diagnosis.as_ref().map_or(&[][..], |found| &found.suspects);
-    // If no key takes the step, the first one still must not be a rollback that the diagnosis does not advise.
-    // What helps a task without a node, the footer takes from its placement.
+    // Even if no key applies the remedy, the first key must not be a rollback that the diagnosis does not advise. For
+    // an unscheduled task, the footer takes its keys from the placement instead.
     let may_roll_back =
         suspects.iter().any(|suspect| matches!(suspect.kind, SuspectKind::Deploy | SuspectKind::Placement));
     let look = match suspects.first().map(|first| first.kind) {
@@ -70,7 +71,8 @@ pub(crate) fn of_selection(model: &Model, screen: &dyn Screen, selection: &Selec
     action(model, screen, selection, &report).or((!may_roll_back).then_some(look))
 }
 
-/// Describes the next step of a report with its key, or with its command if the screen has no key for it.
+/// Describes the report's next step together with its key, or with the command line if this screen has no key for the
+/// step.
 pub(crate) fn describe(model: &Model, screen: &dyn Screen, report: &ServiceReport<'_>) -> Option<StyledText> {
     let next = report.next.as_ref()?;
     let selection = screen.selection(model);

@@ -1,4 +1,4 @@
-//! The keys of the footer for a service, in its row and on its page.
+//! Chooses the footer's keys for a service, both in the service list and on the service's own screen.
 
 use std::collections::BTreeSet;
 
@@ -19,12 +19,13 @@ use crate::model::{Model, root_cause};
 use crate::screens::{Screen, commands, remedy};
 use crate::wrap::middle;
 
-/// The most keys that a service's trouble puts before the usual ones.
+/// The maximum number of problem-specific keys that the footer shows before the usual keys.
 const URGENT: usize = 2;
-/// The longest object of an action, in cells.
+/// The maximum width, in cells, of the text after an action's name in the footer.
 const LONGEST_OBJECT: usize = 44;
 
-/// Lists what helps now, and then the keys that every service has.
+/// Lists the footer's actions for the selected service: first those that address a current problem, then the usual
+/// ones.
 pub(crate) fn of(model: &Model, screen: &dyn Screen, selection: &Selection<'_>) -> Vec<Action> {
     let mut keys = urgent(model, screen, selection);
     keys.retain(|action| screen.resolve(model, selection, *action).is_ok());
@@ -58,7 +59,7 @@ pub(crate) fn urgent(model: &Model, screen: &dyn Screen, selection: &Selection<'
     }
     add_if(cluster.facts.refused().next().is_some(), Action::Login);
     add_if(service.is_some_and(|service| cluster.returned.contains(&service.id)), Action::AcceptDrift);
-    // What runs is better than a pin whose image is known not to exist.
+    // Do not offer to return to a pinned image that is known not to exist.
     add_if(!due.is_empty() && !due.iter().any(|image| cluster.facts.is_gone(image)), Action::ToPin);
     add_if(!due.is_empty(), Action::AcceptDrift);
     add_if(service.is_some_and(|service| advised_edit(model, selection.cluster, service).is_some()), Action::Variables);
@@ -75,7 +76,7 @@ fn has_open_change(model: &Model, selection: &Selection<'_>) -> bool {
     selection.group.as_ref().is_some_and(|group| open_in(&model.clusters[selection.cluster], group).is_some())
 }
 
-/// Returns whether the control plane pins a service of the selected group to another image than it runs.
+/// True if a service of the selected group runs a different image than the control plane's spec names.
 fn differs_from_spec(world: &World, selection: &Selection<'_>) -> bool {
     let Some((group, managed)) = selection.group().ok().and_then(|group| Some((group, world.managed(group)?))) else {
         return false;
@@ -83,7 +84,7 @@ fn differs_from_spec(world: &World, selection: &Selection<'_>) -> bool {
     world.members(group).any(|service| managed.other_image(service).is_some())
 }
 
-/// Says what an action would be applied to.
+/// Returns the words that the footer adds after an action's name, such as `to 2.8.0` for a rollback.
 pub(crate) fn object(model: &Model, selection: &Selection<'_>, action: Action) -> Option<String> {
     let text = match action {
         Action::Rollback => rollback_object(model, selection)?,
@@ -120,7 +121,7 @@ fn rollback_object(model: &Model, selection: &Selection<'_>) -> Option<String> {
     })
 }
 
-/// Names the change of nodes that the rollback key undoes: `drain wrk-3`.
+/// Describes the node change that the rollback key would undo, such as `drain wrk-3`.
 pub(crate) fn undone_node_change(model: &Model, selection: &Selection<'_>) -> Option<String> {
     let newest = model.clusters[selection.cluster].world.history(&GroupKey::nodes()).newest_ended()?;
     Some(middle(&HistoryEntry::Change(newest).describe(), LONGEST_OBJECT))

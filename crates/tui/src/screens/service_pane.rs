@@ -1,5 +1,7 @@
-//! The pane about a service, below its row and on its page: the cause of its trouble, the key for it, the evidence, its usage, and
-//! its log.
+//! The pane that describes a service, both below the service list and on the service's own screen.
+//!
+//! The pane shows the cause of a problem, the key for the next step, the evidence, the resource usage and the log.
+//! Start reading at `pane`.
 
 use std::cmp::Reverse;
 use std::time::Duration;
@@ -35,12 +37,12 @@ use crate::widgets::symbols::ShownStatus;
 use crate::widgets::usage;
 use crate::wrap::wrapped;
 
-/// The most tasks of a service whose logs are followed.
+/// The maximum number of tasks whose logs the pane follows.
 const FOLLOWED_TASKS: usize = 2;
-/// The time after a key for which they are followed.
+/// How long the pane keeps following logs after the last key press.
 const FOLLOWED_FOR: Duration = Duration::from_secs(300);
 
-/// Returns the newest tasks of a service, unless the log of one that failed says more.
+/// Returns the newest running tasks of a service, or no tasks if the pane shows the log of a failed task instead.
 fn live_tasks<'a>(world: &'a World, service: &'a Service) -> Vec<&'a Task> {
     if failed_log(world, service).is_some() {
         return Vec::new();
@@ -51,7 +53,7 @@ fn live_tasks<'a>(world: &'a World, service: &'a Service) -> Vec<&'a Task> {
     tasks
 }
 
-/// Returns the ids of the tasks whose logs the pane of a service follows now.
+/// Returns the ids of the tasks whose logs the service's pane follows. The list is empty while the console is idle.
 pub(crate) fn followed_tasks(model: &Model, cluster: ClusterId, service: &ServiceId) -> Vec<String> {
     let world = &model.clusters[cluster].world;
     let service = world.services.get(service).filter(|_| model.unused_for() < FOLLOWED_FOR);
@@ -62,7 +64,7 @@ fn failed_log<'a>(world: &'a World, service: &'a Service) -> Option<&'a Postmort
     world.state(&service.id).is_trouble().then(|| postmortem(world, service))?.filter(|found| !found.output.is_empty())
 }
 
-/// Says the state of a service, and for how long it has lasted.
+/// Describes the state of a service. A problem that has lasted a minute or more also gets its duration.
 pub(crate) fn state(model: &Model, world: &World, service: &Service) -> StyledText {
     let mut text = ShownStatus::of(world, Status::of(world, service)).text();
     let Some(health) = world.health(&service.id) else { return text };
@@ -75,11 +77,11 @@ pub(crate) fn state(model: &Model, world: &World, service: &Service) -> StyledTe
     text
 }
 
-/// What is known of a service, in the order in which it is read.
+/// The labelled lines of a service's pane, in display order.
 struct ServiceFacts {
-    /// The cause and the next step. They are never cut.
+    /// The cause and the next step. These lines are kept even if the pane is too small.
     conclusion: Vec<LabelledText>,
-    /// The excerpt from the log of a failed task. The pane shows that log itself.
+    /// An excerpt from a failed task's log, for the details dialog. The pane shows the log itself instead.
     quoted: Vec<LabelledText>,
     evidence: Vec<LabelledText>,
 }
@@ -91,7 +93,7 @@ impl ServiceFacts {
         let mut evidence = reported(model, cluster, service, &found);
         let mut unmeasured = usage::unmeasured(model, &cluster.world, service);
         evidence.extend(usage::measured(model, &cluster.world, service));
-        // Without figures that it goes on from, it comes last.
+        // A note about missing usage comes last, unless it continues the measured figures.
         evidence.extend(unmeasured.take_if(|line| line.label.is_empty()));
         evidence.extend(circumstances(model, cluster, &report, &found));
         evidence.extend(image(model, cluster, service));
@@ -109,7 +111,7 @@ impl ServiceFacts {
     }
 }
 
-/// Builds the pane in so many lines. A log keeps up to half of them.
+/// Builds the service's pane to fit into `lines` lines. Up to half of the lines are reserved for the log.
 pub(crate) fn pane<'a>(
     model: &'a Model,
     screen: &dyn Screen,
@@ -135,7 +137,7 @@ pub(crate) fn pane<'a>(
     pane
 }
 
-/// Returns all that the pane could say, for a window.
+/// Builds a dialog with all facts about a service, including those that do not fit into the pane.
 pub(crate) fn details(model: &Model, screen: &dyn Screen, service: &Service) -> TextDialog {
     let cluster = &model.clusters[screen.selection(model).cluster];
     let ServiceFacts { conclusion, quoted, evidence } = ServiceFacts::of(model, screen, cluster, service);
@@ -145,9 +147,9 @@ pub(crate) fn details(model: &Model, screen: &dyn Screen, service: &Service) -> 
     TextDialog::of_facts(clean(&service.name), facts.collect())
 }
 
-/// Lists the first suspect, the proven ones, and the victims.
+/// Lists the most likely cause, any other proven causes, and the affected services.
 fn causes(found: &Diagnosis) -> Vec<LabelledText> {
-    // Of failures that are over, an unknown cause is no news.
+    // An unknown cause is not worth a line once the failures have stopped.
     if !found.is_wrong && found.suspects.first().is_some_and(|first| first.kind == SuspectKind::Unknown) {
         return Vec::new();
     }
@@ -161,7 +163,7 @@ fn causes(found: &Diagnosis) -> Vec<LabelledText> {
     facts
 }
 
-/// Lists what the engine and the service's own checks report.
+/// Lists the problems and states that Docker, the service's logs and its health check report.
 fn reported(model: &Model, cluster: &ClusterState, service: &Service, found: &Diagnosis) -> Vec<LabelledText> {
     let world = &cluster.world;
     let mut facts = Vec::new();
@@ -185,7 +187,7 @@ fn reported(model: &Model, cluster: &ClusterState, service: &Service, found: &Di
     if let Some(waits) = health.waits.as_ref().filter(|_| !health.engine_rolled_back) {
         add("pending", StyleRole::Waiting, waits);
     }
-    // The crashes have the exit code.
+    // The line about crashes already shows the exit code.
     let is_new =
         |text: &String| Some(text) != health.waits.as_ref() && !(health.crashes.is_some() && reports_exit(text));
     if let Some(error) = health.error.as_ref().filter(|error| is_new(&error.text)) {
@@ -203,7 +205,7 @@ fn reported(model: &Model, cluster: &ClusterState, service: &Service, found: &Di
     if service.is_rolled_back_by_engine() {
         add("Docker", StyleRole::Waiting, &format!("rolled back automatically: {message}"));
     } else if service.is_rollout_paused() && health.state != HealthState::Finished {
-        // The engine goes on with the id of the task that failed.
+        // Docker's message continues with the id of the failed task, which is left out.
         add("rollout", StyleRole::Waiting, message.split(" due to ").next().unwrap_or_default());
     }
     if let Some(task) = health_check::suspect(world, service) {
@@ -220,7 +222,7 @@ fn reported(model: &Model, cluster: &ClusterState, service: &Service, found: &Di
     facts
 }
 
-/// Lists the facts and events around a trouble that its cause does not name, and the other suspects.
+/// Lists the context of a problem: relevant facts, recent events and unproven causes.
 fn circumstances(
     model: &Model,
     cluster: &ClusterState,
@@ -236,7 +238,7 @@ fn circumstances(
     [facts, events, labelled("possible", StyleRole::Dim, found.further_causes(false))].concat()
 }
 
-/// Names the image, its pin, and what its registry says of it.
+/// Describes the service's image: its pin or drift, the registry's badges, and the previous image.
 fn image(model: &Model, cluster: &ClusterState, service: &Service) -> Vec<LabelledText> {
     let (world, group) = (&cluster.world, GroupKey::of(service));
     let mut facts = Vec::new();
@@ -273,7 +275,7 @@ fn image(model: &Model, cluster: &ClusterState, service: &Service) -> Vec<Labell
     facts
 }
 
-/// Describes a member of a database, with the source and the age of what is known.
+/// Describes the role and state of a database member, with the source and the age of that information.
 pub(crate) fn membership(member: &Membership, model: &Model) -> StyledText {
     let said = match &member.trouble {
         Some(trouble) if !member.text.starts_with(trouble) => {
@@ -287,7 +289,7 @@ pub(crate) fn membership(member: &Membership, model: &Model) -> StyledText {
 
 /// The log at the end of the pane.
 enum ShownLog<'a> {
-    /// What a task wrote before it failed.
+    /// The output of a task before it failed.
     Failed(&'a Postmortem),
     Live(LiveLog<'a>),
 }
@@ -317,7 +319,8 @@ impl<'a> ShownLog<'a> {
     }
 }
 
-/// Adds the last lines, or those from the error on if its stack trace would push it out. The error is never cut.
+/// Adds the last lines of a failed task's log. If a long stack trace would push the error out of view, starts at the
+/// error instead. The error line is wrapped, never truncated.
 fn add_failed_log(pane: &mut Pane<'_>, model: &Model, found: &Postmortem, free: usize) {
     let words = found.last_words.as_ref().ok().and_then(Option::as_ref);
     let main = words

@@ -1,4 +1,4 @@
-//! The activity chart of a stack as a screen, with all its events and the next step for each incident.
+//! The activity screen, which shows a stack's full activity chart, all its events, and the next step for each incident.
 
 use pinnace_core::diagnosis::ServiceReport;
 use pinnace_core::plan::Scope;
@@ -28,7 +28,7 @@ use crate::widgets::{chart, frame};
 pub struct ActivityState {
     pub cluster: ClusterId,
     pub group: GroupKey,
-    /// The first line that is shown.
+    /// The scroll position, as the index of the first visible line.
     top: usize,
 }
 

@@ -1,5 +1,7 @@
-//! The plans that were applied together, such as the updates of a refresh. The screen belongs to one of their changes, and orders
-//! go to that change, but the cursor moves over the rows of all.
+//! Shows a *batch* on the change screen: several plans that were applied together, such as the updates of a refresh.
+//!
+//! The screen belongs to one change of the batch, and the operator's commands go to that change. The cursor can move
+//! over the rows of all plans.
 
 use std::borrow::Cow;
 use std::sync::Arc;
@@ -16,12 +18,13 @@ impl ChangeScreenState {
         self.chosen.unwrap_or_else(|| StepPlace { plan: self.place, step: seen.focus().unwrap_or(0), part: None })
     }
 
-    /// Returns the selected step of the screen's own change. While the cursor is in another plan, that is the step in progress.
+    /// Returns the index of the selected step in the screen's own change. While the cursor is in another plan, returns
+    /// the step that needs attention.
     pub(super) fn selected_step(&self, seen: &ShownChange<'_>) -> Option<usize> {
         self.chosen.filter(|place| place.plan == self.place).map(|place| place.step).or(seen.focus())
     }
 
-    /// Returns the screen of the change that has the cursor.
+    /// Returns the screen state for the change under the cursor, which may be another change of the batch.
     pub(super) fn at_cursor(&self, model: &Model) -> Cow<'_, Self> {
         match self.chosen.filter(|place| place.plan != self.place) {
             Some(place) => Cow::Owned(self.of_plan(model, place.plan)),
@@ -29,7 +32,7 @@ impl ChangeScreenState {
         }
     }
 
-    /// Returns the screen of another plan of the batch, which may not have begun.
+    /// Builds the screen state for the batch's plan at index `place`. That plan may not have started yet.
     pub(super) fn of_plan(&self, model: &Model, place: usize) -> Self {
         let (cluster, plan) = &self.batch[place];
         let change = self.local_change(model, place).and_then(LocalChange::change);
@@ -45,13 +48,13 @@ impl ChangeScreenState {
         }
     }
 
-    /// Finds the change of a plan of the batch, once its turn has come.
+    /// Finds the change for the batch's plan at index `place`, or `None` if that plan has not started yet.
     pub(super) fn local_change<'a>(&self, model: &'a Model, place: usize) -> Option<&'a LocalChange> {
         let (cluster, plan) = self.batch.get(place).filter(|_| place <= self.place)?;
         model.clusters[*cluster].local_changes.iter().rev().find(|change| change.plan.id == plan.id)
     }
 
-    /// Lists the plans on the screen.
+    /// Lists all plans of the batch, or the change's own plan if there is no batch.
     pub(super) fn plans<'a>(&'a self, seen: &ShownChange<'a>) -> Vec<&'a Plan> {
         if self.batch.is_empty() {
             Vec::from_iter(seen.plan)

@@ -1,4 +1,11 @@
-//! The screen of a change: running, unfinished or finished.
+//! The change screen, which follows a plan that is being applied, was left unfinished, or has ended.
+//!
+//! Start at [`ChangeScreenState`] for the keys, and at [`shown`] for the data, which comes from this console or from
+//! the journal. An *order* is an operator's command to a change, such as continue or roll back. An order to an
+//! unfinished change that does not run in this console takes the change over.
+//!
+//! `batch.rs` handles several plans that were applied together, and `view.rs` draws the screen. The layout is shared
+//! with the plan screen, in `widgets/change_page.rs`.
 
 mod batch;
 mod view;
@@ -45,29 +52,27 @@ use crate::widgets::plan_summary::has_nothing_to_undo;
 use crate::widgets::step_table::StepPlace;
 use crate::widgets::{hint, step_table};
 
-/// The state of the change screen: which change it shows, and the chosen step.
 #[derive(Clone, Debug)]
 pub struct ChangeScreenState {
     pub cluster: ClusterId,
     pub group: GroupKey,
-    /// The change shown.
     pub id: ChangeKey,
-    /// The row that the operator chose, in any plan of the batch; `None` follows the step that needs attention.
+    /// The row that the operator selected, in any plan of the batch. With `None`, the cursor follows the step that
+    /// needs attention.
     pub(crate) chosen: Option<StepPlace>,
-    /// The log of the first task that failed in that step.
+    /// The log of the first task that failed in the selected step.
     pub failed: Option<FailedTaskLog>,
     /// The operator's reason for taking the change over; may be empty.
     pub why: String,
-    /// The name that the operator typed for the cluster.
+    /// The cluster name that the operator typed to confirm a takeover on a protected cluster.
     pub(crate) named: Option<String>,
-    /// The plans of all groups that were applied together with this one, in their order; empty if it is alone.
+    /// All plans that were applied together with this change's plan, in order. Empty if the plan was applied alone.
     pub(crate) batch: Arc<[(ClusterId, Plan)]>,
-    /// The place of its own plan among them.
+    /// The index of this change's plan in `batch`.
     pub(crate) place: usize,
 }
 
 impl ChangeScreenState {
-    /// Makes the screen of a change, which follows the step that needs attention.
     pub(crate) fn new(cluster: ClusterId, group: GroupKey, id: ChangeKey) -> Self {
         Self {
             cluster,
@@ -82,7 +87,7 @@ impl ChangeScreenState {
         }
     }
 
-    /// Returns the newest task of the step in view that has a container, while that step runs here.
+    /// Returns the newest starting or running task of the selected step, while this console is carrying out that step.
     fn new_task<'a>(&self, seen: &'a ShownChange<'_>) -> Option<&'a TaskLine> {
         let step = seen.progress.steps.get(self.selected_step(seen)?)?;
         let is_moving = seen.is_running() && step.ended.is_none() && seen.progress.asking.is_none();
@@ -92,7 +97,7 @@ impl ChangeScreenState {
         step.tasks.iter().filter(is_up).max_by_key(|task| task.since).filter(|_| is_moving)
     }
 
-    /// Returns what is selected within the screen's own change.
+    /// Returns the selection within the screen's own change, ignoring the other plans of the batch.
     fn own_selection<'a>(&self, model: &'a Model) -> Selection<'a> {
         let shown = shown(model, self);
         let one = &model.clusters[self.cluster];
@@ -115,18 +120,21 @@ impl ChangeScreenState {
         }
     }
 
-    /// Returns the request to take the change over; `None` unless it was left unfinished and its plan is known.
+    /// Returns the admission request for taking the change over, or `None` unless the change is unfinished and its plan
+    /// is known.
     pub(crate) fn takeover<'a>(&'a self, seen: &'a ShownChange<'a>, order: OperatorCommand) -> Option<Request<'a>> {
         let ChangeKey::Change(change) = &self.id else { return None };
         seen.is_left_open().then_some(Request::TakeOver { change, plan: seen.plan?, progress: &seen.progress, order })
     }
 
-    /// Returns what the operator has agreed to. That includes the risks, which the question before every takeover names.
+    /// Returns the operator's consent to a takeover. Warnings count as acknowledged, because every takeover is
+    /// confirmed in a dialog that names the risks.
     pub(crate) fn consent(&self) -> Consent {
         Consent { warnings: true, cluster: self.named.clone(), reason: self.why.clone(), ..Consent::default() }
     }
 
-    /// Resolves an order. What goes past a failure, takes a change over or may lose data is confirmed first.
+    /// Resolves an operator's command to the change. A command needs confirmation if it skips a failure, takes the
+    /// change over, undoes a rollback or may lose data.
     fn resolve_order(&self, model: &Model, action: Action, order: OperatorCommand) -> Resolution {
         if action != Action::ResumeRollBack {
             check_order(model, self, order)?;
@@ -148,53 +156,58 @@ impl ChangeScreenState {
         Ok(if is_asked { Intent::Confirm(ActionToConfirm::OperatorCommand(order)) } else { Intent::Order(order) })
     }
 
-    /// Returns the beginning of the refresh whose end the screen shows. An update that was opened from the history stands alone.
+    /// Returns the start time of the refresh, if the screen shows the end of a refresh with several updates. Returns
+    /// `None` for a single update that was opened from the history.
     fn finished_refresh(&self, seen: &ShownChange<'_>) -> Option<Time> {
         seen.plan.filter(|plan| plan.refresh && self.batch.len() > 1 && seen.has_ended()).map(refresh::began)
     }
 
-    /// Returns what is unevenly spread, once this change has made a node active.
+    /// Returns the services that are unevenly spread over the nodes, if this change activated a node and has ended.
     fn uneven(&self, model: &Model) -> Option<UnevenSpread> {
         let plan = shown(model, self).filter(ShownChange::has_ended)?.plan?;
         let activates = plan.active().any(|(_, step)| step.node_action() == Some(NodeAction::Activate));
         activates.then(|| UnevenSpread::of(&model.clusters[self.cluster].world))?
     }
 
-    /// Returns whether an order has a use of its own, if the change is unfinished and waits for one.
+    /// True if the footer should list a command. While the change waits for a decision, only commands with a distinct
+    /// effect are listed.
     fn offers(&self, model: &Model, order: OperatorCommand) -> bool {
         let seen = shown(model, self).filter(|seen| seen.is_left_open() || seen.progress.asking.is_some());
-        // What another console carries out needs no order; the screen names the keys.
+        // A change that another console is running needs no command, and the screen already names the keys.
         let is_elsewhere = |seen: &ShownChange<'_>| seen.is_left_open() && seen.entry.is_some_and(runs_unattended);
         seen.is_none_or(|seen| is_offered(order, &seen) && !is_elsewhere(&seen))
     }
 }
 
-/// A change with everything that its screen shows.
+/// The data that the change screen shows, combined from this console's own state and from the journal.
 #[derive(Clone, Debug)]
 pub struct ShownChange<'a> {
     /// The plan; `None` until the change's record is read.
     pub plan: Option<&'a Plan>,
     /// The progress: live if this console runs the change, else read from the journal.
     pub progress: Cow<'a, Progress>,
-    /// The stage in this console; `None` for a change of another process, known from the journal only.
+    /// How far this console has got with the change. `None` if the change belongs to another process and is known only
+    /// from the journal.
     pub stage: Option<&'a ChangeStage>,
-    /// The change's entry in the journal, once it has one.
+    /// The change's journal entry, or `None` until the entry is written.
     pub entry: Option<&'a ChangeEntry>,
     /// All changes of the group.
     pub history: &'a GroupHistory,
-    /// The offset of local time in seconds east of UTC.
+    /// The offset of local time, in seconds east of UTC.
     pub offset: i32,
-    /// The steps whose services another tool changed, before they began or after they ended.
+    /// The indexes of the steps whose services another tool edited, either before the step began or after it ended.
     pub edited: BTreeSet<usize>,
-    /// The steps whose services have the other value than the journal says, if nobody carries the change out.
+    /// The indexes of the steps whose services contradict the journal. Empty unless the change was abandoned.
     pub contradicted: BTreeSet<usize>,
-    /// What only the console that has carried the change out knows.
+    /// Details that are not in the journal. `None` unless this console ran the change.
     pub local: Option<&'a LocalChange>,
 }
 
 impl ShownChange<'_> {
-    /// Returns the step that needs attention: the one a question is about, else the one in progress, the first
-    /// that failed or was superseded, the first with a phase that has not ended, or the first active one.
+    /// Returns the index of the step that needs attention.
+    ///
+    /// The candidates, in order, are the step that a question is about, the step in progress, the first failed or
+    /// superseded step, the first step with an unfinished phase, and the first active step.
     pub(crate) fn focus(&self) -> Option<usize> {
         if let Some(Question::Failed { unit } | Question::Superseded { unit } | Question::Stuck { unit }) =
             self.progress.asking
@@ -208,7 +221,8 @@ impl ShownChange<'_> {
             .or_else(|| self.plan.and_then(|plan| plan.active().next().map(|(at, _)| at)))
     }
 
-    /// Names the state of a step if its own word would mislead, such as `updating` for one that no client watches.
+    /// Returns a better word for a step whose recorded state would mislead, such as `unknown` for an updating step that
+    /// no client watches.
     fn unusual_state(&self, step: &StepProgress) -> Option<&'static str> {
         match step.state {
             StepState::Updating if step.hold.stands() && (self.progress.asking.is_some() || self.is_left_open()) => {
@@ -220,7 +234,7 @@ impl ShownChange<'_> {
         }
     }
 
-    /// Returns the step whose tasks the engine replaces now, whatever the change is told.
+    /// Returns the step whose rolling update Docker will finish even if the change is stopped.
     pub(crate) fn unstoppable(&self) -> Option<&Step> {
         let is_rolling = |(at, step): &(usize, &Step)| {
             let Some(progress) = step.image().and(self.progress.steps.get(*at)) else { return false };
@@ -231,14 +245,16 @@ impl ShownChange<'_> {
         self.plan?.active().find(is_rolling).map(|(_, step)| step)
     }
 
-    /// False if the control plane has carried out the whole change, or if its plan found that the control plane would refuse it.
+    /// True if the change can still be made permanent in the control plane's spec. False if the control plane carried
+    /// out the whole change itself, or if the plan found that the control plane would refuse.
     pub(crate) fn may_go_into_spec(&self) -> bool {
         let is_done = matches!(self.progress.ended, Some((ChangeState::Done, _)));
         let has_no_remedy = |finding: &Finding| finding.is(Code::WillBeOverwritten) && finding.hint.is_empty();
         !self.plan.is_some_and(|plan| (is_done && plan.is_delegated()) || plan.findings.iter().any(has_no_remedy))
     }
 
-    /// Returns whether a stop keeps anything from happening, or has been ordered: the key then detaches.
+    /// True if the stop key is useful: a stop would prevent further work, or a stop was already requested and the key
+    /// now detaches.
     fn has_brake(&self) -> bool {
         let is_left = |(at, _): (usize, &Step)| {
             self.progress.steps.get(at).is_some_and(|step| step.state == StepState::Untouched)
@@ -248,29 +264,29 @@ impl ShownChange<'_> {
             || self.plan.is_some_and(|plan| plan.active().any(is_left))
     }
 
-    /// Returns whether the change has a step that only a newer pinnace knows.
+    /// True if the change was made by a newer pinnace, so this version cannot resume it.
     pub(crate) fn is_newer(&self) -> bool {
         self.entry.is_some_and(|entry| {
             entry.record.as_ref().is_some_and(|record| entry.ticket.resumable_policy(record).is_none())
         })
     }
 
-    /// Returns whether the change is running in this console.
+    /// True if this console is carrying out the change.
     pub(crate) fn is_running(&self) -> bool {
         matches!(self.stage, Some(ChangeStage::Running { .. }))
     }
 
-    /// Returns whether the change is a rollback: rolling it back would restore what it replaces.
+    /// True if the change is itself a rollback, so rolling it back would restore what it replaced.
     pub(crate) fn is_rollback(&self) -> bool {
         self.plan.is_some_and(Plan::is_rollback)
     }
 
-    /// Returns whether the change brings back what ran before: a rollback can also go to an image that never did.
+    /// True if the change is a rollback to an earlier state. A rollback plan can also lead to an image that never ran.
     pub(crate) fn returns(&self) -> bool {
         self.plan.is_some_and(|plan| plan.is_rollback() && returns(plan))
     }
 
-    /// Returns whether a service needed attention when the change began, as far as this console or the plan knows.
+    /// True if the service already needed attention when the change began, according to this console or the plan.
     pub(crate) fn needed_attention_before(&self, service: &ServiceId) -> bool {
         if let Some(known) = self.local.and_then(|local| local.troubled_before.as_ref()) {
             return known.contains(service);
@@ -282,17 +298,17 @@ impl ShownChange<'_> {
         })
     }
 
-    /// Returns whether the change is over, so that only a new plan can take it back.
+    /// True if the change is over, so that only a new plan can roll it back.
     pub(crate) fn has_ended(&self) -> bool {
         self.entry.is_some_and(|entry| entry.ticket.labels.state.is_terminal())
             && (self.progress.ended.is_some()
                 || self.stage.is_none_or(|stage| matches!(stage, ChangeStage::Over { .. })))
     }
 
-    /// Returns whether the change is unfinished and does not run in this console.
+    /// True if the change is unfinished and does not run in this console.
     pub(crate) fn is_left_open(&self) -> bool {
         let ours = self.stage.is_some_and(|stage| !matches!(stage, ChangeStage::Over { .. }));
-        // This console hears of the end of its own change before it reads that in the journal.
+        // This console learns that its own change has ended before the journal shows the end.
         let has_ended =
             self.progress.ended.as_ref().is_some_and(|(state, _)| self.entry.is_none() || state.is_terminal());
         let over = has_ended || self.entry.is_some_and(|entry| entry.ticket.labels.state.is_terminal());
@@ -300,13 +316,13 @@ impl ShownChange<'_> {
     }
 }
 
-/// Returns whether a plan brings any service back to what it ran before, and not to what a rollback replaced.
+/// True if the plan rolls at least one service back, as opposed to only undoing earlier rollbacks.
 fn returns(plan: &Plan) -> bool {
     plan.active().any(|(_, step)| step.action == StepAction::Rollback && !step.undoes_rollback())
 }
 
-/// Returns whether an order differs from keeping everything as it is: if nothing is left to update or to roll back, it only
-/// ends the change too, and one key for that is enough.
+/// True if a command is worth offering as an answer. With nothing left to update or roll back, "continue" and "roll
+/// back" would only end the change, and "keep as is" already does that.
 pub(crate) fn is_offered(order: OperatorCommand, shown: &ShownChange<'_>) -> bool {
     match order {
         _ if shown.is_newer() => false,
@@ -318,7 +334,8 @@ pub(crate) fn is_offered(order: OperatorCommand, shown: &ShownChange<'_>) -> boo
     }
 }
 
-/// Describes what an order would do. The text names images, never directions (forward, back).
+/// Describes what an operator's command would do. The text names images rather than directions such as "forward" or
+/// "back".
 pub fn describe(order: OperatorCommand, shown: &ShownChange<'_>) -> String {
     let Some(context) = context(shown) else {
         return match order {
@@ -503,7 +520,7 @@ impl Screen for ChangeScreenState {
         }
         let Some(seen) = shown(model, self) else { return };
 
-        // The log of the first failed task is requested once there is one, unless it was read before.
+        // Request the log of the step's first failed task as soon as there is one, unless the log was read before.
         let Some(step) = self.selected_step(&seen) else { return };
         let state = seen.progress.steps.get(step).map(|progress| progress.state);
         let is_known = self.failed.as_ref().is_some_and(|known| known.unit == step);
@@ -524,7 +541,8 @@ impl Screen for ChangeScreenState {
 
     fn wanted_facts(&self, model: &Model, _: ClusterId) -> BTreeSet<FactQuery> {
         let entry = shown(model, self).and_then(|shown| shown.entry).filter(|entry| entry.record.is_none());
-        // Whoever carries a change out compares its tasks; nobody does for one that a verb left held.
+        // The process that runs a change compares the canary with the old tasks. If a command exited and left the
+        // canary held, the console has to request the comparison.
         let held = |seen: ShownChange<'_>| {
             let at = seen.progress.held().filter(|at| seen.progress.steps[*at].comparison.is_none())?;
             Some(FactQuery::Comparison(seen.plan?.steps.get(at)?.comparison_query()?))
@@ -560,16 +578,16 @@ impl Screen for ChangeScreenState {
     }
 }
 
-/// The reason why a change with a step of an unknown kind takes no order.
+/// The message for a command to a change that contains a step of an unknown kind.
 const NEWER: &str = "a newer pinnace made this change; upgrade pinnace first";
 
-/// The word for a step whose canary waits for a decision.
+/// The state label of a step whose canary is waiting for a decision.
 const HELD: &str = "held";
 
-/// The reason why a rollback would change nothing.
+/// The message for a rollback that would change nothing, because other tools have replaced the change's values.
 const REPLACED: &str = "nothing to roll back: no service still has this change's values";
 
-/// Checks whether the change on the screen can take an order now.
+/// Checks that the change on the screen can accept an operator's command now.
 fn check_order(model: &Model, screen: &ChangeScreenState, order: OperatorCommand) -> Result<(), Unavailable> {
     let seen = shown(model, screen).ok_or(Unavailable::Reading)?;
     if seen.is_left_open() {
@@ -605,7 +623,7 @@ fn check_order(model: &Model, screen: &ChangeScreenState, order: OperatorCommand
     }
 }
 
-/// Returns the question before an order that continues past a failure or takes a change over.
+/// Builds the confirmation dialog for a risky command, such as continuing past a failure or taking a change over.
 pub(crate) fn question(model: &Model, screen: &ChangeScreenState, order: OperatorCommand) -> Option<Confirmation> {
     let seen = shown(model, screen)?;
     let title = match (&seen.progress.asking, seen.is_left_open()) {
@@ -636,7 +654,7 @@ pub(crate) fn question(model: &Model, screen: &ChangeScreenState, order: Operato
     Some(Confirmation { what: ActionToConfirm::OperatorCommand(order), title, lines })
 }
 
-/// Returns the images that undoing a rollback would bring back, and that failed in their services.
+/// Returns the previously failed images that undoing this rollback would bring back.
 fn failed_images(model: &Model, screen: &ChangeScreenState, seen: &ShownChange<'_>) -> BTreeSet<String> {
     let world = &model.clusters[screen.cluster].world;
     let steps = seen.plan.into_iter().flat_map(|plan| plan.active().filter_map(|(_, step)| step.service()));
@@ -647,7 +665,8 @@ fn failed_images(model: &Model, screen: &ChangeScreenState, seen: &ShownChange<'
     failed.map(|unit| image_at(&unit.from.image)).collect()
 }
 
-/// Sends an order to the running change; an unfinished change is taken over with this order.
+/// Sends an operator's command to the running change. If the change does not run in this console, takes the change over
+/// with that command.
 pub(crate) fn order(model: &mut Model, screen: &ChangeScreenState, order: OperatorCommand, effects: &mut Vec<Effect>) {
     let Some(seen) = shown(model, screen) else { return };
     let ChangeKey::Change(change) = screen.id.clone() else { return };
@@ -665,14 +684,14 @@ pub(crate) fn order(model: &mut Model, screen: &ChangeScreenState, order: Operat
         .entry
         .map_or_else(|| seen.progress.into_owned(), |entry| Progress::of_ticket(&entry.ticket, plan.steps.len()));
     let local = LocalChange::new(Box::new(plan.clone()), ChangeStage::TakingOver { change }, progress, model.now);
-    // As in its plan: nobody knows which instance is the primary.
+    // If the plan could not tell which instance is the primary, pause after each step, as the original run did.
     let roles_unknown = local.plan.findings.iter().any(|finding| finding.code == Code::RolesUnknown.name());
     let mode = ExecutionPolicy { step: roles_unknown, ..default_policy(&screen.group, true) };
     model.clusters[screen.cluster].begin(local);
     effects.push(Effect::Execute { cluster: screen.cluster, admitted, mode });
 }
 
-/// Requests a stop after the current step; the second time, gives the change up in this console.
+/// Requests a stop after the current step. A second call detaches this console from the change.
 fn stop(model: &mut Model, screen: &ChangeScreenState, effects: &mut Vec<Effect>) {
     let (cluster, one) = (screen.cluster, &mut model.clusters[screen.cluster]);
     let Some(local) = one.local_change(&screen.id) else { return };
@@ -688,7 +707,8 @@ fn stop(model: &mut Model, screen: &ChangeScreenState, effects: &mut Vec<Effect>
     }
 }
 
-/// Looks a change up: among the changes of this console, else in the journal.
+/// Collects the data for the change screen, from this console's own changes or else from the journal. Returns `None` if
+/// the change is in neither.
 pub fn shown<'a>(model: &'a Model, screen: &ChangeScreenState) -> Option<ShownChange<'a>> {
     let cluster = &model.clusters[screen.cluster];
     let (history, offset) = (cluster.world.history(&screen.group), model.offset);
@@ -699,7 +719,7 @@ pub fn shown<'a>(model: &'a Model, screen: &ChangeScreenState) -> Option<ShownCh
     let local = find(&cluster.local_changes, &screen.id);
     let (plan, progress, is_abandoned) = if let Some(local) = local {
         let given_up = matches!(local.stage, ChangeStage::Over { .. }) && local.progress.ended.is_none();
-        // After this console gave the change up, only the journal knows what other operators do with it.
+        // After this console has detached, only the journal shows what other operators do with the change.
         let progress = match entry {
             Some(entry) if given_up => Cow::Owned(Progress::of_ticket(&entry.ticket, local.plan.steps.len())),
             _ => Cow::Borrowed(&local.progress),
@@ -712,13 +732,13 @@ pub fn shown<'a>(model: &'a Model, screen: &ChangeScreenState) -> Option<ShownCh
         (plan, Cow::Owned(Progress::of_ticket(&entry.ticket, steps)), entry.missing_owner().is_some())
     };
     let edited = edited_by_others(plan, &progress, &cluster.world);
-    // While somebody carries the change out, the lists may be older than its journal.
+    // While a process is running the change, the observed services may be older than the journal.
     let contradicted = if is_abandoned { contradicted(plan, &progress, &cluster.world) } else { BTreeSet::new() };
     let stage = local.map(|local| &local.stage);
     Some(ShownChange { plan, progress, stage, entry, history, offset, edited, contradicted, local })
 }
 
-/// Returns the first known task that ran and failed with the image that the step brings.
+/// Returns the first known task that ran and failed with the step's new image. The task's log is not read yet.
 fn first_failed(model: &Model, screen: &ChangeScreenState, unit: usize) -> Option<FailedTaskLog> {
     let seen = shown(model, screen)?;
     let step = seen.plan?.steps.get(unit)?;

@@ -1,5 +1,8 @@
-//! The view of a change: the table of its plan with the progress of each step, and the summary. The pane has what went wrong or the
-//! open question, then the selected step's tasks and log, and at the end the reminders.
+//! Draws a change: a table with the progress of each step, a summary, and a pane.
+//!
+//! The pane starts with what went wrong or with the open question, continues with the selected step's tasks and log,
+//! and ends with reminders. Start reading at `ChangeView::lay_out`. `progress.rs` fills the table, `summary.rs` writes
+//! the summary, `outcome.rs` describes how the change ended, and `unit.rs` describes the selected step.
 
 mod outcome;
 mod progress;
@@ -34,7 +37,6 @@ use crate::widgets::table::Table;
 use crate::widgets::{frame, hint};
 use crate::wrap::wrapped;
 
-/// Draws the change screen.
 pub(super) fn view(frame: &mut Frame<'_>, model: &Model, screen: &ChangeScreenState) {
     let Some(seen) = shown(model, screen) else {
         let table = Table::empty(StyleRole::Dim, "this change is no longer available");
@@ -55,7 +57,7 @@ pub(super) fn view(frame: &mut Frame<'_>, model: &Model, screen: &ChangeScreenSt
     }
 }
 
-/// Returns the index of the row under the cursor, and of the one at a cell of the screen.
+/// Finds the step row at a clicked terminal cell.
 pub(super) fn click(model: &Model, screen: &ChangeScreenState, column: u16, row: u16) -> Option<Click> {
     let seen = shown(model, screen)?;
     let view = ChangeView::new(model, screen, &seen);
@@ -85,7 +87,8 @@ impl<'a> ChangeView<'a> {
         charted_group(&self.model.clusters[self.screen.cluster].world, self.seen.plan?)
     }
 
-    /// Makes the pane, and divides the screen. Tasks and logs only fill the lines that are free, so that they move no border.
+    /// Builds the pane and divides the screen. Tasks and logs only fill free lines, so that the borders do not move as
+    /// they change.
     fn lay_out(&self, steps: &StepTable) -> (ChangePage, Pane<'a>) {
         let mut pane = Pane::new(self.model, self.pane_title());
         pane.lines.extend(self.verdict());
@@ -125,12 +128,12 @@ impl<'a> ChangeView<'a> {
         LineBuilder::new(self.model.theme(), self.room)
     }
 
-    /// Returns the noun for what the change edits.
+    /// Returns `node` or `service`, depending on what the change edits.
     fn noun(&self) -> &'static str {
         if self.screen.group.kind == GroupKind::Nodes { "node" } else { "service" }
     }
 
-    /// Builds the lines above everything else: the outcome or what blocks the change, and the operator's next step.
+    /// Builds the first lines of the pane: the change's outcome or obstacle, and the operator's next step.
     fn verdict(&self) -> Vec<Line<'static>> {
         let progress = &self.seen.progress;
         let mut lines = Vec::new();
@@ -193,7 +196,7 @@ impl<'a> ChangeView<'a> {
         lines
     }
 
-    /// Returns the time since the change was requested here, once it is a second or more.
+    /// Formats the time since this console requested the change, with a leading space. Empty during the first second.
     fn waited(&self) -> String {
         let one = &self.model.clusters[self.screen.cluster];
         let since = find(&one.local_changes, &self.screen.id).map(|local| local.since);
@@ -201,7 +204,8 @@ impl<'a> ChangeView<'a> {
         waited.map(|waited| format!(" {}", age(waited))).unwrap_or_default()
     }
 
-    /// Adds the lines of an unfinished change that does not run here: its holder, and the possible orders by images.
+    /// Describes an unfinished change that does not run in this console: who owns the change, and what each possible
+    /// command would do.
     fn left_open(&self, lines: &mut Vec<Line<'static>>) {
         if let Some(entry) = self.seen.entry {
             let begun = entry.ticket.labels.at.map(|at| format!(", started {} ago", age(self.model.now.since(at))));
@@ -220,7 +224,7 @@ impl<'a> ChangeView<'a> {
         self.choices(&[OperatorCommand::Continue, OperatorCommand::RollBack, OperatorCommand::KeepAsIs], lines);
     }
 
-    /// Puts a question into words.
+    /// Returns the sentence that presents the executor's question to the operator.
     fn asked(&self, question: &Question) -> String {
         let unit = |at: &usize| self.unit_of(*at).map_or_else(|| format!("step {}", at + 1), Step::short_name);
         let state = question.describe(unit);
@@ -275,7 +279,7 @@ impl<'a> ChangeView<'a> {
         };
         if let Some(Problem { why, hint }) = told {
             self.say(StyleRole::Text, &clean(&why), &mut lines);
-            // The hint is about what another tool replaced.
+            // If another tool edited the service, the hint refers to a state that no longer exists.
             if edited.is_none() {
                 self.say(StyleRole::Hint, &hint::text(&hint, self.model, KeyContext::Change), &mut lines);
             }

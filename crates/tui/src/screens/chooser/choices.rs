@@ -1,4 +1,5 @@
-//! The rows of the chooser: what is typed, the revisions of a service, and tags.
+//! Builds the rows of the image chooser from the typed text, a service's revisions and a repository's tags. Start
+//! reading at `Choices::of`.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -18,7 +19,7 @@ use crate::model::Model;
 use crate::model::clusters::ClusterState;
 use crate::prompts::{ImagePurpose, ImageRequest, PinTarget};
 
-/// A row.
+/// One row of the image chooser.
 #[derive(Clone, Debug)]
 pub(super) struct Choice {
     pub image: String,
@@ -27,18 +28,18 @@ pub(super) struct Choice {
 
 #[derive(Clone, Debug)]
 pub(super) enum Source {
-    /// The typed text, which no listed row stands for.
+    /// The text in the input line, when no listed row matches it.
     Typed,
-    /// The word `manifest`, which follows the version manifest.
+    /// The keyword `manifest`, which makes the pin follow the version manifest.
     Keyword,
-    /// With its index in the list of tags.
+    /// A registry tag, given by its index in the tag list.
     Tag(usize),
-    /// Something that the service had.
+    /// A current or earlier revision of the service.
     Revision(Box<RollbackCandidate>),
 }
 
 impl Choice {
-    /// Returns what the cursor stays on while rows come and go.
+    /// Returns a stable id for the row, so that the cursor can stay on the row when the list is rebuilt.
     pub(super) fn id(&self) -> &str {
         match &self.source {
             Source::Revision(revision) => other_revision(revision).unwrap_or(&self.image),
@@ -47,25 +48,25 @@ impl Choice {
     }
 }
 
-/// Returns the id of a row's revision if it has other parts than the present one.
+/// Returns the id of the row's revision if that revision differs from the current spec in more than the image.
 pub(super) fn other_revision(row: &RollbackCandidate) -> Option<&str> {
     row.copy.revision().filter(|revision| revision.other_parts.is_some()).map(|revision| revision.id.as_str())
 }
 
 #[derive(Clone, Debug, Default)]
 pub(super) struct Choices {
-    /// Those that match the typed text, the best first.
+    /// The rows that match the typed text, the best match first.
     pub rows: Vec<Choice>,
-    /// The row that the cursor is on until it is moved.
+    /// The index of the row that is selected until the operator moves the cursor.
     pub start: Option<usize>,
     pub tags: TagList,
-    /// The repositories of the other services that get the tag, if they are not the listed one.
+    /// When several services are updated together, their repositories other than the listed one.
     pub other_repositories: BTreeSet<String>,
-    /// What the typed text stands for.
+    /// The typed text resolved to an image reference, or `None` if nothing is typed.
     pub typed: Option<Completed>,
-    /// The builds of the revisions, by their images.
+    /// The build time and commit of each revision, by image reference.
     pub builds: BTreeMap<String, Build>,
-    /// What a rollback of the one service would go back to.
+    /// The default rollback target. Only set if the pin covers exactly one service.
     pub target: Option<Box<RollbackTarget>>,
     own_repository: Option<String>,
 }
@@ -117,7 +118,7 @@ impl Choices {
         }
     }
 
-    /// Lists what a service has and had, the newest first.
+    /// Lists the current and earlier revisions of a service, the newest first.
     fn revisions(&mut self, model: &Model, cluster: &ClusterState, service: &ServiceId) -> Vec<RollbackCandidate> {
         let ClusterState { world, facts, .. } = cluster;
         let Some(service) = world.services.get(service) else { return Vec::new() };
@@ -127,7 +128,8 @@ impl Choices {
         all
     }
 
-    /// Keeps the revisions that a pin cannot bring back, because they have other settings or the registry has no tag for them.
+    /// Keeps only the revisions that pinning a tag cannot restore, because their other settings differ or the registry
+    /// has no tag for their image.
     fn keep_revisions_without_tag(&self, revisions: &mut Vec<RollbackCandidate>, facts: &Facts) {
         let has_answer = self.tags.repository.as_ref().is_some_and(|repository| facts.tags(repository).answered());
         let is_listed =
@@ -141,7 +143,7 @@ impl Choices {
         revisions.retain(|revision| images.contains(&revision.editable_fields.image));
     }
 
-    /// Lists the revisions and the other tags that match a text.
+    /// Builds the rows for the revisions and the remaining tags that match `filter`.
     fn listed(&self, revisions: &[RollbackCandidate], filter: &str, is_update: bool) -> Vec<Choice> {
         let matches = |revision: &&RollbackCandidate| {
             let id = revision.copy.revision().map_or("", |revision| &revision.id);
@@ -168,7 +170,7 @@ impl Choices {
         rows.splice(..0, newer.iter().map(of_tag));
         rows.extend(older.iter().filter(|at| !was_had(at)).map(of_tag));
 
-        // The word stands behind the image that it means now.
+        // List the `manifest` keyword right after the image that it currently resolves to.
         if let Some(proposed) = self.tags.keyword.as_ref().filter(|_| MANIFEST.starts_with(filter)) {
             let at = rows.iter().position(|row| row.image == proposed.image).map_or(0, |at| at + 1);
             rows.insert(at, Choice { image: MANIFEST.to_owned(), source: Source::Keyword });
@@ -176,7 +178,7 @@ impl Choices {
         rows
     }
 
-    /// Returns whether a row is what a rollback would go back to.
+    /// True if the row is the service's default rollback target.
     pub(super) fn is_target(&self, row: &Choice) -> bool {
         let Some(target) = &self.target else { return false };
         let image = &target.editable_fields.image;
@@ -197,8 +199,8 @@ impl Choices {
         }
     }
 
-    /// Without a target, a rollback starts on the last revision that worked, and an update on the newest tag. Neither starts on a
-    /// build that failed.
+    /// Returns the initial cursor row when there is no rollback target: the last working revision for a rollback, or
+    /// the newest tag for an update. Failed builds are skipped.
     fn first_choice(&self, purpose: &ImagePurpose) -> Option<usize> {
         let runs_well =
             |row: &Choice| matches!(&row.source, Source::Revision(it) if it.is_now && !it.fared.has_failed());
@@ -219,12 +221,12 @@ impl Choices {
         first.or_else(|| self.rows.iter().position(runs_well))
     }
 
-    /// Returns the row that the typed text stands for, and adds one if none does. A row that merely resembles the text is never taken
-    /// for it: the next key plans it.
+    /// Returns the index of the row for the typed text, adding a row if none matches. A merely similar row is never
+    /// selected, because the next key press would plan that image.
     fn place_typed(&mut self, model: &Model, target: &PinTarget, typed: &str, filter: &str) -> usize {
         let ClusterState { world, facts, .. } = &model.clusters[target.cluster];
         let known = images_of(world, facts, &target.group, &target.key, model.now);
-        // What a push prints is a digest, unless a service had an image with that id.
+        // A bare hash is a digest, as `docker push` prints it, unless a service has had an image with that id.
         let is_digest = Digest::parse(typed).is_some() && !known.iter().any(|image| image == typed);
         let text = if is_digest { format!("@{typed}") } else { typed.to_owned() };
         let only_completion = taken(&self.tags.all, filter, self.tags.is_complete).filter(|_| typed == filter);
@@ -253,7 +255,7 @@ impl Choices {
         0
     }
 
-    /// Finds a row by its id. Tags that turn out to name the same image become one row.
+    /// Finds a row by its id. Also matches a row's other tags, because tags of the same image are merged into one row.
     pub(super) fn position(&self, id: &str) -> Option<usize> {
         let is_alias = |row: &Choice| match (&row.source, ImageRef::parse(id)) {
             (Source::Tag(at), Ok(image)) => self.tags.all[*at].tags().any(|tag| Some(tag) == image.tag.as_deref()),
@@ -262,28 +264,30 @@ impl Choices {
         self.rows.iter().position(|row| row.id() == id).or_else(|| self.rows.iter().position(is_alias))
     }
 
-    /// Returns what has to be typed for a row: its tag, unless it is of another repository or a repository was typed.
+    /// Returns the text that completion inserts for a row. That is the tag alone, unless the row is from another
+    /// repository or the operator typed a repository.
     pub(super) fn short_text(&self, choice: &Choice, typed: &str) -> String {
         let image = without_digest(&choice.image);
         let tag = self.own_repository.as_ref().and_then(|own| image.strip_prefix(own.as_str())?.strip_prefix(':'));
         tag.filter(|_| !typed.contains('/')).unwrap_or(image).to_owned()
     }
 
-    /// Returns whether the typed text is only the start of a listed tag, as far as is known.
+    /// True if the choice is typed text that is only a prefix of a listed tag.
     pub(super) fn is_unfinished(&self, choice: &Choice) -> bool {
         let begins_so = |row: &Choice| row.image != choice.image && row.image.starts_with(&choice.image);
         matches!(choice.source, Source::Typed) && self.rows.iter().any(begins_so)
     }
 
-    /// Returns whether registries are asked for all that the checks of a row need.
+    /// True if the row's checks justify registry requests. They do not for incomplete text, or once the registry's rate
+    /// limit is exhausted.
     pub(super) fn is_worth_checking(&self, choice: &Choice, facts: &Facts) -> bool {
         let is_complete = !matches!(choice.source, Source::Typed) || matches!(self.typed, Some(Completed::Is(_)));
         let is_limited = ImageRef::parse(&choice.image).is_ok_and(|image| facts.is_exhausted(&image.host));
         is_complete && !is_limited && !self.is_unfinished(choice)
     }
 
-    /// Returns the queries for the list, and for the rows on the screen. If the rate limit of the registry is nearly used up, only
-    /// the chosen row is asked for.
+    /// Returns the registry queries for the tag list and the visible rows. If the registry's rate limit is nearly
+    /// exhausted, only the selected row is looked up.
     pub(super) fn queries(&self, facts: &Facts, shown: &[Choice], chosen: Option<&Choice>) -> BTreeSet<FactQuery> {
         let mut wants = BTreeSet::from_iter(self.tags.repository.clone().map(FactQuery::Tags));
         if let Some(Completed::Needs(needed)) = &self.typed {
@@ -314,14 +318,14 @@ impl Choices {
     }
 }
 
-/// Returns the repository whose tags are listed for a typed text, and the text that filters them.
+/// Splits typed text into the repository whose tags to list, and the filter for those tags.
 fn search<'t>(typed: &'t str, runs: Option<&ImageRef>) -> (Option<String>, &'t str) {
     let own = runs.map(|image| image.repository().to_owned());
     let name = typed.split('@').next().unwrap_or_default();
     match name.rsplit_once(':').filter(|(repository, tag)| *repository != "sha256" && !tag.contains('/')) {
         Some((repository, tag)) if runs.is_some_and(|image| image.name() == repository) => (own, tag),
         Some((repository, tag)) if ImageRef::parse(repository).is_ok() => (Some(repository.to_owned()), tag),
-        // A repository without a tag, unless it is the beginning of the one that runs.
+        // A name with a slash is a repository without a tag, unless it is a prefix of the service's own repository.
         None if name.contains('/') && own.as_ref().is_some_and(|own| own.starts_with(name)) => (own, ""),
         None if name.contains('/') && ImageRef::parse(name).is_ok() => (Some(name.to_owned()), ""),
         _ => (own, if name.is_empty() { typed } else { name }),

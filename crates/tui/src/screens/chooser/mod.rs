@@ -1,5 +1,8 @@
-//! The one list from which an image is chosen: for an update, for a rollback, and for a pin. It takes what `--pin` takes, and
-//! checks it while it is typed.
+//! The image chooser: a list from which the operator picks an image for an update, a rollback or a pin.
+//!
+//! Its input line accepts the same forms as `--pin`, and checks the image during typing. Start reading at
+//! [`ChooserState`]. `choices.rs` builds the rows, `tags.rs` collects the tags from the registry and the version
+//! manifest, and `view.rs` draws the screen.
 
 mod choices;
 mod tags;
@@ -42,29 +45,30 @@ use crate::widgets::line_input::{LineInput, edits_line};
 /// The actions that only this screen has, without cursor movement.
 pub(crate) const ACTIONS: &[Action] = &[Action::Open, Action::Complete, Action::Filter, Action::Copy, Action::Details];
 
-/// A list of more tags takes in news only after a pause: to build it anew for each date that arrives would keep keys waiting.
+/// A list with more tags than this is rebuilt only when the keys pause. Rebuilding it for each arriving build date
+/// would delay key presses.
 const LONG: usize = 100;
 
 #[derive(Clone, Debug)]
 pub struct ChooserState {
     request: ImageRequest,
-    /// The pins in which the image is checked, with a place for it.
+    /// The pin document used to check candidate images, reduced to the pin that is being chosen.
     doc: PinDoc,
     line: LineInput,
-    /// Unset while letters are commands, as they are at first in the list of revisions.
+    /// True if letter keys type into the input line. When choosing a rollback target, letters start out as commands.
     is_typing: bool,
-    /// The time of the last edit, until the typing has paused. Nothing is looked up for a text before that.
+    /// The time of the last edit, or `None` once typing has paused. The typed text is not looked up before the pause.
     pub(crate) typed_at: Option<Time>,
     typed: TypedText,
     reach: DateReach,
     choices: Choices,
-    /// The id of the row that the operator has moved to.
+    /// The id of the row that the operator moved to, or `None` while the cursor is on its default row.
     moved_to: Option<String>,
     top: usize,
-    /// The checks of the images that were on the screen since the last news.
+    /// The cached checks of each image that was on the screen. New data clears the cache.
     checks: BTreeMap<String, Vec<Check>>,
     rows: RowsAge,
-    /// Set if the rows do not show all that is known yet.
+    /// True if data has arrived that the rows do not show yet.
     pub(crate) has_news: bool,
     /// When the cursor last moved, or the rows were built.
     stirred_at: Time,
@@ -72,21 +76,21 @@ pub struct ChooserState {
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum RowsAge {
-    /// They are those of another text.
+    /// The rows were built for a different input text.
     Outdated,
-    /// Their dates may still have to be asked for.
+    /// The rows were just built, and their build dates may still have to be requested.
     New,
-    /// Those of a long list were asked for, and are not looked at again with each key.
+    /// The build dates of a long list were requested, so they are not checked again on every key press.
     Asked,
 }
 
-/// What has become of the text in the line.
+/// The state of the text in the input line.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum TypedText {
-    /// It is the wrong pin that the list was opened with. The first letter replaces it.
+    /// The text is the invalid pin that the chooser was opened with. The first typed letter replaces the text.
     Offered,
     Open,
-    /// It was entered before the registry said what it stands for.
+    /// The operator submitted the text before the registry had resolved it.
     Entered,
 }
 
@@ -102,7 +106,7 @@ impl ChooserState {
             ImagePurpose::Pin { draft, typed, .. } => (draft.clone(), typed.as_str()),
             _ => (in_force(state, group).to_owned(), ""),
         };
-        // A draft that is being typed may not be readable.
+        // A half-typed draft may have syntax errors, so fall back to the current pins.
         if !pins::read(&text).slips.is_empty() {
             in_force(state, group).clone_into(&mut text);
         }
@@ -136,7 +140,8 @@ impl ChooserState {
         &model.clusters[self.request.target.cluster]
     }
 
-    /// Returns the index of the row under the cursor. There is none if every row has failed or is unproven.
+    /// Returns the index of the row under the cursor. `None` if no row is a safe default and the operator has not moved
+    /// the cursor.
     fn at(&self) -> Option<usize> {
         self.moved_to.as_deref().and_then(|id| self.choices.position(id)).or(self.choices.start)
     }
@@ -145,12 +150,11 @@ impl ChooserState {
         self.choices.rows.get(self.at()?)
     }
 
-    /// Lists the images of the rows.
+    /// Returns the image reference of each row, from top to bottom.
     pub fn listed(&self) -> impl Iterator<Item = &str> {
         self.choices.rows.iter().map(|choice| choice.image.as_str())
     }
 
-    /// Returns the image under the cursor.
     pub fn chosen_image(&self) -> Option<&str> {
         self.chosen().map(|choice| choice.image.as_str())
     }
@@ -159,7 +163,8 @@ impl ChooserState {
         ListState { at: self.at().unwrap_or(0), top: self.top }
     }
 
-    /// Returns the input line, and the table below it. The table keeps its height while tags arrive or are filtered.
+    /// Returns the areas of the input line and of the table below. The table keeps its height while tags arrive or are
+    /// filtered.
     fn layout(model: &Model) -> (Rect, Panes) {
         let mut panes = model.panes(usize::MAX, 0);
         (panes.table.take_top(1), panes)
@@ -186,7 +191,7 @@ impl ChooserState {
         }
     }
 
-    /// Puts the tag of the row under the cursor into the line, or else that of the first row which is listed.
+    /// Completes the input line with the tag of the selected row, or else of the first listed row.
     fn complete(&mut self, model: &Model) {
         let is_listed = |choice: &&Choice| !matches!(choice.source, Source::Typed);
         let choice = self.chosen().filter(is_listed).or_else(|| self.choices.rows.iter().find(is_listed));
@@ -195,7 +200,7 @@ impl ChooserState {
         }
     }
 
-    /// Returns the pins with an image in the place of the one that is chosen.
+    /// Returns the pin document as it would be if `image` were chosen.
     fn doc_with(&self, image: &str) -> PinDoc {
         let mut doc = self.doc.clone();
         doc.pins.values_mut().for_each(|pin| image.clone_into(pin));
@@ -210,13 +215,14 @@ impl ChooserState {
             .checks(model, about_it)
     }
 
-    /// Returns whether the cursor is on a typed text that a registry has yet to complete.
+    /// True if the cursor is on typed text that a registry has not resolved yet.
     fn is_waiting(&self) -> bool {
         matches!(self.choices.typed, Some(Completed::Needs(_)))
             && self.chosen().is_some_and(|choice| matches!(choice.source, Source::Typed))
     }
 
-    /// Returns what a text that was entered early means, once that is known.
+    /// Resolves text that was submitted before the registry answered. Returns `None` if there is no such text, or the
+    /// answer is still missing.
     pub(crate) fn take_entered(&mut self, model: &Model) -> Option<Resolution> {
         if self.typed != TypedText::Entered || self.is_waiting() {
             return None;
@@ -225,7 +231,7 @@ impl ChooserState {
         Some(self.choose(model))
     }
 
-    /// Works out what choosing the row under the cursor means.
+    /// Resolves the choice of the row under the cursor into an update, a rollback or a pin edit.
     fn choose(&self, model: &Model) -> Resolution {
         let choice = self.chosen().ok_or_else(|| Unavailable::Obstacle("select a row, or type an image".to_owned()))?;
         match (&choice.source, &self.choices.typed) {
@@ -261,7 +267,8 @@ impl ChooserState {
             || matches!(&choice.source, Source::Revision(revision) if !revision.is_now)
     }
 
-    /// Returns the goals that pin an image. A service that runs from another repository gets the same tag of its own.
+    /// Returns one goal per group that pins `image`. A service from a different repository gets the same tag in its own
+    /// repository.
     fn updates(&self, model: &Model, others: &[PinTarget], image: &str) -> Vec<(ClusterId, Goal)> {
         let tag = ImageRef::parse(image).ok().and_then(|image| image.tag);
         let mut edits: BTreeMap<(ClusterId, GroupKey), Vec<_>> = BTreeMap::new();
@@ -282,7 +289,7 @@ impl ChooserState {
     }
 }
 
-/// Returns the document of a group's pins in force; empty if there is none.
+/// Returns the text of a group's current pins, or an empty string if the group has none.
 fn in_force<'a>(cluster: &'a ClusterState, group: &GroupKey) -> &'a str {
     cluster.world.pins(group).ok().flatten().unwrap_or_default()
 }
@@ -310,7 +317,7 @@ impl Screen for ChooserState {
 
     fn resolve(&self, model: &Model, selection: &Selection<'_>, action: Action) -> Resolution {
         match action {
-            // The goals of many marked services are made only when the key is pressed.
+            // Many services may be marked, so their goals are built only when the key is pressed.
             Action::Open if matches!(&self.request.purpose, ImagePurpose::Update { others, .. } if !others.is_empty()) => {
                 Ok(Intent::Local(action))
             }

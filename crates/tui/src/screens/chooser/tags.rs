@@ -1,6 +1,7 @@
-//! The tags that can be chosen for the services of a pin: the proposals of the version manifest, then the tags of a repository.
+//! Collects the tags that the image chooser offers for a pin: first the version manifest's proposals, then the
+//! repository's tags.
 //!
-//! Nothing here blocks: an image that is not known yet joins the list when its query is answered.
+//! Nothing here blocks. An image that is not known yet joins the list when its query is answered.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -26,27 +27,28 @@ pub(super) struct TagList {
     /// The repository whose tags are listed; `None` if neither the typed text nor a service names one.
     pub repository: Option<String>,
     pub all: Vec<TagCandidate>,
-    /// The images that were rolled back in the services, by their index in `all`.
+    /// The images that were rolled back in the pinned services, by index into `all`.
     pub rolled_back: BTreeMap<usize, RollbackDecision>,
-    /// The images that failed or were rolled back in another service, by their index, each with the name of that service.
+    /// The images that failed or were rolled back in some other service, as a map from the index into `all` to that
+    /// service's name.
     pub failed_elsewhere: BTreeMap<usize, String>,
-    /// The proposal that the word `manifest` stands for here.
+    /// The image that the keyword `manifest` currently resolves to.
     pub keyword: Option<ProposedImage>,
-    /// Set if the registry has listed all its tags.
+    /// True if the registry has listed all of the repository's tags.
     pub is_complete: bool,
-    /// The digits that tell its commits apart.
+    /// The number of hex digits needed to tell the listed commit tags apart.
     pub digits: usize,
-    /// Set while some commits have no date, and so no place.
+    /// How many commit tags have a known date. Only set while some have none, and so cannot be sorted.
     pub coverage: Option<Coverage>,
-    /// Set if the registry was known to give dates for free when the list was made.
+    /// True if, when the list was built, the registry was known to give build dates without counting a pull.
     pub reads_dates: bool,
-    /// Set if each tag names its commit.
+    /// True if every tag contains a commit hash.
     pub are_commits: bool,
     pub date_queries: BTreeSet<FactQuery>,
 }
 
 impl TagList {
-    /// Keeps the tags that other repositories have too.
+    /// Keeps only the tags that also exist in all of the `others` repositories.
     pub(super) fn keep_common(&mut self, others: &BTreeSet<String>, facts: &Facts) {
         let own = self.repository.clone().unwrap_or_default();
         let has = |repository: &String, tag: &str| {
@@ -54,7 +56,7 @@ impl TagList {
         };
         self.all.retain_mut(|image| {
             let common = image.tags().find(|tag| others.iter().all(|other| has(other, tag))).map(str::to_owned);
-            // An image of another repository is no tag that all of them have.
+            // A proposal from a different repository is not a common tag.
             let Some(tag) = common.filter(|_| !image.is_elsewhere) else { return false };
             if tag != image.tag {
                 image.text = format!("{own}:{tag}");
@@ -73,7 +75,7 @@ impl TagList {
 pub(super) struct CoveredServices<'a> {
     group: &'a GroupKey,
     pub services: Vec<&'a Service>,
-    /// The images in their specs: those that did not fail first, then the most common.
+    /// The images in the services' specs. Images that did not fail come first, and then the most common.
     pub runs: Vec<ImageRef>,
 }
 
@@ -84,7 +86,7 @@ impl<'a> CoveredServices<'a> {
         let mut counts: BTreeMap<String, (bool, usize)> = BTreeMap::new();
         for service in &services {
             let good = !failed_here(&cluster.world, service, service.image());
-            // The id of a local build is in no repository, but its tag is.
+            // The id of a local build is in no repository, so use the build's tag.
             let image =
                 local_name(service, &cluster.world).map_or_else(|| service.image().to_owned(), |name| name.text);
             let (well, count) = counts.entry(image).or_insert((good, 0));
@@ -96,7 +98,7 @@ impl<'a> CoveredServices<'a> {
         Self { group, services, runs: runs.into_iter().map(|(_, image)| image).collect() }
     }
 
-    /// Returns the images that are proven to have run in the services, and those that failed there.
+    /// Returns two lists: the images that are proven to have run in these services, and the images that failed in them.
     fn past(&self, cluster: &ClusterState) -> (Vec<ImageRef>, Vec<ImageRef>) {
         let world = &cluster.world;
         let (mut ran, mut failed) = (BTreeSet::new(), BTreeSet::new());
@@ -116,7 +118,7 @@ impl<'a> CoveredServices<'a> {
         (ran.into_iter().collect(), failed.into_iter().collect())
     }
 
-    /// Returns what the rollback key would go back to, if there is one service.
+    /// Returns the default rollback target, or `None` if there is none or the pin covers several services.
     pub(super) fn rollback_target(&self, cluster: &ClusterState) -> Option<Box<RollbackTarget>> {
         let [service] = self.services[..] else { return None };
         match way_before_last_deploy(&cluster.world, &cluster.facts, service) {
@@ -125,7 +127,7 @@ impl<'a> CoveredServices<'a> {
         }
     }
 
-    /// Returns the images of a list that were rolled back in the services, by their index.
+    /// Finds the images in `all` that were rolled back in these services, keyed by index.
     fn rolled_back(&self, cluster: &ClusterState, all: &[TagCandidate]) -> BTreeMap<usize, RollbackDecision> {
         let mut found = BTreeMap::new();
         let images = self.services.iter().flat_map(|service| rolled_back_images(&cluster.world, self.group, service));
@@ -137,7 +139,8 @@ impl<'a> CoveredServices<'a> {
         found
     }
 
-    /// What an image has done in the services themselves is better evidence, so only the images that they never had are listed.
+    /// Finds the images in `all` that failed in some other service. Images that these services have run are skipped,
+    /// because their own history is better evidence.
     fn failed_elsewhere(&self, cluster: &ClusterState, all: &[TagCandidate]) -> BTreeMap<usize, String> {
         let builds = self.runs.first().map(|image| FailedBuilds::of(&cluster.world, image)).unwrap_or_default();
         let is_new = |image: &TagCandidate| matches!(image.here, None | Some(ImageRunState::Moved));
@@ -151,7 +154,8 @@ impl<'a> CoveredServices<'a> {
         untried.filter_map(|(at, image)| Some((at, find(image)?))).collect()
     }
 
-    /// Returns the queries for what is known of the images that ran in the services.
+    /// Returns the queries needed to tell which images worked or failed, in these services and in others of the same
+    /// repository.
     pub(crate) fn history_queries(&self, cluster: &ClusterState) -> BTreeSet<FactQuery> {
         let of = |service: &&Service| history::queries(&cluster.world, self.group, service, &cluster.facts);
         let failed_builds = self.runs.first().map(|image| FailedBuilds::queries(&cluster.world, image));
@@ -166,8 +170,8 @@ impl<'a> CoveredServices<'a> {
         manifest.component_of(self.runs.first()?)
     }
 
-    /// Returns the version manifest's proposals for the services: by the document's versions, else by those of
-    /// the first running image that shows its versions.
+    /// Returns the version manifest's proposals for these services. The Postgres and Spock versions come from the pin
+    /// document, or else from the first running image that reveals them.
     fn proposals(&self, cluster: &ClusterState, doc: &PinDoc) -> Vec<ProposedImage> {
         let Some(manifest) = cluster.facts.versions().known() else { return Vec::new() };
         let Some(component) = self.component(manifest) else { return Vec::new() };
@@ -177,12 +181,12 @@ impl<'a> CoveredServices<'a> {
         found.unwrap_or_else(|| of(None))
     }
 
-    /// Returns the repository that most of them run from.
+    /// Returns the repository of the services' most common image, preferring images that did not fail.
     pub(super) fn repository(&self) -> Option<String> {
         self.runs.first().map(|image| image.repository().to_owned())
     }
 
-    /// Collects all images that can be chosen for the services, by this pin document.
+    /// Collects all images that can be chosen for these services from `repository` and from the version manifest.
     pub(super) fn tags(
         &self,
         cluster: &ClusterState,

@@ -48,7 +48,7 @@ const STATUS: usize = "* likely ran, rollback target".len();
 pub(super) fn view(frame: &mut Frame<'_>, model: &Model, screen: &ChooserState) {
     let (input, panes) = ChooserState::layout(model);
     let rows = &screen.choices.rows;
-    // Builds and the past arrive after the tags, so their columns have their room from the start.
+    // Build details and history arrive after the tags, so reserve the width of their columns from the start.
     let columns = [
         Column::new("TAG", Fit::Name),
         Column::new("BUILT", Fit::Whole).right().at_least(1),
@@ -111,18 +111,18 @@ fn row(model: &Model, screen: &ChooserState, choice: &Choice) -> Row {
         _ => build.and_then(|build| build.time),
     };
     let commit = build.zip(image.as_ref()).and_then(|(build, image)| build.commit_beside(image.tag_or_latest()));
-    // Only the row under the cursor is looked up in full. Until the others are, there is nothing to say of them.
+    // Only the row under the cursor is looked up in full, so other rows do not show pending checks.
     let is_chosen = screen.chosen().is_some_and(|chosen| chosen.id() == choice.id());
-    // The column before says whether it failed here, or was rolled back.
+    // The status column already shows whether the image failed here or was rolled back.
     let check = checks(screen, choice)
         .into_iter()
         .find(|check| check.topic != CheckTopic::FailedHere)
         .filter(|check| is_chosen || check.role != StyleRole::Dim);
     let mut notes = vec![(StyleRole::Text, difference(choice).to_owned())];
     if let Some(check) = check {
-        // What stops a plan has to be seen first.
+        // An error that would block the plan comes first.
         let at = usize::from(check.role != StyleRole::Error);
-        // Half of every list is older than what runs. That needs a decision only once such a row is chosen.
+        // Half of every list is older than the running image, so that warning is dimmed in the table.
         let text = match check.topic {
             CheckTopic::Older => (StyleRole::Dim, check.brief),
             _ => (check.role, format!("{} {}", check.sign, check.brief)),
@@ -138,7 +138,7 @@ fn row(model: &Model, screen: &ChooserState, choice: &Choice) -> Row {
     ])
 }
 
-/// Returns the tag of a row, with what tells it from other rows: another repository, or a typed digest.
+/// Returns the label of a row: its tag, plus the repository or digest where needed to tell rows apart.
 fn name(choices: &Choices, choice: &Choice, image: Option<&ImageRef>) -> String {
     let Some(image) = image.filter(|_| !matches!(choice.source, Source::Keyword)) else { return clean(&choice.image) };
     let is_listed = choices.tags.repository.as_deref() == Some(image.repository());
@@ -153,7 +153,8 @@ fn name(choices: &Choices, choice: &Choice, image: Option<&ImageRef>) -> String 
     clean(&(tag + &digest.unwrap_or_default()))
 }
 
-/// Says how an image has fared in the services, and whether the version manifest proposes it.
+/// Returns the status column of a row: whether the image worked or failed in these services, and whether the version
+/// manifest proposes it.
 fn here(model: &Model, choices: &Choices, choice: &Choice) -> Vec<(StyleRole, String)> {
     let tags = &choices.tags;
     let target = choices.target.as_ref().filter(|_| choices.is_target(choice));
@@ -209,7 +210,7 @@ fn here(model: &Model, choices: &Choices, choice: &Choice) -> Vec<(StyleRole, St
     }
 }
 
-/// Says what a revision changed, if that is more than its image.
+/// Describes the settings in which a revision differs, beyond its image. Empty for other rows.
 fn difference(choice: &Choice) -> &str {
     match &choice.source {
         Source::Revision(revision) if other_revision(revision).is_some() || revision.is_now => revision.copy.describe(),
@@ -257,7 +258,7 @@ fn pane<'a>(model: &'a Model, screen: &ChooserState) -> Pane<'a> {
     pane
 }
 
-/// Builds the text with all that is known of the chosen row.
+/// Builds the details dialog for the selected row, with all checks and remarks.
 pub(super) fn details(model: &Model, screen: &ChooserState) -> Option<TextDialog> {
     let choice = screen.chosen()?;
     let checks = checks(screen, choice).into_iter().map(|check| check.plain());
@@ -266,7 +267,7 @@ pub(super) fn details(model: &Model, screen: &ChooserState) -> Option<TextDialog
     Some(TextDialog::new(format!("image of {}", clean(&screen.request.name)), lines.collect()))
 }
 
-/// Lists what the columns and the checks do not say of a row.
+/// Lists further details about a row for the pane, such as its other tags and the nodes on which it ran.
 fn remarks(model: &Model, screen: &ChooserState, choice: &Choice) -> Vec<String> {
     let (cluster, tags) = (screen.cluster(model), &screen.choices.tags);
     let mut remarks = match &choice.source {
@@ -319,7 +320,7 @@ fn of_tag(model: &Model, image: &TagCandidate, rollback: Option<&RollbackDecisio
     remarks
 }
 
-/// Says why the list is incomplete.
+/// Lists the failed lookups that leave the tag list incomplete, each with a hint.
 fn problems(model: &Model, screen: &ChooserState) -> Vec<Problem> {
     let facts = &screen.cluster(model).facts;
     let mut problems = Vec::new();
@@ -350,7 +351,7 @@ fn unlisted(model: &Model, ImageRef { host, path, .. }: &ImageRef, why: &LookupE
     Problem { why: clean(&text), hint: hint.into() }
 }
 
-/// Says how to log in to a registry from this screen.
+/// Returns a hint on how to log in to a registry: a key if this screen has one, and otherwise a command.
 fn log_in(model: &Model, host: &str) -> String {
     match model.config.keymap.keys_for(model.focus.screen, Action::Login) {
         Some(key) => format!("press {key} to log in for this session"),
@@ -358,7 +359,7 @@ fn log_in(model: &Model, host: &str) -> String {
     }
 }
 
-/// Describes the origin and the age of the version manifest, and why it could not be renewed.
+/// Describes the origin and age of the version manifest, and any error in updating it.
 fn source(model: &Model, cluster: &ClusterState) -> String {
     let Some(manifest) = cluster.facts.versions().known() else { return String::new() };
     let old = manifest.at.map(|at| match manifest.origin {
@@ -371,7 +372,7 @@ fn source(model: &Model, cluster: &ClusterState) -> String {
     clean(&format!("{}{}{}", manifest.origin, old.unwrap_or_default(), problem.unwrap_or_default()))
 }
 
-/// Says how to get the dates that are missing, once no more are being read.
+/// Explains why some commit tags have no build date yet, or which key loads the dates.
 fn undated(model: &Model, screen: &ChooserState) -> Option<String> {
     let (facts, tags) = (&screen.cluster(model).facts, &screen.choices.tags);
     let coverage = tags.coverage?;

@@ -19,10 +19,10 @@ use crate::widgets::counts::counts;
 use crate::widgets::styled_text::{StyledText, dotted, text_width};
 use crate::widgets::symbols;
 
-/// Returns the name of the cluster, and then its condition.
+/// Builds a cluster's heading line from the cluster's name and condition.
 pub(super) fn text(row: &ClusterRow, model: &Model, fleet: &FleetState) -> StyledText {
     let cluster = &model.clusters[row.cluster];
-    // A flat list with a filter has all services of the cluster already.
+    // A filtered flat list already has all matching services, so there is nothing to unfold.
     let can_fold = row.services > 0 && (!fleet.is_flat(model) || fleet.filter.is_empty());
     let mut text = vec![
         (StyleRole::Accent, format!("{} ", if can_fold { symbols::fold(row.open) } else { " " })),
@@ -30,13 +30,13 @@ pub(super) fn text(row: &ClusterRow, model: &Model, fleet: &FleetState) -> Style
         (StyleRole::Dim, " cluster  ".to_owned()),
     ];
     text.extend(dotted(condition(row, model, fleet, cluster)));
-    // The line separates the clusters, as their groups have headings too.
+    // A rule separates the clusters, because groups have headings too.
     let rest = Panes::without_pane(model.body()).room().saturating_sub(text_width(&text) + 1);
     text.extend((rest > 0).then(|| (StyleRole::Border, format!(" {}", "─".repeat(rest)))));
     text
 }
 
-/// Describes whether the cluster answers, what needs attention in it, and its most important problem.
+/// Describes a cluster's connection state, its counts of services that need attention, and its most important problem.
 fn condition(row: &ClusterRow, model: &Model, fleet: &FleetState, one: &ClusterState) -> Vec<(StyleRole, String)> {
     let problem = problem(model, row.cluster).map(|problem| (StyleRole::Error, problem.text));
     let known = match &one.world.link {
@@ -63,7 +63,7 @@ fn condition(row: &ClusterRow, model: &Model, fleet: &FleetState, one: &ClusterS
     known.into_iter().chain(problem).collect()
 }
 
-/// Counts the services of a cluster that pass the filter, apart from those that only may.
+/// Describes how many of a cluster's services match the filter, and how many could not be checked yet.
 fn matches(row: &ClusterRow, model: &Model, fleet: &FleetState) -> Vec<(StyleRole, String)> {
     let text = |count: usize, what: &str| format!("{count} {} {what}", plural(count, "service"));
     // The rows of a folded cluster are not kept.
@@ -76,7 +76,8 @@ fn matches(row: &ClusterRow, model: &Model, fleet: &FleetState) -> Vec<(StyleRol
     found.into_iter().chain((open > 0).then(|| (StyleRole::Unknown, text(open, "not checked")))).collect()
 }
 
-/// Describes what a flat list leaves out of a cluster with services in trouble, which have their own rows.
+/// Counts the healthy services and the down nodes of a cluster. A flat list has rows only for the services that need
+/// attention.
 fn others(world: &World) -> Vec<(StyleRole, String)> {
     let wanted = world.services.len() + world.count(HealthState::Missing) - world.count(HealthState::Stopped);
     let healthy = world.count(HealthState::Ok) + world.count(HealthState::Finished) - world.up_again();

@@ -1,7 +1,10 @@
-//! The lists of the fleet: that of the active cluster, or those of all clusters, one below the other or as one flat list.
+//! Keeps the service list of each cluster, and joins those lists on the fleet screen.
 //!
-//! Each cluster has its own rows, folds and marks. The cluster of the selected row is the active one: the header, the nodes,
-//! the details and every key are about it, whichever clusters are listed.
+//! The screen shows either the active cluster or all clusters. All clusters appear one below the other, or as one
+//! *flat* list that mixes their services. Start reading at `refresh`.
+//!
+//! Each cluster has its own rows, folds and marks. The cluster of the selected row is the *active* cluster. The header,
+//! the nodes, the details and every key refer to the active cluster, no matter which clusters are listed.
 
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet, HashSet};
@@ -22,8 +25,10 @@ use crate::screens::fleet::rows::list_rows::{ListRows, RowTotals};
 use crate::screens::fleet::rows::{self, ClusterRow, FleetRow, FleetRowId, FleetRowsInput, Fold, Folds};
 use crate::screens::fleet::{FleetState, FocusedPane, first_choice, hold_node, page};
 
-/// The marked services and nodes, by their ids: the marks stay while rows are folded, filtered or sorted. They also stay when their
-/// service or node is deleted: without them, the next key would act on the row under the cursor, which nobody meant.
+/// The ids of the marked services and nodes.
+///
+/// Marks survive folding, filtering and sorting. They also survive the deletion of their service or node, because
+/// otherwise the next key would unexpectedly act on the row under the cursor.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Marks {
     pub services: BTreeSet<ServiceId>,
@@ -36,45 +41,44 @@ impl Marks {
     }
 }
 
-/// The rows of a cluster, with what the operator chose for them.
+/// The rows of one cluster, together with the operator's folds and marks.
 #[derive(Clone, Debug, Default)]
 pub struct ClusterList {
-    /// The rows; rebuilt after every change of what they are built from.
     pub rows: ListRows,
 
-    /// The operator's folds.
     pub folds: Folds,
     pub marks: Marks,
     cache: RowCache,
     /// True if nothing changed since the rows were built.
     is_current: bool,
-    /// True if the cluster did not change since the counts were made.
+    /// True if the cluster has not changed since its drifted services were last determined.
     is_counted: bool,
-    /// True if the cursor was on a row of the cluster: its rows then stay listed, so that the others do not move.
+    /// True if the cursor has been on one of the cluster's rows. The cluster then stays unfolded, so that other rows do
+    /// not move.
     was_entered: bool,
 }
 
 impl ClusterList {
-    /// Returns the number of services whose rows were built so far, each time counted.
+    /// Returns how many service rows have been built so far. A row counts again each time it is rebuilt.
     pub fn rows_built(&self) -> usize {
         self.cache.built()
     }
 }
 
-/// The room that the lists share.
+/// The screen space that the lists of the shown clusters share.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct ListRoom {
-    /// The lines for a cluster.
+    /// The number of lines available to each cluster.
     page: usize,
     /// True if all services of all clusters fit on the page.
     fits_all: bool,
 }
 
-/// The least lines for a cluster.
+/// The minimum number of lines for a cluster that needs attention.
 const LEAST: usize = 4;
 
 impl ListRoom {
-    /// Divides the page among the clusters in trouble; the others need only their heading.
+    /// Divides the page among the clusters that need attention. Other clusters only need a line for their heading.
     fn of(model: &Model, fleet: &FleetState) -> Self {
         let page = page(model);
         if !model.all_clusters {
@@ -84,7 +88,7 @@ impl ListRoom {
         if fleet.flat {
             return Self { page, fits_all: false };
         }
-        // A service in trouble has a line below it.
+        // A service that needs attention takes an extra line.
         let lines = |cluster: &ClusterState| {
             1 + cluster.world.groups().count() + cluster.world.services.len() + cluster.needing_attention()
         };
@@ -99,7 +103,7 @@ impl ListRoom {
 }
 
 impl FleetState {
-    /// Returns the list of a cluster; `None` if it was never listed.
+    /// Returns the rows, folds and marks of a cluster, or `None` if the cluster was never shown.
     pub(crate) fn list_of(&self, cluster: ClusterId, active: ClusterId) -> Option<&ClusterList> {
         if cluster == active { Some(&self.list) } else { self.other_lists.get(&cluster) }
     }
@@ -109,7 +113,7 @@ impl FleetState {
     }
 }
 
-/// Iterates over the lists on the screen, from top to bottom.
+/// Iterates over the shown clusters and their lists, from top to bottom.
 pub(crate) fn lists<'a>(
     model: &'a Model,
     fleet: &'a FleetState,
@@ -117,7 +121,8 @@ pub(crate) fn lists<'a>(
     fleet.listed.iter().filter_map(|cluster| Some((*cluster, fleet.list_of(*cluster, model.active)?)))
 }
 
-/// Iterates over the parts of the lists on the screen, from top to bottom, each with its cluster and the places of its rows.
+/// Iterates over the parts of the combined list from top to bottom. Each item has a cluster, that cluster's list, and a
+/// range of row indexes.
 pub(crate) fn placed_parts<'a>(
     model: &'a Model,
     fleet: &'a FleetState,
@@ -129,7 +134,7 @@ pub(crate) fn placed_parts<'a>(
     })
 }
 
-/// Iterates over the rows on the screen, from top to bottom, each with its cluster.
+/// Iterates over the rows of all shown clusters from top to bottom, including rows that are scrolled out of view.
 pub(crate) fn rows<'a>(
     model: &'a Model,
     fleet: &'a FleetState,
@@ -139,7 +144,7 @@ pub(crate) fn rows<'a>(
     })
 }
 
-/// Returns the place of the selected row among the rows on the screen.
+/// Returns the index of the selected row in the combined list of all shown clusters.
 pub(crate) fn place(model: &Model, fleet: &FleetState) -> usize {
     let (selected, mut above) = (fleet.index(), 0);
     for (cluster, _, places) in placed_parts(model, fleet) {
@@ -151,7 +156,7 @@ pub(crate) fn place(model: &Model, fleet: &FleetState) -> usize {
     above
 }
 
-/// Selects the row at a place among the rows on the screen.
+/// Selects the row at an index of the combined list, and makes the row's cluster the active cluster.
 pub(crate) fn select(model: &mut Model, fleet: &mut FleetState, place: usize) {
     let mut left = place;
     let found = placed_parts(model, fleet).find_map(|(cluster, list, places)| {
@@ -166,7 +171,7 @@ pub(crate) fn select(model: &mut Model, fleet: &mut FleetState, place: usize) {
     }
 }
 
-/// Makes a cluster the active one, with its own list.
+/// Makes a cluster the active cluster, and swaps in its rows, folds and marks.
 pub(crate) fn activate(model: &mut Model, fleet: &mut FleetState, cluster: ClusterId) {
     if cluster == model.active {
         return;
@@ -177,8 +182,8 @@ pub(crate) fn activate(model: &mut Model, fleet: &mut FleetState, cluster: Clust
     model.active = cluster;
 }
 
-/// Makes the cluster that a screen over the fleet shows the active one. Once no screen is open over the fleet, the row
-/// is selected again that was selected before.
+/// Activates the cluster that the screen on top of the fleet screen shows. With `shown` set to `None`, no such screen
+/// is open, and the earlier selection is restored.
 pub(crate) fn follow_screen(model: &mut Model, fleet: &mut FleetState, shown: Option<ClusterId>) {
     if let Some(cluster) = shown {
         if cluster == model.active {
@@ -195,7 +200,7 @@ pub(crate) fn follow_screen(model: &mut Model, fleet: &mut FleetState, shown: Op
     refresh(model, fleet);
 }
 
-/// Shows all clusters, or only that of the selected row.
+/// Switches between showing all clusters and showing only the selected row's cluster.
 pub(super) fn toggle_all(model: &mut Model, fleet: &mut FleetState) {
     model.all_clusters = !model.all_clusters;
     fleet.pane = FocusedPane::Services;
@@ -206,7 +211,8 @@ pub(super) fn toggle_all(model: &mut Model, fleet: &mut FleetState) {
     rebuild(model, fleet);
 }
 
-/// Shows all clusters as one flat list, or cluster by cluster. The cursor stays on what is wrong, else moves to the worst.
+/// Switches between one flat list of all clusters and one list per cluster. The cursor stays on a service that needs
+/// attention, and otherwise moves to the worst problem.
 pub(super) fn toggle_flat(model: &mut Model, fleet: &mut FleetState) {
     fleet.flat = !fleet.is_flat(model);
     model.all_clusters = true;
@@ -281,7 +287,8 @@ pub(crate) fn refresh(model: &mut Model, fleet: &mut FleetState) {
     arrange(model, fleet, clusters);
     if is_gone && fleet.is_flat(model) && model.is_at_home() {
         if is_deleted {
-            // The next row can be of another cluster, and the next key was meant for the service that was deleted just now.
+            // The next row may be in another cluster, and the next key press may still be meant for the deleted
+            // service.
             fleet.cursor = Some(FleetRowId::Cluster);
         } else {
             select(model, fleet, place.min(rows(model, fleet).count().saturating_sub(1)));
@@ -289,8 +296,8 @@ pub(crate) fn refresh(model: &mut Model, fleet: &mut FleetState) {
     }
 }
 
-/// Builds the rows of a cluster; if all clusters are listed, with a heading above them. Also returns its drift, if that had to be
-/// worked out again.
+/// Builds the rows of a cluster, with a heading if all clusters are shown. Also returns the drifted services and their
+/// pinned images, if those had to be recomputed.
 fn build(
     model: &Model,
     fleet: &FleetState,
@@ -345,7 +352,8 @@ fn build(
     (rows, drifted)
 }
 
-/// Adds the heading of a cluster to its rows of a flat list: below those that need an operator, above its other services.
+/// Inserts a cluster's heading into its rows for a flat list: below the rows that need attention, and above the other
+/// services.
 fn with_flat_heading(
     model: &Model,
     cluster: ClusterId,
@@ -364,8 +372,8 @@ fn with_flat_heading(
     rows
 }
 
-/// Puts the clusters in order: those that need attention first. With a filter, a cluster without a match is left out, unless
-/// it does not answer: nobody knows what runs there.
+/// Orders the clusters, with those that need attention first. A filter hides the clusters without a match, except for
+/// unreachable clusters, whose services are unknown.
 fn arrange(model: &mut Model, fleet: &mut FleetState, mut clusters: Vec<ClusterId>) {
     let heading = |cluster: &ClusterId| {
         let rows = &fleet.list_of(*cluster, model.active)?.rows;
@@ -390,7 +398,7 @@ fn arrange(model: &mut Model, fleet: &mut FleetState, mut clusters: Vec<ClusterI
     }
 }
 
-/// Returns the parts of the lists of these clusters, from top to bottom.
+/// Returns the row ranges that make up the combined list of these clusters, from top to bottom.
 fn parts(model: &Model, fleet: &FleetState, clusters: &[ClusterId]) -> Vec<ListPart> {
     if fleet.is_flat(model) {
         return flat_parts(model, fleet, clusters);
@@ -398,17 +406,16 @@ fn parts(model: &Model, fleet: &FleetState, clusters: &[ClusterId]) -> Vec<ListP
     clusters.iter().map(|&cluster| ListPart { cluster, rows: 0..usize::MAX }).collect()
 }
 
-/// The number of rows from which putting them together again delays a key noticeably.
+/// The number of rows at which rebuilding the list delays a key press noticeably.
 const LONG: usize = 500;
 
-/// Notes that the rows of a cluster are out of date. Returns whether they are on the screen.
+/// Marks all rows of a cluster as out of date. Returns true if the cluster is shown.
 pub(crate) fn outdate(model: &Model, fleet: &mut FleetState, cluster: ClusterId) -> bool {
     fleet.list_mut(cluster, model.active).cache.outdate_all();
     outdate_groups(model, fleet, cluster, &BTreeSet::new())
 }
 
-/// Notes that the rows of some groups of a cluster are out of date, and the order of all. Returns whether they are on the
-/// screen.
+/// Marks the rows of some groups, and the cluster's row order, as out of date. Returns true if the cluster is shown.
 pub(crate) fn outdate_groups(
     model: &Model,
     fleet: &mut FleetState,
@@ -424,7 +431,8 @@ pub(crate) fn outdate_groups(
     model.all_clusters || cluster == model.active
 }
 
-/// Notes that something new is known of some references. Returns whether the rows of the cluster are on the screen.
+/// Marks the rows that use these images as out of date, after a registry has answered. Returns true if the cluster is
+/// shown.
 pub(crate) fn outdate_images<'a>(
     model: &Model,
     fleet: &mut FleetState,
@@ -449,7 +457,7 @@ pub(crate) fn outdate_images<'a>(
     outdate_groups(model, fleet, cluster, &BTreeSet::new())
 }
 
-/// Notes that time or the layout changed, and with it the order and the number of lines of all rows.
+/// Marks the order and the heights of all rows as out of date, because time has passed or the layout has changed.
 pub(crate) fn outdate_all(fleet: &mut FleetState) {
     for list in all_lists(fleet) {
         (list.is_current, list.is_counted) = (false, false);
@@ -463,19 +471,19 @@ pub(crate) fn groups_in_view(model: &Model, fleet: &FleetState, cluster: Cluster
     shown.into_iter().filter(|row| row.cluster == cluster).filter_map(|row| row.row.group().cloned()).collect()
 }
 
-/// Returns whether some rows are still old, because too many changed at once.
+/// True if some rows are still out of date, because too many changed at once.
 pub(crate) fn is_behind(model: &Model, fleet: &FleetState) -> bool {
     lists(model, fleet).any(|(_, list)| list.cache.is_behind())
 }
 
-/// Returns whether a row on the screen is out of date.
+/// True if a visible row is out of date.
 pub(crate) fn shows_old_rows(model: &Model, fleet: &FleetState) -> bool {
     lists(model, fleet)
         .any(|(cluster, list)| groups_in_view(model, fleet, cluster).iter().any(|group| list.cache.is_old(group)))
 }
 
-/// Returns whether the rows can be rebuilt after the frame that an operator waits for: the list is long, and the news are about
-/// groups out of sight. With a filter, the cache does not know which groups those are.
+/// True if rebuilding the rows can wait until after the next frame, because the list is long and only groups out of
+/// sight have changed. Always false with a filter, because the cache then cannot tell which groups are out of sight.
 pub(crate) fn can_wait(model: &Model, fleet: &FleetState) -> bool {
     lists(model, fleet).map(|(_, list)| list.rows.len()).sum::<usize>() >= LONG
         && fleet.filter.is_empty()
@@ -483,15 +491,15 @@ pub(crate) fn can_wait(model: &Model, fleet: &FleetState) -> bool {
         && !shows_old_rows(model, fleet)
 }
 
-/// Rows of one cluster that stand below one another on the screen.
+/// A run of consecutive rows from one cluster in the combined list.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct ListPart {
     pub(crate) cluster: ClusterId,
-    /// The places of the rows in the list of the cluster; the end may be behind the last row.
+    /// The indexes into the cluster's own list. The range may extend past the last row.
     rows: Range<usize>,
 }
 
-/// Returns whether nobody knows what runs in a cluster now, though it should be connected.
+/// True if the cluster should be connected, but its connection is lost or its first data has not arrived.
 fn is_unknown(one: &ClusterState) -> bool {
     match one.world.link {
         ConnectionState::Lost { .. } => true,
@@ -500,8 +508,8 @@ fn is_unknown(one: &ClusterState) -> bool {
     }
 }
 
-/// Arranges the rows of a flat list: the clusters of which nothing is known now, the services of all clusters, then the other
-/// clusters.
+/// Arranges a flat list: first the headings of clusters without current data, then the services of all clusters, then
+/// the other headings.
 pub(crate) fn flat_parts(model: &Model, fleet: &FleetState, clusters: &[ClusterId]) -> Vec<ListPart> {
     let (mut unknown, mut services, mut others) = (Vec::new(), Vec::new(), Vec::new());
     for cluster in clusters {
@@ -516,7 +524,7 @@ pub(crate) fn flat_parts(model: &Model, fleet: &FleetState, clusters: &[ClusterI
     unknown.into_iter().chain(services).chain(others).collect()
 }
 
-/// A row with its place and its first line among the rows of all lists.
+/// A row with its index and its first line number in the combined list of all shown clusters.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct PlacedRow<'a> {
     pub place: usize,
@@ -525,7 +533,7 @@ pub(crate) struct PlacedRow<'a> {
     pub row: &'a FleetRow,
 }
 
-/// Returns the rows that have one of these lines, from top to bottom. The others are not looked at.
+/// Returns the rows that overlap a range of lines, from top to bottom, without visiting the other rows.
 pub(crate) fn rows_on<'a>(model: &'a Model, fleet: &'a FleetState, lines: Range<usize>) -> Vec<PlacedRow<'a>> {
     let (mut found, mut place, mut line) = (Vec::new(), 0, 0);
     for (cluster, list, places) in placed_parts(model, fleet) {
@@ -549,7 +557,7 @@ pub(crate) fn rows_on<'a>(model: &'a Model, fleet: &'a FleetState, lines: Range<
     found
 }
 
-/// Adds up the rows from this place on; `start` counts the rows of all lists.
+/// Adds up the rows from index `start` to the end of the combined list of all shown clusters.
 pub(crate) fn totals_from(model: &Model, fleet: &FleetState, start: usize) -> RowTotals {
     let (mut sum, mut place) = (RowTotals::default(), 0);
     for (_, list, places) in placed_parts(model, fleet) {
@@ -560,26 +568,27 @@ pub(crate) fn totals_from(model: &Model, fleet: &FleetState, start: usize) -> Ro
     sum
 }
 
-/// A row that went from under the cursor.
+/// A row that disappeared while the cursor was on it.
 #[derive(Clone, Debug)]
 pub(crate) struct GoneRow {
     pub name: String,
     pub at: Time,
 }
 
-/// Returns the name of a row's service or group; no other row can be changed.
+/// Returns the name of a row's service or group, or `None` for other rows, which no action can change.
 pub(crate) fn name_of(row: &FleetRow) -> Option<String> {
     row.service().map(|row| row.name.clone()).or_else(|| row.group().map(|group| group.name.clone()))
 }
 
-/// Returns whether a row is that of a service which only may match the filter, as nobody knows what is in its image.
+/// True if it is not known whether the row's service matches the filter, because the image's contents are unknown.
 pub(crate) fn is_undecided(model: &Model, fleet: &FleetState, cluster: ClusterId, row: &FleetRow) -> bool {
     let filter = &fleet.filter;
     let facts = &model.clusters[cluster].facts;
     filter.searches_images() && row.service().is_some_and(|row| filter.open_queries(&row.image, facts).1)
 }
 
-/// Counts the rows that only may match the filter. Most filters have none, and then no row is looked at.
+/// Counts the rows for which the filter's result is unknown. Only filters on image contents have such rows, so other
+/// filters skip the scan.
 pub(crate) fn count_undecided<'a>(
     model: &Model,
     fleet: &FleetState,

@@ -1,4 +1,4 @@
-//! The pane of the clusters, and jumps from elsewhere: to a group, and to another cluster.
+//! Handles the keys in the cluster list, and jumps from elsewhere to a cluster, a group or a service.
 
 use pinnace_core::finding::Severity;
 use pinnace_core::report::summary::Condition;
@@ -17,12 +17,12 @@ use crate::screens::fleet::rows::{FleetRowId, Fold};
 use crate::screens::fleet::{FleetState, FocusedPane, set_filter};
 use crate::widgets::counts::ClusterSign;
 
-/// Returns for each cluster, in the order of the pane, whether something is wrong in it or with its connection.
+/// Returns one flag per cluster, in display order, which is true if the cluster or its connection has a problem.
 pub(super) fn troubled(model: &Model) -> Vec<bool> {
     model.clusters.iter().map(|(_, one)| ClusterSign::of(one).condition <= Condition::AtRisk).collect()
 }
 
-/// Runs an action of this pane.
+/// Handles an action while the cluster list has the focus.
 pub(super) fn run_on_clusters(model: &mut Model, fleet: &mut FleetState, action: Action) -> ActionOutcome {
     let (at, len) = (model.clusters.place(fleet.cluster), model.clusters.count());
     if let Some(id) = moved(action, at, len, len).and_then(|at| model.clusters.at(at)) {
@@ -35,7 +35,7 @@ pub(super) fn run_on_clusters(model: &mut Model, fleet: &mut FleetState, action:
     } else {
         return ActionOutcome::NotMine;
     }
-    // The screen beside the list follows its cursor, but only a key that says so connects to a cluster.
+    // The main area follows the cursor in the cluster list, but only an explicit key press connects to a cluster.
     if model.has_lists()
         && fleet.cluster != model.active
         && model.clusters[fleet.cluster].world.link != ConnectionState::Closed
@@ -46,8 +46,8 @@ pub(super) fn run_on_clusters(model: &mut Model, fleet: &mut FleetState, action:
     ActionOutcome::Handled
 }
 
-/// Shows the chosen cluster with the filter, the folds and the marks that it had. If all clusters are listed, moves the cursor
-/// to its heading, and connects to it.
+/// Shows the selected cluster with its previous filter, folds and marks. If all clusters are listed, moves the cursor
+/// to the cluster's heading and connects to the cluster.
 fn switch(model: &mut Model, fleet: &mut FleetState) {
     let (before, chosen) = (model.active, fleet.cluster);
     activate(model, fleet, chosen);
@@ -67,8 +67,8 @@ fn switch(model: &mut Model, fleet: &mut FleetState) {
     rebuild(model, fleet);
 }
 
-/// Moves the cursor to a group and unfolds it. A filter that hides the group is cleared. A flat list has no groups: a filter then
-/// shows the services of this one.
+/// Moves the cursor to a group and unfolds the group, clearing any filter that hides it. A flat list has no group rows,
+/// so there the filter is set to the group's name instead.
 pub(crate) fn jump_to_group(model: &mut Model, fleet: &mut FleetState, group: &GroupKey) {
     if fleet.is_flat(model) {
         fleet.pane = FocusedPane::Services;
@@ -77,14 +77,14 @@ pub(crate) fn jump_to_group(model: &mut Model, fleet: &mut FleetState, group: &G
     jump_to_row(model, fleet, group, FleetRowId::Group(group.clone()));
 }
 
-/// Moves the cursor to a service, by its id, and unfolds its group. A filter that hides it is cleared.
+/// Moves the cursor to a service and unfolds its group, clearing any filter that hides the service.
 pub(crate) fn jump_to_service(model: &mut Model, fleet: &mut FleetState, group: &GroupKey, id: &ServiceId) {
     jump_to_row(model, fleet, group, FleetRowId::Service(id.to_owned()));
 }
 
 fn jump_to_row(model: &mut Model, fleet: &mut FleetState, group: &GroupKey, id: FleetRowId) {
     fleet.pane = FocusedPane::Services;
-    // The row under the cursor is always listed, and a group that the operator opened.
+    // The row under the cursor and any group that the operator unfolded are always listed.
     fleet.cursor = Some(id.clone());
     let folds = &mut fleet.list.folds;
     folds.groups.insert(group.clone(), Fold::Open);
@@ -97,14 +97,13 @@ fn jump_to_row(model: &mut Model, fleet: &mut FleetState, group: &GroupKey, id: 
     }
 }
 
-/// Shows a cluster.
 pub(crate) fn jump_to_cluster(model: &mut Model, fleet: &mut FleetState, cluster: ClusterId) {
     fleet.cluster = cluster;
     switch(model, fleet);
 }
 
-/// Shows the cluster that the filter names with `cluster:`, with the rest of the filter. If all clusters are listed, the filter
-/// has limited the list already.
+/// Switches to the cluster that the filter names with `cluster:`, and applies the rest of the filter there. Does
+/// nothing if all clusters are listed, because the filter has already narrowed that list.
 pub(crate) fn follow_filter(model: &mut Model, fleet: &mut FleetState) {
     if model.all_clusters {
         return;

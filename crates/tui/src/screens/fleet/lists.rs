@@ -1,5 +1,5 @@
-//! The lists of clusters and nodes, which stand beside every screen that has room for them. On the first screen, they take
-//! the cursor.
+//! The sidebar with the cluster and node lists, which appears beside every screen if the terminal has room. The cursor
+//! can enter the sidebar only on the fleet screen.
 
 use pinnace_core::report::summary::Condition;
 use pinnace_core::swarm::{Node, NodeState};
@@ -22,16 +22,16 @@ use crate::widgets::styled_text::{dotted, styled, text_width};
 use crate::widgets::{frame, symbols};
 use crate::wrap::width;
 
-/// A line of the lists.
+/// One line of the sidebar.
 #[derive(Clone, Copy)]
 pub(crate) enum Item<'a> {
     Cluster(ClusterId),
     Node(&'a Node),
-    /// The number of those that have no room.
+    /// A line with the number of items that did not fit.
     More(usize),
 }
 
-/// Returns the areas of the clusters and of the nodes. Many clusters leave half of the room to the nodes.
+/// Divides the sidebar between the clusters and the nodes. The nodes always get at least half of the height.
 fn areas(area: Rect, model: &Model) -> Panes {
     let mut pane = area.inner(Margin::new(1, 1));
     let table = pane.take_top(to_cells(model.clusters.count()).min(pane.height / 2));
@@ -39,7 +39,7 @@ fn areas(area: Rect, model: &Model) -> Panes {
     Panes { outer: area, table, pane }
 }
 
-/// Fits items into so many lines. They keep their order; those that matter least are left out first.
+/// Fits items into `lines` lines, keeping their order. Items whose flag is false are left out first.
 fn fitted<'a>(items: &[(Item<'a>, bool)], lines: usize) -> Vec<Item<'a>> {
     let hidden = if items.len() > lines { items.len() - lines.saturating_sub(1) } else { 0 };
     let mut kept: Vec<usize> = (0..items.len()).collect();
@@ -49,16 +49,17 @@ fn fitted<'a>(items: &[(Item<'a>, bool)], lines: usize) -> Vec<Item<'a>> {
     kept.into_iter().map(|at| items[at].0).chain((hidden > 0).then_some(Item::More(hidden))).collect()
 }
 
-/// A list as it stands on the screen.
+/// The visible part of the cluster list or the node list.
 struct ShownList<'a> {
     area: Rect,
     items: Vec<Item<'a>>,
-    /// The line that has the cursor.
+    /// The index into `items` of the cursor, or `None` if the list does not have the focus.
     cursor: Option<usize>,
 }
 
 impl<'a> ShownList<'a> {
-    /// A list with the cursor scrolls. Each item says whether it matters.
+    /// A list that has the cursor scrolls. Any other list is shortened, and prefers to keep the items whose flag is
+    /// true.
     fn new(area: Rect, items: &[(Item<'a>, bool)], cursor: Option<usize>) -> Self {
         let lines = usize::from(area.height);
         let Some(at) = cursor else { return Self { area, items: fitted(items, lines), cursor } };
@@ -110,21 +111,22 @@ pub(crate) fn view(frame: &mut Frame<'_>, area: Rect, model: &Model, fleet: &Fle
     }
 }
 
-/// Returns the key that shows the cluster at this place, with a blank; only blanks if it has none.
+/// Returns the digit key for the cluster at index `place`, followed by a space. Returns two spaces if the cluster has
+/// no key.
 pub(crate) fn digit(model: &Model, place: usize) -> (StyleRole, String) {
     let is_bound = model.config.keymap.keys_for(KeyContext::Fleet, Action::Cluster).is_some();
     let has_key = is_bound && model.clusters.count() > 1 && place < 9;
     (StyleRole::KeyDim, if has_key { format!("{} ", place + 1) } else { "  ".to_owned() })
 }
 
-/// Says what is wrong with the nodes as a whole.
+/// Returns the note for the node list's title, such as `2 down` or `uneven`.
 pub(super) fn node_note(model: &Model, fleet: &FleetState) -> Option<(StyleRole, String)> {
     let down = model.world().nodes.values().filter(|node| node.state == NodeState::Down).count();
     let uneven = fleet.uneven.as_ref().map(|_| (StyleRole::Waiting, "uneven".to_owned()));
     (down > 0).then(|| (StyleRole::Failing, format!("{down} down"))).or(uneven)
 }
 
-/// Builds a line with a name at its beginning, and at its end a state if that has room.
+/// Builds a sidebar line, with the name on the left and, if there is room, the state on the right.
 fn line(model: &Model, fleet: &FleetState, item: Item<'_>, room: usize) -> Line<'static> {
     let (mark, name, states) = match item {
         Item::More(count) => (None, styled(StyleRole::Dim, format!("{count} more")), Vec::new()),
@@ -152,7 +154,7 @@ fn line(model: &Model, fleet: &FleetState, item: Item<'_>, room: usize) -> Line<
     pen.line()
 }
 
-/// Returns the cluster or the node at a cell of the screen.
+/// Returns the sidebar item at a terminal cell, for mouse clicks.
 pub(crate) fn item_at<'a>(model: &'a Model, fleet: &'a FleetState, column: u16, row: u16) -> Option<Item<'a>> {
     let lists = shown(&areas(model.frame_layout().lists, model), model, fleet);
     lists.iter().find_map(|list| list.items.get(list.area.line_at(column, row)?).copied())

@@ -1,4 +1,4 @@
-//! The actions on all marked services: each opens one plan for every group of theirs, in every cluster.
+//! Applies an action to all marked services, by opening one plan for each of their groups in each cluster.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -21,13 +21,14 @@ use crate::screens::fleet::marks::{self, describe};
 use crate::screens::fleet::{FleetState, FocusedPane};
 use crate::screens::{Intent, Resolution, commands};
 
-/// The most services that a notice names for one reason.
+/// The maximum number of names that a notice lists for one reason.
 const NAMED: usize = 3;
 
-/// The most groups that one action changes: their plans are compared with the swarm after every message.
+/// The maximum number of groups that one action can change. The limit exists because every plan is compared with the
+/// swarm after each message.
 const MOST_GROUPS: usize = 50;
 
-/// Returns whether an action changes services, or begins to.
+/// True if the action leads to a plan that changes services, and so applies to all marked services.
 pub(crate) fn changes_services(action: Action) -> bool {
     matches!(
         action,
@@ -42,19 +43,21 @@ pub(crate) fn changes_services(action: Action) -> bool {
     )
 }
 
-/// Returns whether services are marked, so that actions are meant for them, also if they were deleted.
+/// True if actions apply to the marked services rather than to the row under the cursor. Marks of deleted services
+/// count too.
 pub(crate) fn has_marks(model: &Model, fleet: &FleetState) -> bool {
     let is_on_rows = model.is_at_home() && fleet.pane == FocusedPane::Services;
     is_on_rows && marks::marked_services(model, fleet) > 0
 }
 
-/// Counts the marked services, for the keys that are meant for them.
+/// Formats the number of marked services, such as `(3)`, for the keys in the footer.
 pub(crate) fn object(model: &Model, fleet: &FleetState) -> String {
     let existing = marks::services(model, fleet).count();
     format!("({})", if existing == 0 { marks::marked_services(model, fleet) } else { existing })
 }
 
-/// Checks whether an action on the marked services is possible. The footer asks for each frame, so no goal is made here.
+/// Checks that an action on the marked services is possible. The footer calls this in every frame, so no goals are
+/// built here.
 pub(crate) fn is_possible(model: &Model, fleet: &FleetState, action: Action) -> Result<(), Unavailable> {
     let groups = marks::by_group(model, fleet);
     let services = || groups.values().flat_map(BTreeMap::values);
@@ -93,7 +96,7 @@ fn cannot_scale(service: &Service) -> Unavailable {
     Unavailable::Obstacle(format!("{}: {why}", clean(&service.name)))
 }
 
-/// The most marked services whose rollback targets are looked up before the key is pressed.
+/// Rollback targets are looked up in advance only if at most this many services are marked.
 const MOST_LOOKED_UP: usize = 20;
 
 /// Returns the queries that show which marked services of a cluster have a rollback target.
@@ -112,8 +115,8 @@ pub(crate) fn target_queries(model: &Model, fleet: &FleetState, cluster: Cluster
         .collect()
 }
 
-/// Returns the goals for the rollback of the marked services that have a target, or may have one, and says why the
-/// others are left out.
+/// Returns the rollback goals for the marked services that have, or may have, a rollback target. Shows a warning about
+/// the other services.
 fn roll_back(model: &mut Model, fleet: &FleetState) -> Vec<(ClusterId, Goal)> {
     let (mut unknown, mut rolled_back, mut left_out) = (Vec::new(), Vec::new(), BTreeSet::new());
     for ((cluster, _), services) in marks::by_group(model, fleet) {
@@ -146,7 +149,7 @@ fn roll_back(model: &mut Model, fleet: &FleetState) -> Vec<(ClusterId, Goal)> {
     goals
 }
 
-/// Returns the goal for each group of the marked services.
+/// Returns one goal per group for scaling, redeploying or resolving the drift of the marked services.
 fn goals(model: &Model, fleet: &FleetState, action: Action) -> Result<Vec<(ClusterId, Goal)>, Unavailable> {
     match action {
         Action::ScaleUp => scaled(model, fleet, |now| match now {
@@ -167,7 +170,7 @@ fn goals(model: &Model, fleet: &FleetState, action: Action) -> Result<Vec<(Clust
     }
 }
 
-/// Returns the goal for each group of the marked services that are wanted, made from the scope of these services.
+/// Builds one goal per group, scoped to the group's marked services that pass `is_wanted`.
 fn of_groups(
     model: &Model,
     fleet: &FleetState,
@@ -188,7 +191,7 @@ fn of_groups(
     scoped.collect()
 }
 
-/// Returns the goals that set the replicas of the marked services, by the number that each has now.
+/// Returns the goals that scale the marked services. `target` maps a service's current replica count to the new count.
 fn scaled(
     model: &Model,
     fleet: &FleetState,
@@ -209,7 +212,7 @@ fn scaled(
     Ok(goals)
 }
 
-/// Works out the plans of an action on the marked services, or what they need first.
+/// Resolves an action on the marked services into plans, or into a request for an image or a replica count.
 pub(super) fn run(model: &mut Model, fleet: &FleetState, action: Action) -> Resolution {
     let goals = match action {
         Action::PickImage => return pick_image(model, fleet),
@@ -232,7 +235,7 @@ fn pick_image(model: &Model, fleet: &FleetState) -> Resolution {
     Intent::update(targets, name)
 }
 
-/// Names the clusters that the plans for the marked services leave out.
+/// Warns about clusters that the plans skip because another cluster has the same swarm id and the same marked services.
 pub(crate) fn warn_of_copies(model: &mut Model, fleet: &FleetState) {
     let repeated = if fleet.pane == FocusedPane::Services { marks::repeated(model, fleet) } else { BTreeMap::new() };
     if repeated.is_empty() {
@@ -248,14 +251,16 @@ pub(crate) fn warn_of_copies(model: &mut Model, fleet: &FleetState) {
     model.say(Severity::Warning, text, hint);
 }
 
-/// Plans the typed number or difference for each marked service; an error if it does not fit one of them.
+/// Plans the typed replica count or difference for each marked service. Fails if the text is invalid for any of the
+/// services.
 pub(crate) fn set_replicas(model: &mut Model, fleet: &FleetState, text: &str) -> Resolution {
     let goals = scaled(model, fleet, |now| ReplicaTarget::read(text, now))?;
     warn_of_copies(model, fleet);
     Ok(Intent::Plan(goals))
 }
 
-/// Returns whether an action on drift has something to do in a service. What was rolled back is accepted also without a pin.
+/// True if a drift action has something to do for the service. A redeployed version that was rolled back earlier can be
+/// accepted even without a pin.
 fn has_drift_for(action: Action, one: &ClusterState, service: &str) -> bool {
     one.drifted.contains_key(service) || (action == Action::AcceptDrift && one.returned.contains(service))
 }

@@ -1,4 +1,4 @@
-//! The marks of the fleet: services and nodes that one action is meant for.
+//! Marks on the fleet screen, with which the operator selects several services or nodes for one action.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -16,19 +16,17 @@ use crate::screens::fleet::rows::FleetRow;
 use crate::screens::fleet::{FleetState, FocusedPane, nodes};
 use crate::widgets::symbols;
 
-/// The share of a row's services that is marked.
+/// How many of the services that a row represents are marked.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum MarkedShare {
-    /// None of them, or the row stands for no service.
+    /// No service is marked, or the row represents no service.
     None,
-    /// Some of them.
     Some,
-    /// All of them.
     All,
 }
 
 impl MarkedShare {
-    /// Returns the sign in the margin of a row.
+    /// Returns the symbol for a row's margin, which is dimmed if only some services are marked.
     pub(crate) fn sign(self) -> Option<(StyleRole, &'static str)> {
         match self {
             Self::None => None,
@@ -38,10 +36,10 @@ impl MarkedShare {
     }
 }
 
-/// The marked services of each group, by their ids.
+/// The marked services, keyed by cluster and group, and then by service id.
 pub(crate) type MarkedGroups<'a> = BTreeMap<(ClusterId, GroupKey), BTreeMap<&'a str, &'a Service>>;
 
-/// Iterates over the clusters whose marks an action is meant for: the one that is shown, or all of them.
+/// Iterates over the clusters whose marks count for an action: the active cluster, or all clusters if all are shown.
 pub(super) fn marked_lists<'a>(
     model: &'a Model,
     fleet: &'a FleetState,
@@ -50,8 +48,8 @@ pub(super) fn marked_lists<'a>(
     shown.filter_map(|(cluster, _)| Some((cluster, fleet.list_of(cluster, model.active)?)))
 }
 
-/// Returns the marked services by their groups, each in the cluster where it is marked. Of a service that is marked under two names
-/// of one swarm, only the first counts: it would be changed twice.
+/// Returns the marked services by cluster and group. If two configured clusters are the same swarm, a service that is
+/// marked in both counts only in the first, so that it is not changed twice.
 pub(crate) fn by_group<'a>(model: &'a Model, fleet: &'a FleetState) -> MarkedGroups<'a> {
     let mut groups = MarkedGroups::new();
     for (cluster, service, _) in marked(model, fleet).filter(|(_, _, first)| first.is_none()) {
@@ -60,14 +58,14 @@ pub(crate) fn by_group<'a>(model: &'a Model, fleet: &'a FleetState) -> MarkedGro
     groups
 }
 
-/// Returns the clusters with marked services that do not count, each with the cluster in which they are marked as well. A restored
-/// or copied swarm reports the id of its original, so the two may be different swarms.
+/// Maps each cluster whose marks are skipped as duplicates to the cluster in which the same services are marked. A
+/// restored or copied swarm reports the id of the original, so the two clusters may really be different swarms.
 pub(crate) fn repeated(model: &Model, fleet: &FleetState) -> BTreeMap<ClusterId, ClusterId> {
     marked(model, fleet).filter_map(|(cluster, _, first)| Some((cluster, first?))).collect()
 }
 
-/// Iterates over the marked services that exist, with their clusters, and with the earlier cluster that has the same service of the
-/// same swarm marked, if any.
+/// Iterates over the marked services that still exist. Each item has the cluster, the service and, for a duplicate, the
+/// earlier cluster in which the same service of the same swarm is marked.
 fn marked<'a>(
     model: &'a Model,
     fleet: &'a FleetState,
@@ -97,19 +95,19 @@ pub(crate) fn marked_services(model: &Model, fleet: &FleetState) -> usize {
     marked_lists(model, fleet).map(|(_, list)| list.marks.services.len()).sum()
 }
 
-/// Returns whether anything is marked.
+/// True if a service or node of a shown cluster is marked.
 pub(crate) fn any(model: &Model, fleet: &FleetState) -> bool {
     marked_lists(model, fleet).any(|(_, list)| !list.marks.is_empty())
 }
 
-/// Removes the marks.
+/// Removes all marks in the shown clusters.
 pub(super) fn clear(model: &Model, fleet: &mut FleetState) {
     for cluster in marked_lists(model, fleet).map(|(cluster, _)| cluster).collect::<Vec<_>>() {
         fleet.list_mut(cluster, model.active).marks = Marks::default();
     }
 }
 
-/// Returns whether a service of a cluster passes the filter.
+/// True if the service and its cluster match the fleet screen's filter.
 pub(super) fn passes(model: &Model, fleet: &FleetState, cluster: ClusterId, service: &Service) -> bool {
     let (one, filter) = (&model.clusters[cluster], &fleet.filter);
     let has_drifted = || one.drifted.contains_key(&service.id);
@@ -117,14 +115,14 @@ pub(super) fn passes(model: &Model, fleet: &FleetState, cluster: ClusterId, serv
         && filter.passes((&one.world, &one.facts), &GroupKey::of(service), service, has_drifted)
 }
 
-/// Returns the ids of a cluster's services that pass the filter.
+/// Returns the ids of a cluster's services that match the filter.
 fn passing(model: &Model, fleet: &FleetState, cluster: ClusterId) -> BTreeSet<ServiceId> {
     let services = model.clusters[cluster].world.services.values();
     services.filter(|service| passes(model, fleet, cluster, service)).map(|service| service.id.clone()).collect()
 }
 
-/// Returns the ids of a cluster's services that are marked together: those that pass the filter. A flat list leaves healthy ones
-/// out, which nobody means who marks all that it shows.
+/// Returns the services that "mark all" selects in a cluster, which are those that match the filter. In a flat list,
+/// only the listed services count, because the operator does not mean the hidden healthy ones.
 fn all_services(model: &Model, fleet: &FleetState, cluster: ClusterId, list: &ClusterList) -> BTreeSet<ServiceId> {
     if fleet.is_flat(model) {
         return list.rows.iter().filter_map(|row| row.service()?.service.clone()).collect();
@@ -132,9 +130,10 @@ fn all_services(model: &Model, fleet: &FleetState, cluster: ClusterId, list: &Cl
     passing(model, fleet, cluster)
 }
 
-/// Returns the ids of the services that a row of a cluster stands for: its own, else those of its group or cluster that pass
-/// the filter. The heading of a cluster does not stand for rows above it, where a flat list has what is wrong. A line in place of
-/// others stands for the ones left out.
+/// Returns the services that a row represents.
+///
+/// A heading represents the services of its group or cluster that match the filter. In a flat list, a cluster's heading
+/// excludes the rows above it. A "more services" line represents the services that were left out.
 fn services_of(model: &Model, fleet: &FleetState, cluster: ClusterId, row: &FleetRow) -> BTreeSet<ServiceId> {
     let world = &model.clusters[cluster].world;
     let rows = || fleet.list_of(cluster, model.active).into_iter().flat_map(|list| list.rows.iter());
@@ -160,7 +159,7 @@ fn services_of(model: &Model, fleet: &FleetState, cluster: ClusterId, row: &Flee
     }
 }
 
-/// Returns how many of the services of a cluster's row are marked.
+/// Returns whether none, some or all of the services that a row represents are marked.
 pub(crate) fn share(model: &Model, fleet: &FleetState, cluster: ClusterId, row: &FleetRow) -> MarkedShare {
     let Some(marks) = fleet.list_of(cluster, model.active).map(|list| &list.marks.services) else {
         return MarkedShare::None;
@@ -176,8 +175,8 @@ pub(crate) fn share(model: &Model, fleet: &FleetState, cluster: ClusterId, row: 
     }
 }
 
-/// Describes the marks of the services, for the title: `3 marked`, how many of them were deleted, and how many others are not
-/// shown: the filter hides them, or a flat list leaves them out because they are healthy now.
+/// Describes the marked services for the title, such as `3 marked, 1 deleted, 1 not shown`. A service is not shown if
+/// the filter hides it, or if a flat list omits it as healthy.
 pub(crate) fn count(model: &Model, fleet: &FleetState) -> Option<String> {
     let (mut all, mut deleted, mut hidden) = (0, 0, 0);
     for (cluster, list) in marked_lists(model, fleet).filter(|(_, list)| !list.marks.services.is_empty()) {
@@ -208,14 +207,14 @@ pub(crate) fn share_of_node(fleet: &FleetState, node: &Node) -> MarkedShare {
     if fleet.list.marks.nodes.contains(&node.id) { MarkedShare::All } else { MarkedShare::None }
 }
 
-/// Describes the marks of the nodes, for the title: `2 marked`.
+/// Describes the marked nodes for the title, such as `2 marked`.
 pub(crate) fn count_of_nodes(model: &Model, fleet: &FleetState) -> Option<String> {
     let marks = &fleet.list.marks.nodes;
     let removed = marks.iter().filter(|id| !model.world().nodes.contains_key(*id)).count();
     (!marks.is_empty()).then(|| describe_marks(marks.len(), &[(removed, "removed")]))
 }
 
-/// Checks whether the row under the cursor can be marked, or for `MarkAll` whether there is any.
+/// Checks that the row under the cursor can be marked or, for `MarkAll`, that there is anything to mark.
 pub(crate) fn is_possible(model: &Model, fleet: &FleetState, action: Action) -> Result<(), Unavailable> {
     match fleet.pane {
         FocusedPane::Clusters => Err(Unavailable::NoService),
@@ -236,8 +235,8 @@ pub(crate) fn is_possible(model: &Model, fleet: &FleetState, action: Action) -> 
     }
 }
 
-/// Marks the row under the cursor, or removes its mark, and moves to the next row; `MarkAll` marks each service that passes the
-/// filter, of a flat list each one listed, or each node.
+/// Toggles the mark of the row under the cursor, and moves to the next row. `MarkAll` instead toggles all nodes, or all
+/// services that match the filter (in a flat list, all listed services).
 pub(crate) fn run(model: &mut Model, fleet: &mut FleetState, action: Action) {
     let is_all = action == Action::MarkAll;
     if fleet.pane == FocusedPane::Nodes {
@@ -269,8 +268,8 @@ pub(crate) fn run(model: &mut Model, fleet: &mut FleetState, action: Action) {
     }
 }
 
-/// Moves to the next row; from the heading of a group past its services, which are marked with it. The heading of a cluster is
-/// left out: the next key would mark everything in it.
+/// Moves the cursor on after marking a row. From a group's heading, the cursor skips the group's services, which were
+/// marked with the heading. Cluster headings are skipped too, because the next key press would mark the whole cluster.
 fn next_row(model: &mut Model, fleet: &mut FleetState) {
     let heading = match fleet.row() {
         Some(FleetRow::Cluster(_)) => return,
@@ -288,7 +287,7 @@ fn next_row(model: &mut Model, fleet: &mut FleetState) {
     }
 }
 
-/// Marks all of these; if all that the key stands for are marked already, removes their marks.
+/// Removes `ids` from the marks if `are_marked` is true, and otherwise adds them.
 fn toggle<Id: Ord>(marks: &mut BTreeSet<Id>, ids: BTreeSet<Id>, are_marked: bool) {
     if are_marked {
         marks.retain(|id| !ids.contains(id));
@@ -297,7 +296,7 @@ fn toggle<Id: Ord>(marks: &mut BTreeSet<Id>, ids: BTreeSet<Id>, are_marked: bool
     }
 }
 
-/// Names the marked objects of a pane by their number: `3 services`.
+/// Formats a count with its noun, such as `3 services`.
 pub(crate) fn describe(count: usize, noun: &str) -> String {
     format!("{count} {}", plural(count, noun))
 }

@@ -1,4 +1,16 @@
-//! The fleet screen: clusters, nodes and services.
+//! The fleet screen, which is the console's first screen and lists clusters, nodes and services.
+//!
+//! Start reading at [`FleetState`]. The other files are:
+//!
+//! - `rows.rs` builds the rows of one cluster, and `order.rs` sorts them.
+//! - `cluster_lists.rs` keeps the rows of each cluster, and joins them into one list.
+//! - `marks.rs` and `marked_actions.rs` let one action apply to many services.
+//! - `row_motion.rs`, `moved_cursor.rs` and `mouse.rs` handle the cursor in the service list.
+//! - `cluster_pane.rs` and `node_pane.rs` handle the keys in the cluster and node lists.
+//! - `view.rs`, `row_view.rs`, `cluster_heading.rs`, `pane_view.rs` and `lists.rs` draw the screen.
+//!
+//! Work that grows with the swarm must not delay key presses or frames. Rows are therefore cached by group, and rows
+//! that are out of sight are built after the frame.
 
 mod cluster_heading;
 pub(crate) mod cluster_lists;
@@ -57,7 +69,7 @@ use crate::screens::{
     service_pane,
 };
 
-/// A pane of the fleet screen.
+/// The list of the fleet screen that receives the cursor keys.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum FocusedPane {
     #[default]
@@ -66,60 +78,60 @@ pub enum FocusedPane {
     Nodes,
 }
 
-/// The state of the fleet screen.
 #[derive(Clone, Debug, Default)]
 pub struct FleetState {
     pub pane: FocusedPane,
-    /// The selected row, in the list of the active cluster; `None` selects the first row in trouble, or else the first row,
-    /// until the first lists had time to arrive.
+    /// The selected row in the active cluster's list. With `None`, the first row that needs attention is selected, or
+    /// else the first row. The cursor is fixed once the first data has had time to arrive.
     pub cursor: Option<FleetRowId>,
-    /// The selected row with its cluster, while a screen of another cluster is open.
+    /// The cluster and row to select again after a screen about another cluster is closed.
     pub(crate) below: Option<(ClusterId, Option<FleetRowId>)>,
-    /// The index at which the selected row was last: it is looked for there first.
+    /// The last known index of the selected row, where the search for that row starts.
     pub(crate) at: usize,
-    /// The row that went from under the cursor last, without a key since.
+    /// The row that last disappeared from under the cursor. The next key press clears this field.
     pub(crate) gone: Option<GoneRow>,
-    /// The time at which rows were first seen.
+    /// When the first rows appeared.
     pub since: Option<Time>,
-    /// The first line shown.
+    /// The scroll position, as the index of the first visible line.
     pub top: usize,
     pub filter: FleetFilter,
 
-    /// True if the list of all clusters is flat: what is wrong in any of them, the worst first.
+    /// True if the view of all clusters is one flat list of problems, the worst first, rather than one list per
+    /// cluster.
     pub flat: bool,
-    /// The list of the active cluster.
+    /// The rows, folds and marks of the active cluster.
     pub list: ClusterList,
-    /// The lists of the other clusters, as far as they were shown.
+    /// The rows, folds and marks of each other cluster that has been shown.
     pub(crate) other_lists: BTreeMap<ClusterId, ClusterList>,
     /// The clusters whose lists are on the screen, from top to bottom.
     pub(crate) listed: Vec<ClusterId>,
-    /// The parts of these lists, from top to bottom.
+    /// The row ranges that make up the combined list of all shown clusters, from top to bottom.
     pub(crate) parts: Vec<ListPart>,
-    /// The room that the lists were built for.
+    /// The screen space that the current rows were built for.
     pub(crate) room: ListRoom,
-    /// True while an operator waits for the next frame: few rows are built that are not on it.
+    /// True while the operator is waiting for the next frame. Few off-screen rows are built during that time.
     pub(crate) is_awaited: bool,
-    /// The column by which the services are sorted.
     pub order: FleetOrder,
-    /// The column by which the nodes are sorted.
     pub node_order: NodeOrder,
 
-    /// The cluster under the cursor of the clusters pane.
+    /// The cluster under the cursor in the cluster list, which may differ from the active cluster.
     pub cluster: ClusterId,
     /// The index of the node under the cursor, in display order.
     pub node: usize,
-    /// The id of that node: the cursor stays on it when the order changes.
+    /// The id of the node under the cursor, so that the cursor stays on the node when the order changes.
     pub node_id: Option<NodeId>,
-    /// The node that the pane shows, with the report on it.
+    /// The report on the node under the cursor, while that report is visible.
     pub node_details: Option<WatchedNode>,
-    /// What is unevenly spread over the nodes, as of the last look at it.
+    /// The services whose tasks were unevenly spread over the nodes at the last check.
     pub(crate) uneven: Option<UnevenSpread>,
-    /// The cluster and the time of that look.
+    /// The cluster and the time of the last check for unevenly spread tasks.
     pub(crate) spread_seen: Option<(ClusterId, Time)>,
 }
 
-/// Returns the place of the row to select without a choice: the head of the first incident, else the first unfinished
-/// change, else the first service if a filter is set, else the first row.
+/// Returns the index of the row to select by default.
+///
+/// The candidates, in order, are the first failing service or bad deploy, the first unfinished change, the first
+/// service at risk, the first service if a filter is set, and the first row.
 pub(crate) fn first_choice<'a>(rows: &(impl Iterator<Item = &'a FleetRow> + Clone), filter: &FleetFilter) -> usize {
     let failing = |row: &FleetRow| match row {
         FleetRow::Group(row) => row.bad_deploy.is_some() && filter.is_empty(),
@@ -137,12 +149,12 @@ pub(crate) fn first_choice<'a>(rows: &(impl Iterator<Item = &'a FleetRow> + Clon
 }
 
 impl FleetState {
-    /// Returns whether the rows of all clusters stand in one flat list.
+    /// True if the services of all clusters are shown in one flat list.
     pub(crate) fn is_flat(&self, model: &Model) -> bool {
         model.all_clusters && self.flat
     }
 
-    /// Returns the row under the cursor, if there is one.
+    /// Returns the row under the cursor, or `None` if the list is empty.
     pub fn row(&self) -> Option<&FleetRow> {
         self.list.rows.get(self.index())
     }
@@ -169,7 +181,7 @@ impl FleetState {
         }
     }
 
-    /// Returns the marked nodes, in display order, while the nodes are focused.
+    /// Returns the marked nodes in display order, or no nodes unless the node list has the focus.
     fn marked_nodes<'a>(&self, model: &'a Model) -> Vec<&'a Node> {
         if self.pane != FocusedPane::Nodes {
             return Vec::new();
@@ -178,7 +190,7 @@ impl FleetState {
         nodes.filter(|node| self.list.marks.nodes.contains(&node.id)).collect()
     }
 
-    /// Resolves the key that opens the row under the cursor.
+    /// Resolves the open key for the row or node under the cursor.
     fn resolve_open(&self, model: &Model, selection: &Selection<'_>) -> Resolution {
         let cluster = model.active;
         let destination = match (self.pane, self.row()) {
@@ -190,7 +202,7 @@ impl FleetState {
                 // A missing service has no tasks.
                 None => history_at(selection),
             }),
-            // In a flat list, the row of a group stands for its unfinished change, and not for its services.
+            // In a flat list, a group's row represents the group's unfinished change, not its services.
             (FocusedPane::Services, Some(FleetRow::Group(row))) if row.cluster.is_some() => Some(history_at(selection)),
             _ => None,
         };
@@ -239,7 +251,7 @@ pub(crate) const ACTIONS: &[Action] = &[
     Action::Right,
 ];
 
-/// Returns the history of the selected cluster. The cursor stays on what the operator is about.
+/// Returns the history screen of the selected cluster, with the cursor on the selected group's newest entry.
 fn history_at(selection: &Selection<'_>) -> Destination {
     Destination::History { cluster: selection.cluster, scope: HistoryScope::All, newest_of: selection.group.clone() }
 }
@@ -256,7 +268,7 @@ impl Screen for FleetState {
             FocusedPane::Clusters => Selection::new(self.cluster, Unavailable::NoService),
             FocusedPane::Nodes => {
                 let node = nodes_in_order(&one.world, self.node_order).get(self.node).map(|node| node.id.clone());
-                // The changes of all nodes share one history, with one way back.
+                // All nodes share one history of changes, and one rollback.
                 let selection = Selection::new(active, Unavailable::NoService).with_group(&GroupKey::nodes());
                 Selection { node, ..selection.with_scope(Scope::Group) }
             }
@@ -266,7 +278,7 @@ impl Screen for FleetState {
     fn resolve(&self, model: &Model, selection: &Selection<'_>, action: Action) -> Resolution {
         match action {
             Action::Redeploy if self.pane == FocusedPane::Nodes => commands::spread(model.active, self.uneven.as_ref()),
-            // Thousands can be marked, so their goals are made only when the key is pressed.
+            // Thousands of services can be marked, so their goals are built only when the key is pressed.
             _ if marked_actions::changes_services(action) && marked_actions::has_marks(model, self) => {
                 marked_actions::is_possible(model, self, action).map(|()| Intent::Local(action))
             }
@@ -278,7 +290,7 @@ impl Screen for FleetState {
                     selection.group.as_ref().and_then(|group| commands::open_change(model, selection.cluster, group));
                 Ok(change.unwrap_or_else(|| Intent::Open(history_at(selection))))
             }
-            // In the pane of the clusters, the chosen one may be another than that of the list.
+            // In the cluster list, the selected cluster may differ from the active cluster.
             Action::Timeline => Ok(Intent::history(selection.cluster, HistoryScope::All)),
             Action::NodeActions if self.pane == FocusedPane::Nodes && !self.list.marks.nodes.is_empty() => {
                 let ids: Vec<_> = self.marked_nodes(model).into_iter().map(|node| node.id.clone()).collect();
@@ -321,7 +333,7 @@ impl Screen for FleetState {
                 return marked_actions::run(model, self, action).map_or(ActionOutcome::Handled, ActionOutcome::Then);
             }
             Action::Filter => {
-                // From the nodes, the line opens with a filter by the one under the cursor.
+                // From the node list, the input line opens with a filter for the node under the cursor.
                 let before = Some(self.filter.typed().to_owned());
                 filter_by_node(model, self);
                 return ActionOutcome::Then(Intent::Prompt { what: FooterInputPurpose::Filter, before });
@@ -338,7 +350,7 @@ impl Screen for FleetState {
             Action::ClearFilter if marks::any(model, self) => marks::clear(model, self),
             Action::ClearFilter if self.pane != FocusedPane::Services => self.pane = FocusedPane::Services,
             Action::ClearFilter => {
-                // The cursor stays: the next key must not act on another service than the one just looked at.
+                // The cursor stays, so that the next key acts on the service that the operator just looked at.
                 self.filter = FleetFilter::default();
                 rebuild(model, self);
             }
@@ -457,11 +469,11 @@ pub(crate) fn hold_cursor(fleet: &mut FleetState) {
     }
 }
 
-/// The time in which the first lists arrive; nobody reads the screen and presses a key in it.
+/// How long the first data is given to arrive. Nobody reads the screen and presses a key in so short a time.
 const ARRIVING: Duration = Duration::from_secs(1);
 
-/// Fixes the cursor before new rows are built, once the first lists had time to arrive: later trouble must not move it
-/// between the eye and the key.
+/// Fixes the cursor on its row once the first data has had time to arrive. Call this before rebuilding the rows, so
+/// that a new problem cannot move the cursor just before a key press.
 pub(crate) fn settle_cursor(model: &Model, fleet: &mut FleetState) {
     // The headings of clusters are listed before anything is known.
     if cluster_lists::rows(model, fleet).all(|(_, row)| matches!(row, FleetRow::Cluster(_))) {
@@ -473,7 +485,7 @@ pub(crate) fn settle_cursor(model: &Model, fleet: &mut FleetState) {
     }
 }
 
-/// Returns the most lines that the list can have.
+/// Returns the maximum height of the service list, in lines.
 pub(crate) fn page(model: &Model) -> usize {
     if model.is_pane_hidden { Panes::without_pane(model.body()).page() } else { model.page() }
 }
@@ -488,7 +500,8 @@ fn panes(model: &Model, fleet: &FleetState) -> Panes {
     model.panes(rows, 0)
 }
 
-/// Returns the lines that the list would need if each service had a line below it, so that no state moves the divider.
+/// Returns the height that the list would need if every service had a detail line. Using that height keeps the divider
+/// still when states change.
 fn most_lines(model: &Model, fleet: &FleetState) -> usize {
     let listed = totals_from(model, fleet, 0);
     if !fleet.filter.is_empty() {
@@ -514,12 +527,12 @@ pub(crate) fn keep_in_view(model: &Model, fleet: &mut FleetState) {
     let is_first = place <= 2 && cluster_lists::rows(model, fleet).take(place).all(|(_, row)| is_heading(row));
     let cursor = if is_first { (0, line + lines) } else { (line, lines) };
     let top = scrolled(fleet.top, cursor, page, all);
-    // The second line of a row says nothing without its first.
+    // Do not start the page with a detail line whose service has scrolled out of view.
     let cut = rows_on(model, fleet, top..top + 1).into_iter().find(|row| row.line < top && row.place != place);
     fleet.top = cut.map_or(top, |cut| cut.line + cut.row.lines());
 }
 
-/// Scrolls to the top, where the trouble is, if the cursor's row is on the screen then too.
+/// Scrolls to the top, where the problems are listed, unless that would hide the cursor.
 pub(crate) fn show_top(model: &Model, fleet: &mut FleetState) {
     let below = totals_from(model, fleet, cluster_lists::place(model, fleet) + 1).lines;
     if totals_from(model, fleet, 0).lines - below <= page(model) {
@@ -527,12 +540,12 @@ pub(crate) fn show_top(model: &Model, fleet: &mut FleetState) {
     }
 }
 
-/// Sets the filter to the text typed so far.
+/// Applies the filter text typed so far, and selects the service or group with exactly that name, if any.
 pub(crate) fn set_filter(model: &mut Model, fleet: &mut FleetState, text: &str) {
     fleet.filter = FleetFilter::read(text);
     fleet.cursor = None;
     rebuild(model, fleet);
-    // A name that was typed in full is meant, also if an image of the same name stands above it.
+    // A fully typed name wins over an earlier row that only matches by its image.
     let is_meant = |row: &FleetRow| match row {
         FleetRow::Group(row) => row.group.name == text.trim(),
         _ => row.service().is_some_and(|row| [&*row.label, &*row.name].contains(&text.trim())),
@@ -546,7 +559,7 @@ pub(crate) fn set_filter(model: &mut Model, fleet: &mut FleetState, text: &str) 
 fn next_pane(model: &Model, fleet: &mut FleetState, forward: bool) {
     // The nodes are needed more often than the clusters.
     let mut panes = vec![FocusedPane::Services];
-    // Before the first lists arrived, the nodes are still to come.
+    // Before the first data arrives, an empty node list only means that the nodes are not known yet.
     if !model.world().nodes.is_empty() || !model.world().is_painted() {
         panes.push(FocusedPane::Nodes);
     }
@@ -567,7 +580,7 @@ pub(crate) fn hold_node(model: &Model, fleet: &mut FleetState) {
     (fleet.node, fleet.node_id) = (at, id);
 }
 
-/// Sorts the focused pane by the next or the previous column, and says by which.
+/// Sorts the focused list by the next or previous column, and shows a notice with the new order.
 pub(crate) fn turn_order(model: &mut Model, fleet: &mut FleetState, forward: bool) {
     if fleet.pane != FocusedPane::Nodes {
         return sort_services(model, fleet, neighbour(FleetOrder::ALL, fleet.order, forward));
@@ -576,7 +589,7 @@ pub(crate) fn turn_order(model: &mut Model, fleet: &mut FleetState, forward: boo
     say_order(model, fleet, format!("nodes: {}", fleet.node_order.help()));
 }
 
-/// Sorts the services, and says how.
+/// Sorts the services, and shows a notice with the new order.
 pub(crate) fn sort_services(model: &mut Model, fleet: &mut FleetState, order: FleetOrder) {
     fleet.order = order;
     let groups = if fleet.is_flat(model) { "" } else { "; stacks stay together" };
@@ -585,7 +598,7 @@ pub(crate) fn sort_services(model: &mut Model, fleet: &mut FleetState, order: Fl
 
 fn say_order(model: &mut Model, fleet: &mut FleetState, text: String) {
     rebuild(model, fleet);
-    // Not worth a place among the messages.
+    // The notice is not worth keeping in the message history.
     model.notice = Some(Notice { at: model.now, severity: Severity::Info, text, hint: String::new() });
 }
 
@@ -610,8 +623,8 @@ fn run_on_rows(model: &mut Model, fleet: &mut FleetState, action: Action, effect
     ActionOutcome::Handled
 }
 
-/// Folds or unfolds the row under the cursor, for a service its group; without `to`, toggles. The left key moves to the
-/// heading above first.
+/// Folds or unfolds the row under the cursor, or the group of a service row. With `to` set to `None`, toggles the fold.
+/// On a service, the left key first moves the cursor to the heading above.
 fn fold(model: &mut Model, fleet: &mut FleetState, to: Option<Fold>) {
     let Some(row) = fleet.row().cloned() else { return };
     let flipped = |open: bool| to.unwrap_or(if open { Fold::Closed } else { Fold::Open });
@@ -660,7 +673,7 @@ pub fn nodes<'a>(model: &'a Model, fleet: &'a FleetState) -> Vec<&'a Node> {
     nodes_in_order(model.world(), fleet.node_order)
 }
 
-/// Builds the text with all details of the row under the cursor.
+/// Builds the details dialog for the row under the cursor.
 fn details(model: &Model, fleet: &FleetState) -> TextDialog {
     let Some(row) = fleet.row().and_then(FleetRow::service) else {
         return TextDialog::new("current problem".to_owned(), Vec::new());
@@ -672,7 +685,7 @@ fn details(model: &Model, fleet: &FleetState) -> TextDialog {
     TextDialog::new(row.name.clone(), vec![format!("last ran {}", row.image), gone.to_owned()])
 }
 
-/// Returns the service rows of a cluster on the screen.
+/// Returns the service rows of one cluster that are within the scrolled page.
 pub(crate) fn visible<'a>(
     model: &'a Model,
     fleet: &'a FleetState,
@@ -689,9 +702,11 @@ pub(crate) fn visible_groups<'a>(model: &'a Model, fleet: &'a FleetState) -> imp
     shown.into_iter().filter(|row| row.cluster == model.active).filter_map(|row| row.row.group())
 }
 
-/// Returns the queries for the newest change records of all groups of a cluster: only they show what is missing or has drifted,
-/// and the totals count that whether or not its row is on the screen. Each is read once, and many in one call. Of the active
-/// cluster, the records that say who drained a node count too.
+/// Returns the queries that the fleet screen needs in a cluster.
+///
+/// The newest change record of every group is requested, even for rows out of sight, because the totals of missing and
+/// drifted services depend on those records. Each record is read once, and many are read in one call. For the active
+/// cluster, the records that show who drained a node are requested too.
 pub(crate) fn needed(model: &Model, fleet: &FleetState, cluster: ClusterId) -> BTreeSet<FactQuery> {
     let world = &model.clusters[cluster].world;
     let mut wants: BTreeSet<FactQuery> = world.unread_records().cloned().map(FactQuery::Record).collect();
@@ -702,7 +717,7 @@ pub(crate) fn needed(model: &Model, fleet: &FleetState, cluster: ClusterId) -> B
     wants
 }
 
-/// Returns the queries for the last changes that the pane of a group lists.
+/// Returns the queries for the recent changes that the selected group's pane lists.
 fn of_pane(model: &Model, fleet: &FleetState) -> Vec<FactQuery> {
     const RECORDS: usize = 3;
     let Some(FleetRow::Group(row)) = fleet.row() else { return Vec::new() };

@@ -1,4 +1,4 @@
-//! What is under the mouse on the fleet screen.
+//! Handles mouse clicks on the fleet screen.
 
 use super::cluster_lists::{self, rows_on};
 use super::lists::{self, Item};
@@ -33,7 +33,7 @@ pub(super) fn click(model: &mut Model, fleet: &mut FleetState, column: u16, row:
 fn on_services(model: &mut Model, fleet: &mut FleetState, panes: &Panes, column: u16, row: u16) -> Option<Click> {
     let heading = row_view::table(model, fleet, panes).heading_at(panes, model, column, row);
     if let Some(order) = heading.and_then(row_view::order_of_column) {
-        // A second click puts trouble first again.
+        // A second click on the same heading restores the default order, with problems first.
         sort_services(model, fleet, if fleet.order == order { FleetOrder::Trouble } else { order });
         return None;
     }

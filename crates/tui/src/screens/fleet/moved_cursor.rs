@@ -1,5 +1,7 @@
-//! Keys that were meant for the row under the cursor just before it went: its service was removed, or its group was
-//! left out to make room for trouble. The next row must not be changed in its place.
+//! Ignores a key press that was meant for a row which has just disappeared from under the cursor.
+//!
+//! A row disappears when its service is removed, or when its group is hidden to make room for problems. The key must
+//! not change the next row instead.
 
 use std::time::Duration;
 
@@ -12,10 +14,11 @@ use crate::screens::fleet::marked_actions::{changes_services, has_marks};
 use crate::screens::fleet::rows::FleetRowId;
 use crate::screens::fleet::{FleetState, FocusedPane};
 
-/// The time in which an operator may not have seen yet that the cursor is on another row.
+/// How long the operator may take to notice that the cursor has moved to another row.
 const UNSEEN: Duration = Duration::from_secs(1);
 
-/// Takes note of a key. Returns whether it was meant for a row that is gone, and says so.
+/// True if the action was probably meant for a row that has just disappeared, in which case a warning is shown. Only
+/// the first key press after the disappearance is checked.
 pub(crate) fn is_for_gone_row(model: &mut Model, fleet: &mut FleetState, action: Action) -> bool {
     let Some(gone) = fleet.gone.take() else { return false };
     let is_on_rows = model.is_at_home() && model.focus.dialog.is_none() && fleet.pane == FocusedPane::Services;

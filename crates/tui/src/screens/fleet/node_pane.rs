@@ -1,4 +1,4 @@
-//! The pane of the nodes: its cursor, and its keys.
+//! Handles the cursor and the keys in the fleet screen's node list.
 
 use pinnace_core::diagnosis::spread::UnevenSpread;
 
@@ -12,12 +12,12 @@ use crate::screens::fleet::order::is_well;
 use crate::screens::fleet::{FleetState, FocusedPane, nodes, set_filter};
 use crate::widgets::pane::LabelledText;
 
-/// Returns for each node, in the order of the pane, whether it is in trouble or takes no tasks.
+/// Returns one flag per node, in display order, which is true if the node has a problem or accepts no tasks.
 pub(super) fn troubled(model: &Model, fleet: &FleetState) -> Vec<bool> {
     nodes(model, fleet).into_iter().map(|node| !is_well(model.world(), node)).collect()
 }
 
-/// Runs an action of this pane.
+/// Handles an action while the node list has the focus.
 pub(super) fn run_on_nodes(model: &mut Model, fleet: &mut FleetState, action: Action) -> ActionOutcome {
     let nodes = nodes(model, fleet);
     let len = nodes.len();
@@ -38,7 +38,8 @@ pub(super) fn run_on_nodes(model: &mut Model, fleet: &mut FleetState, action: Ac
     ActionOutcome::Handled
 }
 
-/// Shows the services of the node under the cursor, if the nodes are focused.
+/// Filters the services by the node under the cursor. Returns false, and does nothing, unless the node list has the
+/// focus.
 pub(super) fn filter_by_node(model: &mut Model, fleet: &mut FleetState) -> bool {
     let is_focused = model.is_at_home() && fleet.pane == FocusedPane::Nodes;
     let host = nodes(model, fleet).get(fleet.node).filter(|_| is_focused).map(|node| node.hostname.clone());
@@ -51,7 +52,8 @@ pub(super) fn filter_by_node(model: &mut Model, fleet: &mut FleetState) -> bool 
     host.is_some()
 }
 
-/// Looks at the spread of the tasks, at most once a second. In a large swarm that is worth its time only while the nodes are focused.
+/// Checks for unevenly spread tasks, at most once a second. In a large swarm the check is slow, so it only runs while
+/// the node list has the focus.
 pub(crate) fn follow_spread(model: &Model, fleet: &mut FleetState) {
     const LARGE: usize = 300;
     let is_recent = |(cluster, at): (_, _)| cluster == model.active && model.now.since(at).as_secs() < 1;
@@ -62,7 +64,8 @@ pub(crate) fn follow_spread(model: &Model, fleet: &mut FleetState) {
     }
 }
 
-/// Says that tasks are unevenly spread, and while the nodes are focused, which key helps.
+/// Returns a note that tasks are unevenly spread. While the node list has the focus, the note also names the key that
+/// rebalances them.
 pub(super) fn spread_note(model: &Model, fleet: &FleetState) -> Option<LabelledText> {
     let uneven = fleet.uneven.as_ref()?;
     let key =
@@ -71,7 +74,8 @@ pub(super) fn spread_note(model: &Model, fleet: &FleetState) -> Option<LabelledT
     Some(LabelledText::new("spread", StyleRole::Waiting, uneven.describe() + &offer))
 }
 
-/// Makes the report on the node under the cursor while the pane shows it; `knowledge` means that something was observed.
+/// Keeps the report on the node under the cursor current while the report is visible. `knowledge` is true if new data
+/// has arrived.
 pub(crate) fn follow_cursor(model: &Model, fleet: &mut FleetState, knowledge: bool) {
     let known = fleet.node_details.take();
     let is_shown =

@@ -1,4 +1,4 @@
-//! The order of the fleet's rows and of its nodes, by a column that the operator chose.
+//! The sort orders for the services and nodes on the fleet screen.
 
 use std::collections::BTreeMap;
 
@@ -12,7 +12,7 @@ use pinnace_core::world::World;
 use crate::named_enum::named;
 
 named! {
-    /// The order of the services. Groups stay together.
+    /// The column by which the services are sorted. The services of a group stay together.
     #[derive(Default)]
     pub enum FleetOrder {
         #[default]
@@ -37,34 +37,35 @@ named! {
     }
 }
 
-/// The place of a row in its order; a smaller value comes first.
+/// The sort key of a row. Smaller values come first.
 pub(super) type SortValue = (i64, String);
 
-/// What the users of a service lose by its trouble, the most first.
+/// How much of a service is unavailable to its users, ordered from worst to best.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum ServiceLoss {
-    /// Nothing of it runs.
+    /// No task of the service is running.
     Whole,
-    /// Some of its tasks run.
+    /// The service needs attention, but some of its tasks are running.
     Part,
-    /// It is not in trouble.
+    /// The service does not need attention.
     None,
 }
 
 impl ServiceLoss {
-    /// Returns the largest loss among the services that fail because of this one.
+    /// Returns the worst loss among the services that fail because of `service`.
     pub(super) fn caused_by(world: &World, service: &ServiceId) -> Self {
         let victims = causes(world).roots.get(service).into_iter().flat_map(|root| &root.victims);
         victims.map(|id| Self::of(world, id)).min().unwrap_or(Self::None)
     }
 
-    /// Returns the loss of a service. The number of tasks that run between two crashes decides nothing: it changes all the time.
+    /// Returns how much of a service is unavailable. Tasks that only run between two crashes do not count, because
+    /// their number changes constantly.
     pub(super) fn of(world: &World, service: &ServiceId) -> Self {
         let Some(health) = world.health(service) else { return Self::None };
         let crashing = health.crashes.as_ref().map_or(0, |crashes| crashes.places);
         let runs = match health.state {
             state if state.is_loop() => crashing < health.desired,
-            // A new task failed, so those that run may be between two crashes.
+            // A new task failed, so the running new tasks may only be between two crashes.
             HealthState::Paused if !world.knows_history(service) => health.running > health.fresh,
             _ => health.running > 0,
         };
@@ -77,31 +78,31 @@ impl ServiceLoss {
 }
 
 impl FleetOrder {
-    /// Returns the value of a service or a group. `tasks` should run: the number that does changes too often. With
-    /// [`Self::Trouble`] all values are equal: those orders are kept.
+    /// Returns the sort key of a service or group. `tasks` is the desired count, because the running count changes too
+    /// often. With [`Self::Trouble`] all keys are equal, which keeps the existing order.
     pub(super) fn value(self, name: &str, tasks: u64, image: &str, since: Option<Time>) -> SortValue {
         match self {
             Self::Trouble => (0, String::new()),
             Self::Name => (0, name.to_lowercase()),
             Self::Tasks => (-i64::try_from(tasks).unwrap_or(i64::MAX), String::new()),
-            // By the name first, which the column may leave out for lack of room.
+            // Sort by the image's name first, even though a narrow column may show only the tag.
             Self::Image => (0, ImageRef::parse(image).map_or(image.to_owned(), |image| image.short(true))),
             Self::Since => (since.map_or(i64::MAX, |at| -at.0), String::new()),
         }
     }
 
-    /// Returns the direction of the values in the column: true if they ascend.
+    /// True if the sorted column's values increase from top to bottom.
     pub(crate) fn ascends(self) -> bool {
         matches!(self, Self::Name | Self::Image)
     }
 }
 
-/// Returns whether a node takes tasks and does not fail them, and the leader reaches it if it is a manager.
+/// True if a node accepts tasks and is not suspected of failing them. A manager must also be reachable from the leader.
 pub(super) fn is_well(world: &World, node: &Node) -> bool {
     node.takes_tasks() && !node.is_lost_manager() && !is_suspect_node(world, &node.id)
 }
 
-/// Returns the nodes in this order; equal ones by name.
+/// Returns the nodes in the given order. Ties are sorted by hostname.
 pub(crate) fn nodes_in_order(world: &World, order: NodeOrder) -> Vec<&Node> {
     let mut counts: BTreeMap<&str, u64> = BTreeMap::new();
     if order == NodeOrder::Tasks {
@@ -125,7 +126,7 @@ pub(crate) fn nodes_in_order(world: &World, order: NodeOrder) -> Vec<&Node> {
     nodes
 }
 
-/// Returns the numbers of a version, so that 9 comes before 28.
+/// Splits a version into its numbers, so that 9 sorts before 28.
 fn version(text: &str) -> Vec<u64> {
     text.split(|c: char| !c.is_ascii_digit()).filter_map(|part| part.parse().ok()).collect()
 }

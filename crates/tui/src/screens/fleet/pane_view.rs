@@ -1,4 +1,4 @@
-//! The pane of the first screen, about the selected service, group, node or cluster.
+//! The details pane of the fleet screen, which describes the selected service, group, node or cluster.
 
 use std::cmp::Reverse;
 
@@ -84,13 +84,13 @@ fn group<'a>(model: &'a Model, group: &GroupKey, lines: usize) -> Pane<'a> {
         pane.title.note = chart::headline(model, &chart);
         let left = lines.saturating_sub(pane.lines.len());
         chart::add_brief(&mut pane, model, &chart, left, 0);
-        // The events have the recent changes already.
+        // The chart's events already include the recent changes.
         if !chart.events.is_empty() || pane.lines.len() >= lines {
             return pane;
         }
     }
     add_changes(&mut pane, model, group, &Scope::Group, lines);
-    // Where Docker's specs are all that is known, they are the history.
+    // Without a recorded history, show when each service's spec last changed.
     if pane.lines.is_empty() {
         let mut members: Vec<_> =
             world.members(group).map(|service| (LastChange::of(world, service), service)).collect();
@@ -104,7 +104,7 @@ fn group<'a>(model: &'a Model, group: &GroupKey, lines: usize) -> Pane<'a> {
     pane
 }
 
-/// Adds the last changes of a part of a group, by whomever.
+/// Adds the most recent changes to a group or service, whether pinnace or another tool made them.
 fn add_changes(pane: &mut Pane<'_>, model: &Model, group: &GroupKey, scope: &Scope, lines: usize) {
     if model.world().journal_fault().is_some() {
         pane.paragraph(StyleRole::Unknown, "Pins and changes are unavailable: the journal cannot be read.");
@@ -136,7 +136,7 @@ fn cluster(model: &Model, id: ClusterId) -> Pane<'_> {
         let counts = counts(model, id);
         facts.push(LabelledText::new("services", counts.role, counts.text()));
     }
-    // Of several managers another one may be in use than the first.
+    // With several managers, the connected manager may not be the first one in the endpoint.
     let is_connected = world.link == ConnectionState::Live && !world.engine.host.is_empty();
     let host = if is_connected { format!(" · connected to {}", world.engine.host) } else { String::new() };
     facts.push(LabelledText::new("endpoint", StyleRole::Dim, clean(&format!("{}{host}", cluster.endpoint))));

@@ -1,4 +1,4 @@
-//! The movement of the cursor over the rows of the fleet, in one cluster or across all that are listed.
+//! Moves the cursor over the fleet screen's rows, within one cluster or across all shown clusters.
 
 use pinnace_core::swarm::GroupKey;
 
@@ -10,8 +10,8 @@ use crate::screens::fleet::cluster_lists::{activate, lists, place, rebuild_activ
 use crate::screens::fleet::rows::{FleetRow, FleetRowId, Fold};
 use crate::screens::fleet::{FleetState, FocusedPane, cluster_pane, marks, node_pane, page};
 
-/// Returns the place to which a movement leads; `None` for other actions. Rows take several lines, so pages are counted in
-/// lines and steps in rows.
+/// Returns the row index that a cursor motion leads to, or `None` for other actions. A row can take several lines, so
+/// paging counts lines while single steps count rows.
 pub(super) fn moved_by_lines(model: &Model, fleet: &FleetState, action: Action) -> Option<usize> {
     let (page, place) = (page(model), place(model, fleet));
     let all = totals_from(model, fleet, 0);
@@ -22,17 +22,17 @@ pub(super) fn moved_by_lines(model: &Model, fleet: &FleetState, action: Action) 
     Some(rows_on(model, fleet, line..line + 1).first().map_or(0, |row| row.place))
 }
 
-/// A row that needs attention.
+/// A row that the "next problem" key stops at.
 #[derive(Clone, Debug)]
 struct TroubleStop {
-    /// Its place among all rows.
+    /// The row's index in the combined list of all shown clusters.
     place: usize,
     cluster: ClusterId,
     id: FleetRowId,
 }
 
-/// Moves to the next row in trouble, with an unfinished change or with drift, in the order of the rows; after the last to the
-/// first.
+/// Moves the cursor to the next or previous row with a problem, an unfinished change or drift, wrapping around at the
+/// ends.
 pub(super) fn next_trouble(model: &mut Model, fleet: &mut FleetState, forward: bool) {
     let index = place(model, fleet);
     let stops = stops(model, fleet);
@@ -42,7 +42,7 @@ pub(super) fn next_trouble(model: &mut Model, fleet: &mut FleetState, forward: b
     let next = match (stops.iter().position(is_here), forward) {
         (Some(at), true) => (at + 1) % stops.len(),
         (Some(at), false) => at.checked_sub(1).unwrap_or(last),
-        // From another row: the next one below or above it, else the first or the last.
+        // If the cursor is on no such row, go to the nearest one below or above, or else wrap around.
         (None, true) => stops.iter().position(|stop| stop.place >= index).unwrap_or(0),
         (None, false) => stops.iter().rposition(|stop| stop.place < index).unwrap_or(last),
     };
@@ -61,8 +61,8 @@ pub(super) fn next_trouble(model: &mut Model, fleet: &mut FleetState, forward: b
     rebuild_active(model, fleet);
 }
 
-/// Returns the rows that need attention. A service that is not listed has the place of its group, or comes last in its
-/// cluster.
+/// Returns the rows that need attention, in display order. A hidden service is placed at its group's position, or else
+/// last in its cluster.
 fn stops(model: &Model, fleet: &FleetState) -> Vec<TroubleStop> {
     let rows: Vec<(ClusterId, &FleetRow)> = rows(model, fleet).collect();
     let mut stops = Vec::new();
@@ -87,7 +87,8 @@ fn stops(model: &Model, fleet: &FleetState) -> Vec<TroubleStop> {
     stops
 }
 
-/// Returns the rows of a cluster's services with a concern, with drift, or with what was rolled back, that pass the filter, also those that are not listed now.
+/// Returns the row ids of a cluster's services that have a concern, have drifted, or run a version that was rolled back
+/// earlier. Hidden services are included if they match the filter.
 fn amiss(model: &Model, fleet: &FleetState, cluster: ClusterId) -> impl Iterator<Item = FleetRowId> {
     let world = &model.clusters[cluster].world;
     let one = &model.clusters[cluster];
@@ -97,7 +98,7 @@ fn amiss(model: &Model, fleet: &FleetState, cluster: ClusterId) -> impl Iterator
     shown.map(|service| FleetRowId::Service(service.id.clone()))
 }
 
-/// Returns whether something in the focused pane needs attention.
+/// True if any item in the focused list needs attention.
 pub(crate) fn has_trouble(model: &Model, fleet: &FleetState) -> bool {
     match fleet.pane {
         FocusedPane::Clusters => return cluster_pane::troubled(model).contains(&true),

@@ -1,4 +1,6 @@
-//! The table of services: its columns, and the cells of each kind of row.
+//! Lays out the fleet screen's service table: the columns, and the cells for each kind of row.
+//!
+//! The wording of a service's state comes from core's `report/summary.rs`, which `status` and the report use too.
 
 use std::collections::BTreeSet;
 
@@ -25,7 +27,7 @@ use crate::widgets::table::{Column, Fit, Row, Table};
 use crate::widgets::usage;
 use crate::wrap::{cut_error, end, width};
 
-/// The columns, each with the order that a click on its heading chooses.
+/// The table's columns: the heading, the width rule, and the sort order that a click on the heading selects.
 const COLUMNS: [(&str, Fit, Option<FleetOrder>); 10] = [
     ("  SERVICE", Fit::Name, Some(FleetOrder::Name)),
     ("CLUSTER", Fit::Name, None),
@@ -38,9 +40,9 @@ const COLUMNS: [(&str, Fit, Option<FleetOrder>); 10] = [
     ("REGISTRY", Fit::Optional, None),
     ("LAST CHANGE", Fit::Rest, Some(FleetOrder::Since)),
 ];
-/// The most cells of the column with the ports.
+/// The maximum width of the ports column, in cells.
 const PORTS: usize = 18;
-/// The blanks before the line below a service.
+/// The indentation of the detail line below a service, in cells.
 const BELOW: usize = 6;
 
 pub(super) fn order_of_column(at: usize) -> Option<FleetOrder> {
@@ -69,7 +71,7 @@ impl From<Cells> for Row {
     }
 }
 
-/// Builds the rows on the screen.
+/// Builds the service table, with only the rows that are within the scrolled page.
 pub(super) fn table(model: &Model, fleet: &FleetState, panes: &Panes) -> Table {
     let named = columns(model, fleet, true);
     let names_images = Table::has_room_for(&named, model);
@@ -99,7 +101,8 @@ pub(super) fn table(model: &Model, fleet: &FleetState, panes: &Panes) -> Table {
     }
 }
 
-/// Makes the columns for all services, whatever their states. The repositories of the images come before the optional ones.
+/// Sizes the columns for all services, so that the widths do not depend on their states. The optional columns appear
+/// only if there is also room for the images' names (`names_images`).
 fn columns(model: &Model, fleet: &FleetState, names_images: bool) -> Vec<Column> {
     let is_flat = fleet.is_flat(model);
     let shown = || model.clusters.iter().filter(|(id, _)| model.all_clusters || *id == model.active);
@@ -129,7 +132,7 @@ struct RowView<'a> {
     model: &'a Model,
     world: &'a World,
     widest: &'a WidestTexts,
-    /// Set if the log of some service of the cluster was not read.
+    /// True if the log of at least one service in the cluster has not been read.
     has_unchecked: bool,
     names_images: bool,
     room: usize,
@@ -168,7 +171,7 @@ impl RowView<'_> {
 
     fn group(&self, row: &GroupRow) -> Row {
         let is_unread = row.has_unchecked && row.status.condition == Condition::Ok && !self.world.is_checking;
-        // Its tasks run. That they work is known once their logs were read.
+        // The group's tasks are running, but only their logs can show that they work.
         let status =
             ShownStatus::of(self.world, if is_unread { Status { word: "up", ..row.status } } else { row.status });
         let fold = if row.cluster.is_some() { " " } else { symbols::fold(row.open) };
@@ -243,7 +246,8 @@ impl RowView<'_> {
         line
     }
 
-    /// Describes an update that goes well, unless the line below the row does.
+    /// Describes the progress of a healthy update for the last column. Returns `None` if the detail line describes the
+    /// update instead.
     fn progress(&self, row: &ServiceRow) -> Option<StyledText> {
         match &row.note {
             Some(RowNote::Running(text)) => Some(styled(StyleRole::Text, text)),
@@ -251,7 +255,7 @@ impl RowView<'_> {
         }
     }
 
-    /// Explains the state of a row, after its news.
+    /// Builds the detail line below a service: the most notable badge, then the explanation of the service's state.
     fn line_below(&self, row: &ServiceRow) -> StyledText {
         let room = self.room.saturating_sub(BELOW);
         let last_known = (row.is_old && row.cluster.is_some()).then_some("last known");
@@ -284,7 +288,8 @@ impl RowView<'_> {
         styled(StyleRole::Dim, format!("{}{separator}{}", ago_in_words(self.model, at), change.parts))
     }
 
-    /// Explains the state of a row in so many cells. The circumstances go first, so that a cut spares the words that decide.
+    /// Explains a service's state within `cells` cells. If space is short, the age and the context are dropped before
+    /// the essential words.
     fn explanation(&self, row: &ServiceRow, cells: usize) -> StyledText {
         match &row.note {
             Some(RowNote::Unfinished(text)) => return styled(StyleRole::Waiting, text),
@@ -321,7 +326,7 @@ impl RowView<'_> {
 
 const GONE: &str = "the swarm no longer has this service";
 
-/// Names the cluster of a row in a flat list.
+/// Builds the cluster column of a flat list. The name has a different colour if the cluster's data is out of date.
 fn cluster_cell(cluster: Option<&str>, is_old: bool) -> StyledText {
     styled(if is_old { StyleRole::Unknown } else { StyleRole::Text }, cluster.unwrap_or_default())
 }

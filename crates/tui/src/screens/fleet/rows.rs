@@ -1,7 +1,10 @@
-//! The rows of the fleet: groups with their services, as a pure function of the observed state and the folds.
+//! Builds the fleet screen's rows for one cluster, as a pure function of the observed state and the operator's folds.
 //!
-//! Rows in trouble come first, so that the first page shows them with their errors and without any key. To make
-//! room for them, healthy groups and services are left out.
+//! Rows that need attention come first, so that the first page shows them and their errors without a key press. Healthy
+//! groups and services are hidden if that makes room.
+//!
+//! Start reading at [`build`]. `group.rs` builds and caches the rows of a group, `service.rs` builds the row of a
+//! service, and `list_rows.rs` indexes the finished list.
 
 pub(crate) mod group;
 pub(crate) mod list_rows;
@@ -25,20 +28,18 @@ use crate::model::badges::Badge;
 use crate::model::clusters::ClusterId;
 use crate::screens::fleet::order::{FleetOrder, ServiceLoss, SortValue};
 
-/// The identity of a row in the list of its cluster; it stays the same while rows are added, removed and moved.
+/// Identifies a row within its cluster's list. The id stays the same while rows are added, removed and moved.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum FleetRowId {
     /// The heading of the cluster.
     Cluster,
-    /// The heading of a group.
     Group(GroupKey),
-    /// A service, by its id in the engine.
     Service(ServiceId),
-    /// A service that no longer exists, by its name.
+    /// A service that no longer exists, identified by its group and name.
     Missing(GroupKey, String),
-    /// The line in place of a group's healthy services.
+    /// The line that replaces a group's hidden healthy services.
     More(GroupKey),
-    /// The line in place of the healthy groups.
+    /// The line that replaces the hidden healthy groups.
     Rest,
 }
 
@@ -52,26 +53,24 @@ impl FleetRowId {
     }
 }
 
-/// A row with everything that is drawn of it, except ages.
+/// One row of the service list. Ages are not stored, because they are computed when the row is drawn.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum FleetRow {
     /// The heading of a cluster, while all clusters are listed.
     Cluster(ClusterRow),
-    /// The heading of a group.
+    /// The heading of a stack or database.
     Group(Arc<GroupRow>),
-    /// A service, with the detail lines below it.
+    /// A service, including its detail line.
     Service(Arc<ServiceRow>),
-    /// A line in place of a group's healthy services, which are left out.
+    /// A line that replaces a group's hidden healthy services.
     HiddenServices {
         group: GroupKey,
-        /// The number of services left out.
         services: usize,
     },
-    /// A line in place of the healthy groups, which are left out.
+    /// A line that replaces the hidden healthy groups.
     HiddenGroups {
-        /// The number of groups left out.
         groups: usize,
-        /// The number of services in those groups.
+        /// The total number of services in the hidden groups.
         services: usize,
     },
 }
@@ -90,7 +89,7 @@ impl FleetRow {
         }
     }
 
-    /// Returns whether the row has this identity.
+    /// Compares the row with an id, without allocating as [`Self::id`] does.
     pub(crate) fn is(&self, id: &FleetRowId) -> bool {
         match (self, id) {
             (Self::Group(row), FleetRowId::Group(group)) => row.group == *group,
@@ -121,7 +120,8 @@ impl FleetRow {
         }
     }
 
-    /// Returns the number of services that the row stands for. Those of a group are counted in its heading.
+    /// Returns the row's contribution to the total number of services. A group's services are counted in the group's
+    /// heading, not in their own rows.
     pub(crate) fn services(&self) -> usize {
         match self {
             Self::Group(row) => row.services,
@@ -136,7 +136,8 @@ impl FleetRow {
         1 + usize::from(self.service().is_some_and(ServiceRow::has_line_below))
     }
 
-    /// Returns whether the row needs an operator: a service in trouble or with what was rolled back, or an unfinished change.
+    /// True if the row needs attention: a failing service, a service that runs a version which was rolled back earlier,
+    /// or an unfinished change.
     pub fn is_trouble(&self) -> bool {
         match self {
             Self::Group(row) => row.unfinished.is_some(),
@@ -145,8 +146,8 @@ impl FleetRow {
         }
     }
 
-    /// Returns whether the row is a folded heading over a service that needs an operator, or the heading of a cluster about
-    /// which nothing else is known.
+    /// True if the row is a folded heading that hides a service needing attention, or the heading of a cluster that has
+    /// a problem and no known services.
     pub(crate) fn hides_trouble(&self) -> bool {
         match self {
             Self::Cluster(row) => row.needs_attention && (!row.open || row.services == 0),
@@ -156,20 +157,19 @@ impl FleetRow {
     }
 }
 
-/// The heading of a cluster.
+/// The heading of a cluster in the list of all clusters.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ClusterRow {
     pub cluster: ClusterId,
     /// True if the rows of the cluster are listed below.
     pub open: bool,
-    /// True if the cluster does not answer, or something in it needs an operator. In a flat list, only what has no row of its own
-    /// counts.
+    /// True if the cluster is unreachable or has a problem. In a flat list, only problems without their own row count.
     pub needs_attention: bool,
     /// The number of services that pass the filter.
     pub services: usize,
 }
 
-/// The heading of a group.
+/// The heading of a stack or database, with totals over its services.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct GroupRow {
     pub group: GroupKey,
@@ -177,77 +177,78 @@ pub struct GroupRow {
     pub open: bool,
     /// The worst state of the group's services.
     pub status: Status,
-    /// The number of running tasks.
     pub running: u64,
-    /// The number of tasks that should run.
+    /// The number of tasks that the group's services should be running.
     pub desired: u64,
     /// The number of services that pass the filter, missing ones included.
     pub services: usize,
-    /// The number of those services that need an operator.
+    /// The number of the group's listed services that need attention.
     pub troubled: usize,
-    /// The time of the last change of any of them.
+    /// When any of the group's services last changed.
     pub changed: Option<Time>,
-    /// The distinct images of the services, as in their specs; for a database only those of its Postgres services.
+    /// The distinct images in the services' specs. For a database, only the Postgres services count.
     pub images: Vec<String>,
-    /// The number of services that do not run the image of their pin.
+    /// The number of services that do not run their pinned image.
     pub drifted: usize,
-    /// The number of services that have again what was rolled back.
+    /// The number of services that again run a version which was rolled back earlier.
     pub returned: usize,
-    /// Set if the log of a running service was not read.
+    /// True if the log of a running service has not been read.
     pub has_unchecked: bool,
-    /// The number of its services that one deploy has broken, if that is several, and the time of that deploy.
+    /// If one deploy broke several of the group's services, the number of those services and the time of the deploy.
     pub bad_deploy: Option<(usize, Option<Time>)>,
     /// The description of the group's unfinished change, if it has one.
     pub unfinished: Option<String>,
-    /// True if the cluster does not answer, so that all this is as it was last known.
+    /// True if the cluster is unreachable, so the row shows the last known state.
     pub is_old: bool,
-    /// The title of the cluster, in a flat list.
+    /// The cluster's title. Only set in a flat list.
     pub cluster: Option<String>,
 }
 
-/// The row of a service, which exists or is missing.
+/// The row of a service. The service may be *missing*: part of the group's last change, but no longer in the swarm.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 pub struct ServiceRow {
     pub group: GroupKey,
-    /// The service's id in the engine; `None` for a missing service.
+    /// The service's Docker id, or `None` for a missing service.
     pub service: Option<ServiceId>,
-    /// The full name of the service.
+    /// The service's name in Docker, including the stack prefix.
     pub name: String,
-    /// The member of the group: a database node, or the service itself.
+    /// The service's name within its group. In a database, this is the name of the database node.
     pub member: String,
-    /// The name shown in the row: the member, or the full name of a service without a group. In a flat list, also the name of
-    /// the group.
+    /// The name shown in the row: the member name, or the full name for a service without a group. In a flat list, the
+    /// label includes the group's name.
     pub label: String,
-    /// The node that runs a database's service, by host name; `None` for other groups and for several nodes.
+    /// The hostname of the node that runs a database service. `None` for other services, and if several nodes run the
+    /// service.
     pub host: Option<String>,
     /// True if the row is indented below the heading of a group.
     pub nested: bool,
     pub state: HealthState,
     pub summary: Summary,
-    /// What its users lose by its trouble.
+    /// How much of the service is unavailable to its users.
     pub loss: ServiceLoss,
-    /// True if other services fail because of it.
+    /// True if other services fail because of this service.
     pub is_root: bool,
-    /// True if it logs errors for which no other service is blamed.
+    /// True if the service logs errors for which no other service is blamed.
     pub has_own_errors: bool,
-    /// The image in the spec; for a missing service, the image on which its last change left it.
+    /// The image in the service's spec. For a missing service, the image after its last change.
     pub image: String,
-    /// The ports that it publishes, as text.
+    /// The published ports, formatted for display.
     pub ports: String,
     pub marks: Vec<Badge>,
-    /// The words of its most notable badge that the line below it does not tell anyway. The pane has the others.
+    /// The text of the most notable badge that the detail line does not already cover. The pane shows the other badges.
     pub news: Option<&'static str>,
-    /// True if the cluster does not answer, so that all this is as it was last known.
+    /// True if the cluster is unreachable, so the row shows the last known state.
     pub is_old: bool,
     pub last_change: LastChange,
     pub note: Option<RowNote>,
-    /// The title of the cluster, in a flat list.
+    /// The cluster's title. Only set in a flat list.
     pub cluster: Option<String>,
 }
 
 impl ServiceRow {
-    /// Returns whether it needs an operator whatever its state: others fail for it, its change is unfinished, or it has what was rolled back.
+    /// True if the service needs attention regardless of its health: it makes other services fail, its change is
+    /// unfinished, or it runs a version that was rolled back earlier.
     fn waits_for_operator(&self) -> bool {
         self.is_root || matches!(self.note, Some(RowNote::Running(_) | RowNote::Unfinished(_) | RowNote::Returned(_)))
     }
@@ -256,7 +257,8 @@ impl ServiceRow {
         self.summary.old_version.is_some() || self.summary.explanation.is_some()
     }
 
-    /// An update that goes well adds no line, because that would move all rows below. Its progress stands in the last column.
+    /// True if the row has a detail line. A healthy update shows its progress in the last column instead, because an
+    /// extra line would move all rows below.
     pub(super) fn has_line_below(&self) -> bool {
         let has_note = self.note.as_ref().is_some_and(|note| !matches!(note, RowNote::Running(_)));
         (self.is_explained() && !is_updating(self.state)) || has_note || self.news.is_some()
@@ -267,57 +269,52 @@ pub(super) fn is_updating(state: HealthState) -> bool {
     matches!(state, HealthState::Updating | HealthState::Starting)
 }
 
-/// What the line below a service says in place of its summary.
+/// A note that replaces the summary in a service's detail line.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum RowNote {
-    /// A change of a service without a group that needs no operator; a group shows it in its heading.
+    /// Describes a running change of a service without a group. For a group, the heading shows the change.
     Running(String),
-    /// Such a change that has halted.
+    /// Describes a halted change of a service without a group.
     Unfinished(String),
-    /// A deploy of what was rolled back.
+    /// A version that was rolled back earlier has been deployed again.
     Returned(Box<Returned>),
     /// The service was removed after the change with this summary.
     Gone(String),
-    /// Its role in a database, which is shown while there is nothing to explain.
+    /// The service's role in a database, shown only while there is no problem to explain.
     Role(Box<Membership>),
 }
 
-/// The operator's choice for a fold; without a choice, the layout decides.
+/// Whether the operator has folded or unfolded a heading. Without such a choice, the available space decides.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Fold {
     Open,
     Closed,
 }
 
-/// The folds that the operator chose.
+/// The headings that the operator has explicitly folded or unfolded in one cluster.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Folds {
-    /// The choice for the whole cluster, while all clusters are listed.
+    /// The fold of the whole cluster, which applies while all clusters are listed.
     pub cluster: Option<Fold>,
-    /// The choice for each group.
     pub groups: BTreeMap<GroupKey, Fold>,
-    /// The choice for the line in place of the healthy groups.
+    /// The fold of the line that replaces the hidden healthy groups.
     pub rest: Option<Fold>,
 }
 
-/// Everything that the rows are built from.
 #[derive(Clone, Copy, Debug)]
 pub struct FleetRowsInput<'a> {
-    /// The last observed state of the cluster.
     pub world: &'a World,
     /// The cached registry answers about images.
     pub facts: &'a Facts,
-    /// The rows and the drift that were worked out before and are still true.
+    /// The rows and the drift from earlier builds that are still valid.
     pub cache: &'a RefCell<RowCache>,
-    /// The operator's folds.
     pub folds: &'a Folds,
-    /// The filter that services must pass.
     pub filter: &'a FleetFilter,
-    /// The order of the services.
     pub order: FleetOrder,
-    /// The row under the cursor: that of a service or of a group is never left out.
+    /// The row under the cursor. A service or group under the cursor is never hidden.
     pub kept: Option<&'a FleetRowId>,
-    /// The title of the cluster if the list is flat: without headings of groups, as its rows stand among those of other clusters.
+    /// The cluster's title if the list is flat, and otherwise `None`. A flat list mixes several clusters and has no
+    /// group headings.
     pub flat: Option<&'a str>,
     /// The height of a page in lines.
     pub page: usize,
@@ -325,19 +322,20 @@ pub struct FleetRowsInput<'a> {
 }
 
 impl FleetRowsInput<'_> {
-    /// Returns whether the cursor is on a service, by its id.
+    /// True if the cursor is on this service's row.
     fn is_on(&self, service: &ServiceId) -> bool {
         self.kept.and_then(FleetRowId::service) == Some(service)
     }
 }
 
-/// Builds the rows: groups in trouble first, the worst before the others, then those with a change that has halted, then those
-/// in doubt, then the others; each by name.
+/// Builds a cluster's rows. By default, failing groups come first, the worst at the top, then groups with a halted
+/// change, then doubtful groups, then the rest. Ties are sorted by name.
 pub fn build(view: &FleetRowsInput<'_>) -> Vec<FleetRow> {
     rows_of(view, gather(view))
 }
 
-/// Builds the rows like [`build`], and the drift of the whole cluster; without a filter from the same groups.
+/// Builds a cluster's rows, and also returns the pinned image of every drifted service, regardless of the filter.
+/// Without a filter, both results come from one pass over the groups.
 pub(crate) fn build_with_drift(view: &FleetRowsInput<'_>) -> (Vec<FleetRow>, BTreeMap<ServiceId, String>) {
     let none = FleetFilter::default();
     let all = FleetRowsInput { filter: &none, ..*view };
@@ -365,7 +363,8 @@ fn rows_of<'a>(view: &FleetRowsInput<'a>, mut groups: Vec<ListedGroup<'a>>) -> V
     rows
 }
 
-/// Returns all rows, sorted by a column; equal groups keep trouble first. Nothing is left out, as the operator compares.
+/// Returns all rows sorted by the chosen column, with problems first among equal groups. No rows are hidden, because
+/// the operator sorts in order to compare.
 fn sorted<'a>(view: &FleetRowsInput<'a>, groups: &[ListedGroup<'a>]) -> Vec<FleetRow> {
     let value = |group: &&ListedGroup<'a>| {
         if matches!(view.order, FleetOrder::Name | FleetOrder::Tasks) {
@@ -386,8 +385,8 @@ fn sorted<'a>(view: &FleetRowsInput<'a>, groups: &[ListedGroup<'a>]) -> Vec<Flee
     rows
 }
 
-/// Returns the rows of a flat list: those that need an operator, and that under the cursor; with a filter, all that pass it. The
-/// others follow if the operator unfolded the cluster.
+/// Returns a cluster's rows for a flat list: the rows that need attention, and the row under the cursor. With a filter,
+/// or if the operator unfolded the cluster, all other matching services follow.
 fn flat<'a>(view: &FleetRowsInput<'a>, groups: &[ListedGroup<'a>]) -> Vec<FleetRow> {
     let is_filtered = !view.filter.is_empty();
     let has_all = is_filtered || view.folds.cluster == Some(Fold::Open);
@@ -411,10 +410,10 @@ pub fn total_lines<'a>(rows: impl IntoIterator<Item = &'a FleetRow>) -> usize {
     rows.into_iter().map(FleetRow::lines).sum()
 }
 
-/// Returns the first level of [`Density::ALL`] at which all trouble fits on the first page.
+/// Returns the most detailed level of [`Density::ALL`] at which all problems fit on the first page.
 fn fitting<'a>(view: &FleetRowsInput<'a>, groups: &[ListedGroup<'a>]) -> Density {
     let loud: Vec<_> = groups.iter().filter(|group| !group.is_healthy()).collect();
-    // If the first lines alone do not fit, no level does: nothing is laid out to find that out.
+    // If even one line per failing service does not fit, no level does, so skip the trial layouts.
     if loud.iter().map(|group| group.summary.troubled).sum::<usize>() > view.page {
         return Density::LEAST;
     }
@@ -436,7 +435,7 @@ fn fitting<'a>(view: &FleetRowsInput<'a>, groups: &[ListedGroup<'a>]) -> Density
     Density::LEAST
 }
 
-/// Adds the healthy groups: as many as the page has room for, then one line for the rest.
+/// Adds as many healthy groups as fit on the page, and then one line for the remaining groups.
 fn quiet_rows<'a>(view: &FleetRowsInput<'a>, quiet: &[&ListedGroup<'a>], density: Density, rows: &mut Vec<FleetRow>) {
     let open_rest = view.folds.rest == Some(Fold::Open) || !view.filter.is_empty() || density.well_open;
     let left = view.page.saturating_sub(total_lines(&*rows));
@@ -459,8 +458,8 @@ fn quiet_rows<'a>(view: &FleetRowsInput<'a>, quiet: &[&ListedGroup<'a>], density
 }
 
 impl FleetOrder {
-    /// Returns the place of a row in a flat list. Where the column is equal, what is known now comes before what is old, the
-    /// largest loss first, then the most urgent state, and services of one name stand together.
+    /// Returns the sort key of a row in a flat list. Ties in the chosen column go to current data over stale data, then
+    /// to the largest loss, then to the most urgent state, then to the name.
     pub(crate) fn in_flat_list(self, row: &FleetRow) -> (SortValue, bool, ServiceLoss, HealthState, String) {
         match row {
             FleetRow::Service(row) => {

@@ -1,5 +1,7 @@
-//! The view of the first screen: the services, or what the cursor is on in the lists beside them. Without room for those
-//! lists, the nodes and the clusters are tables.
+//! Draws the fleet screen.
+//!
+//! The main area shows the services, or the item that is selected in the sidebar. If the terminal has no room for the
+//! sidebar, the nodes and clusters appear as tables in the main area.
 
 use pinnace_core::history::{ConditionOrigin, node_conditions};
 use pinnace_core::swarm::{Node, NodeState};
@@ -74,7 +76,8 @@ fn title(model: &Model, fleet: &FleetState) -> Title {
     title.with_note(dotted(note))
 }
 
-/// Counts the services that pass the filter, and those of which that is not known.
+/// Returns the title's counts for a filter: the services shown, the uncertain matches, and the services not checked
+/// yet.
 fn found(model: &Model, fleet: &FleetState) -> [(StyleRole, String); 3] {
     let shown = cluster_lists::rows(model, fleet).filter(|(_, row)| row.service().is_some()).count();
     let undecided = count_undecided(model, fleet, cluster_lists::rows(model, fleet));
@@ -161,8 +164,8 @@ fn node_row(model: &Model, node: &Node) -> Row {
     ])
 }
 
-/// Describes the condition of a node that takes no tasks: `drained 2h`, and who made it so. If the node was found so, the age is the least:
-/// `drained 2h+`. `None` if no age is known.
+/// Describes a node that accepts no tasks, such as `drained 2h`, and who caused that. If pinnace found the node in that
+/// state, the age is a lower bound: `drained 2h+`. Returns `None` if no age is known.
 fn condition(node: &Node, model: &Model) -> Option<(String, String)> {
     let condition = node_conditions(model.world(), node).into_iter().next()?;
     let at = condition.since()?;

@@ -1,4 +1,5 @@
-//! The history screen: the changes of a cluster, a group or a service.
+//! The history screen, which lists the changes and events of a cluster, a group or a service. Start reading at
+//! [`HistoryState`]; `view.rs` draws the screen.
 
 mod view;
 
@@ -32,33 +33,32 @@ use crate::screens::{
     ActionOutcome, Click, Closed, Destination, Intent, News, Resolution, Screen, commands, local_if, resolve_common,
 };
 
-/// One entry of the list.
+/// A change, an event or an unobserved period in the history list.
 #[derive(Clone, Debug)]
 pub struct HistoryRow<'a> {
-    /// The change, or the event that no change explains.
     pub entry: HistoryEntry<'a>,
-    /// True if the change's steps are shown below it.
+    /// True if the entry is unfolded to show its steps and related events.
     pub open: bool,
-    /// The sum of the events that belong to it, which are rows of their own while it is open; empty if there are none.
+    /// A summary of the entry's related events, which get their own rows when the entry is unfolded. Empty if there are
+    /// none.
     pub summary: String,
-    /// Set if it belongs to an entry above.
+    /// True if the row is a related event of an unfolded entry above.
     pub is_part: bool,
 }
 
 impl<'a> HistoryRow<'a> {
-    /// Makes the row of an entry on its own.
+    /// Creates a folded row without related events.
     pub(crate) fn plain(entry: HistoryEntry<'a>) -> Self {
         Self { entry, open: false, summary: String::new(), is_part: false }
     }
 
-    /// Returns the number of lines that the item takes.
+    /// Returns the row's height in lines, including the steps of an unfolded change.
     pub fn lines(&self) -> usize {
         let Some(change) = self.entry.change().filter(|_| self.open) else { return 1 };
         let steps = change.record.as_ref().map_or(1, |record| record.plan.steps.len().max(1));
         1 + steps + change.ticket.labels.orders().len()
     }
 
-    /// Returns the identity of the entry.
     pub(crate) fn id(&self) -> HistoryRowId {
         match self.entry {
             HistoryEntry::Change(change) => HistoryRowId::Change(change.ticket.change.clone()),
@@ -67,7 +67,7 @@ impl<'a> HistoryRow<'a> {
         }
     }
 
-    /// Returns whether the entry has this identity.
+    /// Compares the entry with an id, without cloning as [`Self::id`] does.
     fn is(&self, id: &HistoryRowId) -> bool {
         match (self.entry, id) {
             (HistoryEntry::Change(change), HistoryRowId::Change(id)) => change.ticket.change == *id,
@@ -78,13 +78,13 @@ impl<'a> HistoryRow<'a> {
     }
 }
 
-/// The identity of an entry.
+/// Identifies a history entry while the list is rebuilt.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum HistoryRowId {
     Change(ChangeId),
-    /// An event, which has no id.
+    /// An event has no id, so it is identified by its whole content.
     Event(Box<ExternalEvent>),
-    /// A time at which nobody watched.
+    /// A period during which nobody observed the cluster.
     Gap(UnwatchedTime),
 }
 
@@ -104,29 +104,29 @@ fn mentions(entry: &HistoryEntry<'_>, word: &str) -> bool {
             .any(|step| step.name.contains(word) || step.service().is_some_and(|of| of.to.image.contains(word)))
 }
 
-/// The state of the history screen: the listed changes.
 #[derive(Clone, Debug)]
 pub struct HistoryState {
     pub cluster: ClusterId,
-    /// The range of changes listed.
+    /// Whether the history of the whole cluster, a group or a service is listed.
     pub span: HistoryScope,
     pub filter: TextFilter,
     /// The entries that are unfolded.
     pub open: Vec<HistoryRowId>,
-    /// The entry under the cursor, which stays there while others arrive above it; `None` until there is one.
+    /// The entry under the cursor, so that the cursor stays put when newer entries arrive. `None` until the list has an
+    /// entry.
     pub(crate) chosen: Option<HistoryRowId>,
-    /// The first line shown.
+    /// The scroll position, as the index of the first visible line.
     pub top: usize,
 }
 
 impl HistoryState {
-    /// Lists the changes of the span that pass the filter.
+    /// Lists the changes and events in the screen's scope that match the filter.
     pub(crate) fn items<'a>(&self, world: &'a World) -> Vec<HistoryRow<'a>> {
         let entries = entries(world, &self.span).into_iter();
         let passing = entries.filter(|entry| self.filter.passes_by_words(|word| mentions(entry, word)));
         let passing: Vec<_> = passing.collect();
         let alone = |entry: &HistoryEntry<'a>| Episode { entry: *entry, parts: Vec::new() };
-        // What somebody looks for is not hidden.
+        // With a filter, related events are not folded away, because the operator may be looking for them.
         let all = if self.filter.is_empty() { episodes(&passing) } else { passing.iter().map(alone).collect() };
         let mut rows = Vec::with_capacity(all.len());
         for episode in all {
@@ -139,19 +139,19 @@ impl HistoryState {
         rows
     }
 
-    /// Returns whether the entry under the cursor has events that belong to it.
+    /// True if the entry under the cursor has related events to unfold.
     fn has_parts(&self, model: &Model) -> bool {
         let items = items(model, self);
         items.get(self.at(&items)).is_some_and(|item| !item.summary.is_empty())
     }
 
-    /// Returns the index of the entry under the cursor; the first one if the chosen one is gone.
+    /// Returns the index of the entry under the cursor, or 0 if that entry is no longer listed.
     pub(crate) fn at(&self, items: &[HistoryRow<'_>]) -> usize {
         let chosen = self.chosen.as_ref();
         chosen.and_then(|id| items.iter().position(|item| item.is(id))).unwrap_or(0)
     }
 
-    /// Returns the cursor and the first line shown, for a list of `page` lines.
+    /// Returns the cursor index and the scroll position for a list that is `page` lines high.
     pub(crate) fn scroll(&self, items: &[HistoryRow<'_>], page: usize) -> ListState {
         let at = self.at(items);
         let line: usize = items.iter().take(at).map(HistoryRow::lines).sum();
@@ -160,7 +160,8 @@ impl HistoryState {
         ListState { at, top: layout::scrolled(self.top, (line, lines), page, total) }
     }
 
-    /// Returns the service that an event is about, with the image that the event brought; nothing of a node.
+    /// Selects the service that an event is about, with any image that the event deployed. A node event selects
+    /// nothing.
     fn selection_of_event<'a>(&self, one: &'a ClusterState, event: &ExternalEvent) -> Selection<'a> {
         let nothing = Selection::new(self.cluster, Unavailable::NoService);
         let Some(EventService { group, id, name, .. }) = event.service() else { return nothing };
@@ -175,7 +176,8 @@ impl HistoryState {
         Selection { image: Some(image), ..selection }
     }
 
-    /// Makes the screen with the filter that it had last. The cursor is on the newest change or deploy of a group, or else of all.
+    /// Creates the screen with its previous filter. The cursor starts on the newest change or deploy of the group
+    /// `newest_of`, or else of the whole cluster.
     pub fn new(model: &Model, cluster: ClusterId, span: HistoryScope, newest_of: Option<GroupKey>) -> Self {
         let kept = filter_name(&span).and_then(|name| model.filters.get(&(cluster, name)));
         let filter = kept.map(|text| TextFilter::read(text)).unwrap_or_default();
@@ -190,14 +192,14 @@ impl HistoryState {
         Self { cluster, span, filter, open: Vec::new(), chosen, top: 0 }
     }
 
-    /// Makes the history of a whole cluster with the cursor on a change, and its steps shown.
+    /// Opens the history of a whole cluster with one change selected and unfolded.
     pub(crate) fn at_change(cluster: ClusterId, change: ChangeId) -> Self {
         let (open, chosen) = (vec![HistoryRowId::Change(change.clone())], Some(HistoryRowId::Change(change)));
         Self { cluster, span: HistoryScope::All, filter: TextFilter::default(), open, chosen, top: 0 }
     }
 
-    /// Returns the screen that the entry under the cursor opens: an unfinished change, or the service or node of an
-    /// event if it still exists. What another tool deployed opens only its details.
+    /// Returns the screen that the entry under the cursor opens: an unfinished change, or an event's service or node if
+    /// that still exists. Another tool's deploy has no screen.
     fn destination(&self, model: &Model, selection: &Selection<'_>) -> Option<Destination> {
         let cluster = self.cluster;
         match chosen(model, self)? {
@@ -221,8 +223,8 @@ impl HistoryState {
         }
     }
 
-    /// Returns whether the cursor is on an entry that opens nothing but its details: what another tool deployed or removed, or a
-    /// time that nobody watched.
+    /// True if the selected entry can only open a details dialog: a deploy or removal by another tool, or an unobserved
+    /// period.
     fn has_only_details(&self, model: &Model) -> bool {
         match chosen(model, self) {
             Some(HistoryEntry::Event(event)) => match event.what {
@@ -240,7 +242,8 @@ impl HistoryState {
 pub(crate) const ACTIONS: &[Action] =
     &[Action::Open, Action::Filter, Action::ClearFilter, Action::Details, Action::Copy, Action::Left, Action::Right];
 
-/// Returns the name under which the filter of this span is kept while the screen is closed.
+/// Returns the key under which the filter is remembered after the screen closes. Only the history of a whole cluster
+/// remembers its filter.
 fn filter_name(span: &HistoryScope) -> Option<&'static str> {
     match span {
         HistoryScope::All => Some("changes"),
@@ -361,7 +364,7 @@ impl Screen for HistoryState {
         if !news.is_on_top {
             return;
         }
-        // The cursor stays on its entry, whatever arrives above it, and the entry in view.
+        // Keep the cursor on its entry and in view, even if newer entries arrive above.
         let list = items(model, self);
         let ListState { at, top } = self.scroll(&list, panes(model).page());
         if let Some(chosen) = list.get(at).map(HistoryRow::id) {
@@ -405,20 +408,20 @@ impl Screen for HistoryState {
     }
 }
 
-/// The pane has a description, a reason and a cause. The list gets all other lines.
+/// Gives the pane a fixed height for a description, a reason and a cause, and the remaining lines to the list.
 fn panes(model: &Model) -> Panes {
     const PANE_LINES: u16 = 4;
     Panes::with_pane_of(model.body(), PANE_LINES)
 }
 
-/// Sets the filter to the text typed so far.
+/// Applies the filter text typed so far, and moves the cursor to the top.
 pub(crate) fn set_filter(screen: &mut HistoryState, text: &str) {
     screen.filter = TextFilter::read(text);
     (screen.chosen, screen.top) = (None, 0);
 }
 
-/// Copies the record of the chosen change as JSON; its id, while the record is not read or no longer exists. An event is
-/// copied as a line of text.
+/// Copies the selected change's record as JSON, or only the change's id if the record is not loaded or was deleted. An
+/// event is copied as a line of text.
 fn copy_record(model: &mut Model, screen: &HistoryState, effects: &mut Vec<Effect>) {
     let Some(entry) = chosen(model, screen) else { return };
     let Some(entry) = entry.change() else {
@@ -484,7 +487,7 @@ fn details(model: &Model, screen: &HistoryState) -> Option<TextDialog> {
     Some(TextDialog::new("change".to_owned(), lines))
 }
 
-/// Lists the services or nodes that a change edited, each with what it had before, and names the others of its plan.
+/// Lists the old and new values of each service or node that a change edited, and then names the untouched ones.
 fn changed_services(entry: &ChangeEntry, plan: &Plan) -> Vec<String> {
     let is_touched = |(at, _): &(usize, &Step)| entry.step_state(*at) != StepState::Untouched;
     let touched: BTreeMap<usize, &Step> = plan.active().filter(is_touched).collect();
@@ -502,12 +505,13 @@ fn changed_services(entry: &ChangeEntry, plan: &Plan) -> Vec<String> {
     lines
 }
 
-/// Lists the changes that pass the filter, newest first: by the leader's clock, within a single group by number.
+/// Lists the history entries that match the filter, newest first. Changes are ordered by the leader's clock, or by
+/// their numbers within a single group.
 pub fn items<'a>(model: &'a Model, screen: &'a HistoryState) -> Vec<HistoryRow<'a>> {
     screen.items(&model.clusters[screen.cluster].world)
 }
 
-/// Returns the change or event under the cursor .
+/// Returns the change or event under the cursor.
 pub(crate) fn chosen<'a>(model: &'a Model, screen: &'a HistoryState) -> Option<HistoryEntry<'a>> {
     let items = items(model, screen);
     items.get(screen.at(&items)).map(|item| item.entry)

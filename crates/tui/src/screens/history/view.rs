@@ -1,4 +1,4 @@
-//! The view of the history: time, outcome, group, effect, operator and reason of each change.
+//! Draws the history screen, with the time, outcome, group, effect, operator and reason of each change.
 
 use pinnace_core::history::HistoryEntry;
 use pinnace_core::journal::ChangeEntry;
@@ -17,7 +17,7 @@ use crate::widgets::styled_text::{StyledText, dotted, styled};
 use crate::widgets::table::{Row, Table};
 use crate::widgets::{frame, symbols, timeline_table};
 
-/// Counts the changes and the events of a list, in words.
+/// Formats the counts for the title, such as `3 changes and 2 events`.
 fn count(list: &[HistoryRow<'_>], span: &HistoryScope) -> String {
     let changes = list.iter().filter(|item| item.entry.change().is_some()).count();
     let gaps = list.iter().filter(|item| matches!(item.entry, HistoryEntry::Gap(_))).count();
@@ -41,7 +41,7 @@ pub(super) fn view(frame: &mut Frame<'_>, model: &Model, screen: &HistoryState) 
     let columns = timeline_table::columns(model, list.last().map(|item| &item.entry), widest.group).to_vec();
     let mut table = Table { columns, top: scroll.top, total, ..Table::default() };
     let mut line = 0;
-    // A history can have thousands of entries: only those in view are laid out.
+    // A history can have thousands of entries, so only the visible ones are laid out.
     for (at, item) in list.iter().enumerate() {
         if line + item.lines() > scroll.top && line < scroll.top + panes.page() {
             table.cut_lines += scroll.top.saturating_sub(line);
@@ -60,7 +60,7 @@ pub(super) fn view(frame: &mut Frame<'_>, model: &Model, screen: &HistoryState) 
     }
     let pane = list.get(scroll.at).map_or_else(|| Pane::new(model, Title::default()), |item| pane(model, &item.entry));
     let mut title = title(screen, &list);
-    // The events of this machine are listed even while the changes are not known.
+    // Locally recorded events are listed even while the journal is not loaded.
     if !list.is_empty() && !world.knows_journal() {
         let (role, why) = timeline_table::why_empty(world, &screen.span);
         title.note = styled(role, why);
@@ -92,7 +92,7 @@ fn row(model: &Model, item: &HistoryRow<'_>) -> Row {
     row
 }
 
-/// Lists the steps of a change, and the orders that it got.
+/// Lists the lines below an unfolded change: its steps, and the commands that operators gave it.
 fn unfolded(model: &Model, change: &ChangeEntry) -> Vec<StyledText> {
     let mut lines = match &change.record {
         Some(record) if record.plan.steps.is_empty() => vec![styled(StyleRole::Dim, "no services in this change")],
@@ -106,7 +106,7 @@ fn unfolded(model: &Model, change: &ChangeEntry) -> Vec<StyledText> {
     lines
 }
 
-/// Shows an entry in full, which its row may have cut.
+/// Builds the pane with an entry's full text, which the table row may have truncated.
 fn pane<'a>(model: &'a Model, entry: &HistoryEntry<'_>) -> Pane<'a> {
     let when = entry.at().map(|at| ago_in_words(model, at)).unwrap_or_default();
     let note = dotted([(StyleRole::Dim, when), (StyleRole::Dim, entry.by())]);
@@ -121,7 +121,7 @@ fn pane<'a>(model: &'a Model, entry: &HistoryEntry<'_>) -> Pane<'a> {
     pane
 }
 
-/// Explains why a change shows no steps.
+/// Explains why a change's record, and so its list of steps, is unavailable.
 fn unread(entry: &ChangeEntry, model: &Model) -> String {
     let mut histories = model.clusters.iter().flat_map(|(_, cluster)| cluster.world.histories());
     match histories.find_map(|history| history.unreadable(entry)) {

@@ -1,4 +1,4 @@
-//! The image screen: the details and files of an image.
+//! The image screen, which shows an image's details from the registry and, on request, its files.
 
 mod view;
 
@@ -27,55 +27,51 @@ use crate::screens::{ActionOutcome, Closed, News, Resolution, Screen, local_if, 
 use crate::widgets::hint;
 use crate::wrap::{width, wrapped};
 
-/// The state of the image screen.
 #[derive(Clone, Debug)]
 pub struct ImageState {
     /// The cluster whose cached facts describe the image.
     pub cluster: ClusterId,
     pub image: ImageRef,
-    /// The base image that the pins name, for an image that does not name its base.
+    /// The base image according to the pins, used if the image does not declare its own base.
     pub base: Option<String>,
-    /// The contract that the pins set for the image.
+    /// The contract that the pins require the image to meet, if any.
     pub contract: Option<ContractLookup>,
     /// The file lists read so far, by the digest of the image's manifest.
     pub files: BTreeMap<Digest, ImageFilesState>,
-    /// The details of the image; rebuilt whenever something was learned.
+    /// The image's details as displayed. They are rebuilt whenever new data arrives.
     pub sections: Vec<Section>,
-    /// The first line shown.
+    /// The scroll position, as the index of the first visible line.
     pub top: usize,
 }
 
-/// The contract against which an image is checked.
+/// The result of loading the contract that an image is checked against.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum ContractLookup {
-    /// A usable contract.
     Loaded(Box<Contract>),
-    /// A contract that cannot be used.
+    /// The contract could not be found or loaded.
     Missing {
         /// The name by which the pins refer to the contract.
         name: String,
-        /// The reason why it cannot be used.
+        /// The error message from loading the contract.
         why: String,
-        /// The remedy, as a hint to the operator.
+        /// A hint that tells the operator how to fix the contract.
         hint: String,
     },
 }
 
-/// A row of the image screen.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum ImageDetailRow<'a> {
     /// An empty row between sections.
     Blank,
-    /// The title of a section.
+    /// The heading of a section.
     Title(&'a str),
     /// A line of a section, or one part of a wrapped line.
     Line {
-        /// The name of the line; empty on continuation rows.
+        /// The label at the start of the line. Empty on continuation rows.
         key: &'a str,
-        /// The width of the names in this section, in cells.
+        /// The width of this section's label column, in cells.
         keys: usize,
         text: String,
-        /// The tone of the text, which decides its style.
         tone: LineTone,
     },
 }
@@ -97,7 +93,7 @@ impl ImageState {
         }
     }
 
-    /// Rebuilds the sections.
+    /// Rebuilds the displayed sections from the current facts, including any error about the contract.
     pub fn tell(&mut self, model: &Model) {
         let mut sections = self.view(&model.clusters[self.cluster]).sections(model.now, model.offset);
         if let Some(ContractLookup::Missing { name, why, hint }) = &self.contract {
@@ -111,12 +107,13 @@ impl ImageState {
         self.sections = sections;
     }
 
-    /// Returns whether layers of the image are being read.
+    /// True while the image's layers are being read for the file list.
     pub(crate) fn is_reading(&self) -> bool {
         self.files.values().any(|files| matches!(files, ImageFilesState::Reading(_)))
     }
 
-    /// Returns the files listed below the sections: those of the platform's image that the sections describe.
+    /// Returns the files to list below the sections, for the platform that the sections describe. Empty until the files
+    /// are read.
     pub fn listed<'a>(&'a self, one: &'a ClusterState) -> &'a [FileEntry] {
         let shown = self.view(one).shown().ok();
         shown.and_then(|about| self.files.get(&about.manifest)).and_then(ImageFilesState::known).unwrap_or_default()
@@ -240,7 +237,8 @@ impl Screen for ImageState {
     }
 }
 
-/// Starts to read the files that are not read yet or failed to be; if there are none, scrolls to the list of files.
+/// Starts reading the image's files, retrying earlier failures. If all files are already read, scrolls to the file list
+/// instead.
 fn read(model: &mut Model, screen: &mut ImageState, cells: usize, effects: &mut Vec<Effect>) {
     let one = &model.clusters[screen.cluster];
     if screen.is_reading() {

@@ -1,4 +1,4 @@
-//! The view of an image: its sections, with its files below.
+//! Draws the image screen: the sections with details, and then the files.
 
 use pinnace_core::report::inspect::file;
 use pinnace_core::text::sanitize::clean;
@@ -15,7 +15,6 @@ use crate::widgets::pane::Title;
 use crate::widgets::styled_text::styled;
 use crate::wrap::{left_middle, middle};
 
-/// Draws the details of an image, with its files below.
 pub(super) fn view(frame: &mut Frame<'_>, model: &Model, screen: &ImageState) {
     let panes = Panes::without_pane(model.body());
     let (list, room) = (panes.table, panes.room() + 1);
@@ -53,7 +52,7 @@ pub(super) fn view(frame: &mut Frame<'_>, model: &Model, screen: &ImageState) {
     }
 }
 
-/// Returns the width of a line below the title of its section.
+/// Returns the width available to a section's lines, in cells.
 pub(super) fn cells(panes: &Panes) -> usize {
     panes.room().saturating_sub(1)
 }

@@ -1,4 +1,4 @@
-//! The lines of a log in the order of their times, in bounded memory, with those that are shown and those that match a
+//! Stores log lines in time order and in bounded memory, and tracks which lines pass the filter and which match the
 //! search.
 
 use std::collections::VecDeque;
@@ -10,45 +10,45 @@ use pinnace_core::time::Time;
 
 use crate::filter::TextFilter;
 
-/// The most lines that are kept; older ones are dropped.
+/// The maximum number of lines kept. The oldest lines are dropped first.
 const MOST_LINES: usize = 100_000;
 
-/// The most memory that the texts of all lines take, in bytes.
+/// The maximum total size of the lines' texts, in bytes.
 const MOST_BYTES: usize = 24 << 20;
 
-/// The number of a line: that of the oldest line rises as lines are dropped.
+/// A log line's number, which does not change when older lines are dropped.
 pub(crate) type LineNumber = u64;
 
-/// The lines of a log, and the two selections of them.
+/// The received log lines, with indexes of the lines that pass the filter and of those that match the search.
 #[derive(Clone, Debug, Default)]
 pub struct LogBuffer {
     lines: VecDeque<BufferedLine>,
     first: LineNumber,
     bytes: usize,
     filter: TextFilter,
-    /// The id of the only task whose lines are shown.
+    /// If set, only the lines of the task with this id are shown.
     only: Option<String>,
-    /// The numbers of the lines that are shown; `None` if all are.
+    /// The numbers of the lines that pass the text and task filters, or `None` if no filter is set.
     shown: Option<VecDeque<LineNumber>>,
     search: TextFilter,
     /// The numbers of the shown lines that match the search.
     matches: VecDeque<LineNumber>,
 }
 
-/// A line with its place in the order.
+/// A log line with its sort key.
 #[derive(Clone, Debug)]
 pub struct BufferedLine {
     pub entry: LogEntry,
-    /// The time that orders the line: its own, or that of the line that it stays behind.
+    /// The sort key: the line's own timestamp or, for a late or undated line, that of the preceding line.
     order: i64,
-    /// Set if the line arrived too late to be put in its place.
+    /// True if the line arrived too late to be sorted in by its timestamp.
     pub is_late: bool,
-    /// The message of a line of JSON, once it was on the screen.
+    /// The message field of a JSON line, extracted when the line is first displayed.
     message: OnceLock<Option<Box<StyledText>>>,
 }
 
 impl BufferedLine {
-    /// Returns the text to show.
+    /// Returns the text to display. For a JSON line, that is only the message unless `is_raw` is true.
     pub(crate) fn text(&self, is_raw: bool) -> &StyledText {
         let raw = &self.entry.text;
         if is_raw {
@@ -61,8 +61,8 @@ impl BufferedLine {
 }
 
 impl LogBuffer {
-    /// Adds lines at their times, and moves `marks`, numbers of lines, with their lines. Of new lines, one that is too
-    /// late stays at the end, marked.
+    /// Inserts lines in time order, and adjusts the line numbers in `marks` so that they still point to the same lines.
+    /// Unless `is_past` is true, a line that arrives too late is appended and flagged instead.
     pub(crate) fn add(&mut self, entries: Vec<LogEntry>, is_past: bool, marks: &mut [&mut LineNumber]) {
         let newest = self.lines.back().map_or(i64::MIN, |line| line.order);
         let mut before = newest;
@@ -83,7 +83,7 @@ impl LogBuffer {
         self.drop_oldest(marks);
     }
 
-    /// Merges sorted lines with those from `place` on.
+    /// Merges the sorted `added` lines into the existing lines from index `place` on.
     fn merge(&mut self, place: usize, added: Vec<BufferedLine>, marks: &mut [&mut LineNumber]) {
         let mut added = added.into_iter().peekable();
         let old = self.lines.split_off(place);
@@ -118,7 +118,7 @@ impl LogBuffer {
         }
     }
 
-    /// Selects the lines from an index on again.
+    /// Applies the filter and the search again to the lines from index `place` on.
     fn select_from(&mut self, place: usize) {
         let from = self.first + place as u64;
         for numbers in self.shown.iter_mut().chain([&mut self.matches]) {
@@ -128,7 +128,7 @@ impl LogBuffer {
             return;
         }
         for (number, line) in (from..).zip(self.lines.range(place..)) {
-            // The names in front of a line are read with it.
+            // The filter and the search also match the service and node names in front of a line.
             let parts = [line.entry.text.as_str(), &line.entry.task.member, &line.entry.task.node];
             if let Some(shown) = &mut self.shown {
                 if self.only.as_ref().is_some_and(|only| *only != line.entry.task.id) || !self.filter.passes(parts) {
@@ -142,7 +142,7 @@ impl LogBuffer {
         }
     }
 
-    /// Shows only the lines with this text.
+    /// Shows only the lines that match this filter text. An empty text shows all lines.
     pub(crate) fn set_filter(&mut self, text: &str) {
         self.filter = TextFilter::read(text);
         self.select_all();
@@ -166,24 +166,23 @@ impl LogBuffer {
         self.select_from(0);
     }
 
-    /// Removes all lines, except those of tasks that the engine no longer has: nobody can read them again.
+    /// Removes all lines except those of tasks that Docker no longer has, because those lines cannot be read again.
     pub(crate) fn keep_only(&mut self, is_gone: impl Fn(&str) -> bool) {
         self.lines.retain(|line| !line.entry.task.id.is_empty() && is_gone(&line.entry.task.id));
         self.bytes = self.lines.iter().map(|line| line.entry.text.bytes()).sum();
         self.select_all();
     }
 
-    /// Returns the number of all lines.
+    /// Returns the number of stored lines, ignoring the filters.
     pub fn len(&self) -> usize {
         self.lines.len()
     }
 
-    /// Returns whether no line was received.
     pub fn is_empty(&self) -> bool {
         self.lines.is_empty()
     }
 
-    /// Returns the number of shown lines.
+    /// Returns the number of lines that pass the text and task filters.
     pub(crate) fn count_shown(&self) -> usize {
         self.shown.as_ref().map_or(self.lines.len(), VecDeque::len)
     }
@@ -195,7 +194,8 @@ impl LogBuffer {
         }
     }
 
-    /// Returns the place of a line among the shown ones; that of the next one if it is not shown.
+    /// Returns a line's index among the lines that pass the filters. For a hidden line, returns the index of the next
+    /// shown line.
     pub(crate) fn place_shown(&self, number: LineNumber) -> usize {
         match &self.shown {
             Some(shown) => shown.partition_point(|shown| *shown < number),
@@ -207,12 +207,12 @@ impl LogBuffer {
         self.lines.get(usize::try_from(number.checked_sub(self.first)?).ok()?)
     }
 
-    /// Returns the shown lines, the oldest first.
+    /// Returns the lines that pass the filters, the oldest first.
     pub fn shown(&self) -> impl DoubleEndedIterator<Item = &BufferedLine> {
         (0..self.count_shown()).filter_map(|nth| self.line(self.nth_shown(nth)?))
     }
 
-    /// Returns the lines that match the search.
+    /// Returns the numbers of the shown lines that match the search, in ascending order.
     pub(crate) fn matches(&self) -> &VecDeque<LineNumber> {
         &self.matches
     }
@@ -225,7 +225,7 @@ impl LogBuffer {
         &self.search
     }
 
-    /// Returns the id of the only task that is shown.
+    /// Returns the id of the task that the log is limited to, or `None` if all tasks are shown.
     pub fn task(&self) -> Option<&str> {
         self.only.as_deref()
     }

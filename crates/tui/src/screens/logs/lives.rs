@@ -1,4 +1,4 @@
-//! The lives of a task: the tasks of one slot, one after another.
+//! Steps through the successive tasks of one slot, so that the log screen can show the task before a crash.
 
 use std::time::Duration;
 
@@ -8,10 +8,10 @@ use pinnace_core::world::World;
 
 use crate::screens::logs::LogsState;
 
-/// The time after which a running task has surely written what it writes at its start.
+/// After running for this long, a task is assumed to have written its startup output.
 const SETTLED: Duration = Duration::from_secs(60);
 
-/// Returns the task whose lines are shown alone, if the engine still has it.
+/// Returns the task that the log is limited to, if Docker still has that task.
 pub(crate) fn shown_task<'a>(world: &'a World, logs: &LogsState) -> Option<&'a Task> {
     let id = logs.lines.task()?;
     all(world, logs).find(|task| task.id == id)
@@ -21,7 +21,7 @@ fn all<'a>(world: &'a World, logs: &LogsState) -> impl Iterator<Item = &'a Task>
     logs.subject.services.iter().flat_map(|service| world.tasks(service))
 }
 
-/// Marks the labels of the tasks that ended. One that the engine removes later stays marked.
+/// Marks the labels of ended tasks. A label stays marked after Docker removes the task.
 pub(crate) fn mark_ended(world: &World, logs: &mut LogsState) {
     for task in logs.subject.services.iter().flat_map(|service| world.tasks(service)) {
         if task.state.is_over()
@@ -38,8 +38,8 @@ fn slot<'a>(world: &'a World, of: &'a Task) -> impl Iterator<Item = &'a Task> {
     world.tasks(&of.service).iter().filter(move |task| service.is_some_and(|service| share_slot(service, task, of)))
 }
 
-/// Returns the task whose log says more than that of the chosen one: a task that took over from a failed one a moment ago has
-/// written next to nothing, and the cause stands in the log of the failed one.
+/// Returns the task whose log best explains the `chosen` task. If `chosen` has only just replaced a failed task,
+/// returns the failed task, whose log has the cause. Otherwise returns `chosen`.
 pub(crate) fn telling<'a>(world: &'a World, chosen: &'a Task, now: Time) -> &'a Task {
     let has_run = chosen.state == TaskState::Running && chosen.since.is_some_and(|since| now.since(since) >= SETTLED);
     if chosen.state.is_over() || has_run {
@@ -49,13 +49,14 @@ pub(crate) fn telling<'a>(world: &'a World, chosen: &'a Task, now: Time) -> &'a 
     before.max_by_key(|task| task.created).filter(|task| task.failed()).unwrap_or(chosen)
 }
 
-/// Returns the task that failed last, else the one that ended last.
+/// Returns the task that failed last or, if none failed, the task that ended last.
 pub(crate) fn last_ended<'a>(world: &'a World, logs: &LogsState) -> Option<&'a Task> {
     let ended = all(world, logs).filter(|task| task.state.is_over());
     ended.max_by_key(|task| (task.failed(), task.since))
 }
 
-/// Returns the id of the task before the shown one; among all tasks, of the one that failed last, else of the one that ended last.
+/// Returns the id of the task before the shown task in its slot. If all tasks are shown, returns the task that failed
+/// last, or else ended last.
 pub(crate) fn earlier(world: &World, logs: &LogsState) -> Option<String> {
     if logs.lines.task().is_none() {
         return last_ended(world, logs).map(|task| task.id.clone());
@@ -63,7 +64,7 @@ pub(crate) fn earlier(world: &World, logs: &LogsState) -> Option<String> {
     neighbour(world, logs, |at| at.checked_sub(1))
 }
 
-/// Returns the id of the task after the shown one; `None` if it is the newest of its slot.
+/// Returns the id of the task after the shown task, or `None` if the shown task is the newest in its slot.
 pub(crate) fn later(world: &World, logs: &LogsState) -> Option<String> {
     neighbour(world, logs, |at| at.checked_add(1))
 }
@@ -74,8 +75,8 @@ fn neighbour(world: &World, logs: &LogsState, step: impl FnOnce(usize) -> Option
     lives.get(step(at)?).cloned()
 }
 
-/// Returns the ids of the tasks in the slot of the shown one, oldest first. The engine removes the oldest ones, whose lines
-/// stay here.
+/// Returns the ids of all tasks in the shown task's slot, oldest first. Tasks that Docker has removed are included if
+/// they wrote lines.
 fn lives(world: &World, logs: &LogsState) -> Vec<String> {
     let label = |id: &str| logs.tasks.get(id).and_then(|label| label.text.split('@').next());
     let mut known: Vec<&Task> = shown_task(world, logs).into_iter().flat_map(|shown| slot(world, shown)).collect();

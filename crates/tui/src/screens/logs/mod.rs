@@ -1,4 +1,7 @@
-//! The screen of logs: the lines of a service, of a group or of one task.
+//! The log screen, which follows the logs of a service, a group or a single task.
+//!
+//! Start reading at [`LogsState`]. `buffer.rs` stores, filters and searches the lines, `scroll.rs` maps lines to screen
+//! rows, `lives.rs` steps through the successive tasks of a slot, and `view.rs` draws the screen.
 
 mod buffer;
 mod lives;
@@ -34,68 +37,71 @@ use crate::prompts::FooterInputPurpose;
 use crate::screens::{ActionOutcome, Click, Closed, LogSubject, News, Resolution, Screen, commands, resolve_common};
 use crate::wrap::width;
 
-/// The number of cells that one key scrolls sideways, and the most.
+/// The number of cells that one key press scrolls sideways.
 const SIDEWAYS: usize = 20;
 
 const WIDEST: usize = 8000;
 
-/// How long the answer counts that another task ended last. Later, the operator reads.
+/// How long the screen may still switch to a task that turns out to have ended later. After this time, the operator is
+/// already reading.
 const ASKED: Duration = Duration::from_secs(3);
 
-/// The log of some services, as far as it was received.
+/// The state of the log screen, including the lines received so far.
 #[derive(Clone, Debug)]
 pub struct LogsState {
     pub cluster: ClusterId,
-    /// The number of this reading: reports of an earlier one are dropped.
+    /// Identifies the current log request. Messages from earlier requests are dropped.
     pub log: u64,
     pub subject: LogSubject,
     pub lines: LogBuffer,
-    /// The first row shown; `None` follows the end of the log.
+    /// The first visible row, or `None` to follow the end of the log.
     pub top: Option<LogPosition>,
-    /// Set if long lines continue on the next row.
+    /// True if long lines continue on the next row.
     pub is_wrapped: bool,
-    /// Set if lines of JSON are shown as they were written.
+    /// True if JSON lines are shown in full, rather than only their message.
     pub is_raw: bool,
-    /// The number of cells that are scrolled out at the left.
+    /// The horizontal scroll position, in cells.
     pub column: usize,
-    /// The first row shown before the text of the search was typed, which searches from there.
+    /// The scroll position before the operator began typing a search. The search starts from there.
     pub searched_from: Option<LogPosition>,
-    /// The match that the search moved to last.
+    /// The line of the current search match.
     pub current: Option<LineNumber>,
-    /// The start of the log that the operator set, and its text.
+    /// The start time that the operator set for the log, both parsed and as typed.
     pub since: Option<(Time, String)>,
-    /// The missing parts, as the reader reports them.
+    /// The sources whose lines are missing, as reported by the log reader.
     pub gaps: Vec<LogGap>,
-    /// The services whose log driver the engine cannot read.
+    /// The services whose log driver Docker cannot read from.
     pub unreadable: Vec<LogGap>,
-    /// Set once all lines that existed at the beginning were received.
+    /// True once all lines that existed when the log was opened have arrived.
     pub is_complete: bool,
-    /// The reason why no more lines come; `None` while the log is open.
+    /// The reason why the log stream ended, or `None` while the stream is open.
     pub ended: Option<String>,
-    /// The time at which the task that ended last was chosen, while the swarm may still answer that another one ended after it.
+    /// When the operator asked for the last ended task. Set only while fresh data may still show that another task
+    /// ended later.
     pub last_chosen: Option<Time>,
-    /// The tasks that wrote lines, in the order in which they appeared.
+    /// The label of each task that has written a line, by task id.
     pub tasks: BTreeMap<String, TaskLabel>,
 }
 
-/// The label of a task beside its lines.
+/// The label that identifies a task next to its log lines.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct TaskLabel {
-    /// The name: slot and node, and the member in the log of a group.
+    /// The task's slot and node, such as `1@mgr-2`. In a group's log, the service's name comes first.
     pub text: String,
-    /// The number that gives the task its colour.
+    /// The order in which the task first appeared, which selects the label's colour.
     pub nth: usize,
-    /// Set once the task is known to have ended. Its successor has the same slot, and often the same node.
+    /// True once the task is known to have ended. Its successor has the same slot and often the same node, so the label
+    /// needs this distinction.
     pub has_ended: bool,
 }
 
 impl TaskLabel {
-    /// Returns the text beside the lines: `1@mgr-2`, or `1@mgr-2 ended`.
+    /// Formats the label, such as `1@mgr-2` or `1@mgr-2 ended`.
     pub(crate) fn describe(&self) -> String {
         if self.has_ended { format!("{} ended", self.text) } else { self.text.clone() }
     }
 
-    /// Returns it for a screen of this width. On a narrow one, a slot says enough.
+    /// Formats the label for a screen that is `room` cells wide. A narrow screen shows only the slot.
     pub(crate) fn describe_in(&self, room: usize) -> String {
         match self.text.split_once('@') {
             Some((slot, _)) if room < 100 && slot.ends_with(|c: char| c.is_ascii_digit()) => {
@@ -110,7 +116,7 @@ impl TaskLabel {
 }
 
 impl LogsState {
-    /// Adds the label of a task that wrote a line.
+    /// Creates a label for a task that wrote a line, unless the task already has one.
     pub(crate) fn add_task(&mut self, task: &LoggedTask) {
         if self.tasks.contains_key(&task.id) {
             return;
@@ -121,7 +127,7 @@ impl LogsState {
         self.tasks.insert(task.id.clone(), TaskLabel { text, nth, has_ended: false });
     }
 
-    /// Returns the width of the column with the names of the tasks; zero for a single task, which the title names.
+    /// Returns the width of the task label column, or zero if only one task is shown.
     pub(crate) fn label_cells(&self, room: usize) -> usize {
         if self.lines.task().is_some() {
             return 0;
@@ -130,25 +136,25 @@ impl LogsState {
         widest.min(if room < 100 { 16 } else { 30 }) + 1
     }
 
-    /// Returns the width of the column with the times: with their dates if the oldest shown line is not from today.
+    /// Returns the width of the time column, which includes the date if the oldest shown line is not from today.
     pub(crate) fn time_cells(&self, now: Time, offset: i32) -> usize {
         let oldest = self.lines.shown().find_map(|line| line.entry.at);
         if oldest.is_some_and(|at| at.date(offset) != now.date(offset)) { 15 } else { 9 }
     }
 
-    /// Returns the place for the lines on a screen of this size, with times as wide as `time_cells`.
+    /// Returns the space left for log text in an area of `rows` by `room` cells, after the time and task columns.
     pub(crate) fn page(&self, rows: usize, room: usize, time_cells: usize) -> LogPage {
-        // A blank, the time, the task, and the mark of the error stream.
+        // Subtract a space, the time, the task label, and the mark for stderr.
         let cells = room.saturating_sub(1 + time_cells + self.label_cells(room) + 2);
         LogPage { rows, cells, is_wrapped: self.is_wrapped, is_raw: self.is_raw }
     }
 
-    /// Returns whether there is anything to say in a line of its own: missing parts, or the end of the log.
+    /// True if the screen needs a line above the log to report missing parts or the end of the stream.
     pub(crate) fn has_notes(&self) -> bool {
         !self.gaps.is_empty() || !self.unreadable.is_empty() || self.ended.is_some()
     }
 
-    /// Opens the logs of some services, and follows them; with a task, only its lines are shown.
+    /// Opens and follows the logs of some services. If `task` is set, only one task's lines are shown.
     pub(crate) fn open(
         model: &mut Model,
         cluster: ClusterId,
@@ -315,7 +321,7 @@ impl Screen for LogsState {
             FooterInputPurpose::LogSearch => {
                 self.lines.set_search(text);
                 self.top = self.searched_from;
-                // The newest match that is not below the screen, else the first one below it.
+                // Select the newest match on or above the screen, or else the first match below the screen.
                 let last = page.rows(&self.lines, self.top).last().and_then(|(nth, _)| self.lines.nth_shown(*nth));
                 let matches = self.lines.matches();
                 let above = matches.partition_point(|number| Some(*number) <= last);
@@ -338,7 +344,7 @@ impl Screen for LogsState {
         if what != FooterInputPurpose::LogSince {
             return Ok(());
         }
-        // The log is read again. Lines of tasks that were removed stay: the engine no longer has them.
+        // Read the log again, but keep the lines of removed tasks, which Docker no longer has.
         self.since = if text.trim().is_empty() {
             None
         } else {
@@ -354,7 +360,7 @@ impl Screen for LogsState {
     }
 
     fn click(&mut self, _: &mut Model, _: u16, _: u16) -> Option<Click> {
-        // The line under the mouse stays there.
+        // A click pauses the log, so that the line under the mouse stays in place.
         self.top.is_none().then_some(Click::Press(Action::Follow))
     }
 
@@ -364,7 +370,7 @@ impl Screen for LogsState {
     }
 }
 
-/// Returns the services whose log driver the engine cannot read.
+/// Returns the services whose log driver Docker cannot read from.
 fn unreadable(world: &World, subject: &LogSubject) -> Vec<LogGap> {
     let services = subject.services.iter().filter_map(|id| world.services.get(id));
     let gap = |service: &Service| {
@@ -374,7 +380,7 @@ fn unreadable(world: &World, subject: &LogSubject) -> Vec<LogGap> {
     services.filter_map(gap).collect()
 }
 
-/// Reads the log from its beginning.
+/// Starts a new log request, and resets the scroll position.
 fn read(model: &mut Model, logs: &mut LogsState, effects: &mut Vec<Effect>) {
     model.logs_read += 1;
     let log = model.logs_read;
@@ -384,7 +390,7 @@ fn read(model: &mut Model, logs: &mut LogsState, effects: &mut Vec<Effect>) {
     effects.push(Effect::FollowLogs { cluster, log, services, since: logs.since.as_ref().map(|(at, _)| *at) });
 }
 
-/// Takes a report of the reader in.
+/// Applies a message from the log reader: new lines, missing parts, or the end of the backlog.
 pub(crate) fn take(model: &Model, logs: &mut LogsState, news: LogNews) {
     let known = logs.tasks.len();
     match news {
@@ -405,20 +411,20 @@ pub(crate) fn take(model: &Model, logs: &mut LogsState, news: LogNews) {
     }
 }
 
-/// Returns the place for the lines.
+/// Returns the space for log text at the current terminal size.
 fn page(model: &Model, logs: &LogsState) -> LogPage {
     let area = lines_area(model, logs);
     logs.page(area.height.into(), usize::from(area.width).saturating_sub(1), logs.time_cells(model.now, model.offset))
 }
 
-/// Returns the area of the lines, below the task that is shown alone and the note on what is missing.
+/// Returns the screen area for the log lines, below the optional lines about the selected task and about missing parts.
 fn lines_area(model: &Model, logs: &LogsState) -> Rect {
     let mut area = Panes::without_pane(model.body()).table;
     let _ = area.take_top(u16::from(logs.lines.task().is_some()) + u16::from(logs.has_notes()));
     area
 }
 
-/// Checks whether an action is possible on a log.
+/// Checks that a log action is possible, such as that there is a search match to move to.
 fn check(model: &Model, logs: &LogsState, action: Action) -> Result<(), Unavailable> {
     let world = &model.clusters[logs.cluster].world;
     let (is_possible, reason) = match action {
@@ -434,7 +440,7 @@ fn check(model: &Model, logs: &LogsState, action: Action) -> Result<(), Unavaila
     if is_possible { Ok(()) } else { Err(reason) }
 }
 
-/// Copies the texts of the lines on the screen.
+/// Copies the text of the visible lines to the clipboard.
 fn copy_page(model: &mut Model, logs: &LogsState, page: LogPage, effects: &mut Vec<Effect>) {
     let mut rows: Vec<usize> = page.rows(&logs.lines, logs.top).into_iter().map(|(nth, _)| nth).collect();
     rows.dedup();
@@ -443,7 +449,7 @@ fn copy_page(model: &mut Model, logs: &LogsState, page: LogPage, effects: &mut V
     copy(model, &text, effects);
 }
 
-/// Moves to the next or the previous match.
+/// Moves to the next or previous search match, wrapping around at the ends.
 fn move_to_match(model: &mut Model, logs: &mut LogsState, page: LogPage, action: Action) {
     let matches = logs.lines.matches();
     let from = logs.current.unwrap_or_default();
@@ -462,12 +468,12 @@ fn move_to_match(model: &mut Model, logs: &mut LogsState, page: LogPage, action:
     }
 }
 
-/// Shows the earlier or the later task of a slot, from its end.
+/// Switches to the previous or next task of the same slot, and scrolls to the end of its log.
 fn show_task(model: &Model, logs: &mut LogsState, action: Action, effects: &mut Vec<Effect>) {
     let now = model.now;
     let world = &model.clusters[logs.cluster].world;
     if action == Action::EarlierTask && logs.lines.task().is_none() {
-        // Its last lines are here before the swarm is asked again how its tasks are.
+        // A task's last lines can arrive before the swarm reports that the task ended, so refresh the tasks.
         logs.last_chosen = Some(now);
         effects.push(Effect::Refresh { cluster: logs.cluster });
     }
@@ -476,8 +482,8 @@ fn show_task(model: &Model, logs: &mut LogsState, action: Action, effects: &mut 
     (logs.top, logs.current) = (None, None);
 }
 
-/// Marks the tasks that ended, and moves from the one that was chosen as the last of them to one that ended after it, once the
-/// swarm says so.
+/// Updates the labels of ended tasks. If the operator has just asked for the last ended task, and fresh data shows a
+/// later one, switches to that task.
 pub(crate) fn follow_ended_tasks(model: &Model, logs: &mut LogsState) {
     let world = &model.clusters[logs.cluster].world;
     lives::mark_ended(world, logs);
@@ -494,7 +500,7 @@ pub(crate) fn follow_ended_tasks(model: &Model, logs: &mut LogsState) {
     }
 }
 
-/// Saves the shown lines.
+/// Saves the lines that pass the filter to a file, named after the log and the current time.
 fn save(model: &mut Model, logs: &LogsState, effects: &mut Vec<Effect>) {
     let (now, offset) = (model.now, model.offset);
     let count = logs.lines.count_shown();

@@ -1,4 +1,4 @@
-//! The rows of a log: which part of which line each row of the screen shows.
+//! Maps log lines to screen rows, for scrolling and wrapping.
 
 use std::ops::Range;
 
@@ -6,29 +6,28 @@ use unicode_width::UnicodeWidthChar as _;
 
 use crate::screens::logs::buffer::{LineNumber, LogBuffer};
 
-/// The first row on the screen: a line, and its row if it is wrapped.
+/// A scroll position in a log: a line, and a row within that line if the line is wrapped.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct LogPosition {
     pub line: LineNumber,
     pub row: usize,
 }
 
-/// The place for the text of the lines.
+/// The size of the area for log text, and the options that affect how lines fill it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct LogPage {
-    /// The number of rows.
     pub(crate) rows: usize,
     /// The width of the text, in cells.
     pub(crate) cells: usize,
-    /// Set if long lines continue on the next row.
+    /// True if long lines continue on the next row.
     pub(crate) is_wrapped: bool,
     pub(crate) is_raw: bool,
 }
 
-/// A row: the place of its line among those shown, and the part of the text.
+/// One screen row: the index of its line among the shown lines, and the byte range of the line's text.
 pub(crate) type LogRow = (usize, Range<usize>);
 
-/// Returns the parts of a text that fit into rows of `cells` cells.
+/// Splits a text into byte ranges that are each at most `cells` cells wide.
 pub(crate) fn split(text: &str, cells: usize) -> Vec<Range<usize>> {
     let cells = cells.max(2);
     if text.len() <= cells {
@@ -48,14 +47,14 @@ pub(crate) fn split(text: &str, cells: usize) -> Vec<Range<usize>> {
 }
 
 impl LogPage {
-    /// Returns the parts of the nth shown line, one for each row.
+    /// Splits the `nth` shown line into one byte range per screen row.
     fn parts(self, lines: &LogBuffer, nth: usize) -> Vec<Range<usize>> {
         let line = lines.nth_shown(nth).and_then(|number| lines.line(number));
         let text = line.map_or("", |line| line.text(self.is_raw).as_str());
         split(text, if self.is_wrapped { self.cells } else { usize::MAX })
     }
 
-    /// Returns the first row of the last page.
+    /// Returns where the last page starts, as a line index and a row within that line.
     fn last(self, lines: &LogBuffer) -> (usize, usize) {
         let (mut nth, mut left) = (lines.count_shown(), self.rows);
         while nth > 0 && left > 0 {
@@ -69,7 +68,7 @@ impl LogPage {
         (nth, 0)
     }
 
-    /// Returns the first row of a page: the last one if there is no position.
+    /// Converts a scroll position into a line index and a row within that line. `None` means the last page.
     fn first(self, lines: &LogBuffer, top: Option<LogPosition>) -> (usize, usize) {
         let last = self.last(lines);
         let Some(top) = top else { return last };
@@ -78,7 +77,7 @@ impl LogPage {
         (nth, row).min(last)
     }
 
-    /// Returns the rows to show.
+    /// Returns the rows that are visible at the scroll position `top`.
     pub(crate) fn rows(self, lines: &LogBuffer, top: Option<LogPosition>) -> Vec<LogRow> {
         let (first, skipped) = self.first(lines, top);
         let all = (first..lines.count_shown()).flat_map(|nth| {
@@ -88,7 +87,8 @@ impl LogPage {
         all.skip(skipped).take(self.rows).collect()
     }
 
-    /// Returns the position some rows below or above; `None` at the end, which follows new lines.
+    /// Scrolls down by `by` rows, or up if `by` is negative. Returns `None` on reaching the end, so that the screen
+    /// follows new lines.
     pub(crate) fn moved(self, lines: &LogBuffer, top: Option<LogPosition>, by: isize) -> Option<LogPosition> {
         let (mut nth, mut row) = self.first(lines, top);
         let last = self.last(lines);
@@ -111,13 +111,14 @@ impl LogPage {
         Some(LogPosition { line: lines.nth_shown(nth)?, row })
     }
 
-    /// Returns the position that keeps what is on the screen; `None` without lines.
+    /// Returns a fixed scroll position that keeps the visible rows in place, or `None` if there are no lines.
     pub(crate) fn held(self, lines: &LogBuffer, top: Option<LogPosition>) -> Option<LogPosition> {
         let (nth, row) = self.first(lines, top);
         Some(LogPosition { line: lines.nth_shown(nth)?, row })
     }
 
-    /// Returns the position that has a line in view, in its upper third unless it is on the screen already.
+    /// Returns a scroll position at which `line` is visible. A line that was off the screen is placed a third of the
+    /// way down.
     pub(crate) fn revealed(self, lines: &LogBuffer, top: Option<LogPosition>, line: LineNumber) -> Option<LogPosition> {
         let nth = lines.place_shown(line);
         if self.rows(lines, top).iter().any(|(shown, _)| *shown == nth) {

@@ -1,4 +1,4 @@
-//! The view of logs: what is shown, what is missing, and the lines.
+//! Draws the log screen: the status in the title, notes on missing lines, and the lines themselves.
 
 use std::ops::Range;
 
@@ -24,14 +24,13 @@ use crate::widgets::pane::Title;
 use crate::widgets::styled_text::{dotted, styled};
 use crate::wrap::{front, middle};
 
-/// The most bytes of one cell: a character with its accents.
+/// The maximum number of bytes assumed for one terminal cell, which holds a character and its accents.
 const CELL_BYTES: usize = 20;
 
-/// The colours of the tasks' names.
+/// The colours that are assigned to task labels in turn.
 const TASKS: [StyleRole; 5] =
     [StyleRole::TintBlue, StyleRole::TintGreen, StyleRole::TintViolet, StyleRole::TintCyan, StyleRole::TintAmber];
 
-/// Draws the screen of logs.
 pub(super) fn view(frame: &mut Frame<'_>, model: &Model, screen: &LogsState) {
     let (panes, list) = (Panes::without_pane(model.body()), lines_area(model, screen));
     let time_cells = screen.time_cells(model.now, model.offset);
@@ -72,7 +71,7 @@ struct LogView<'a> {
 }
 
 impl<'a> LogView<'a> {
-    /// Says whether the log follows, and how much of it is shown.
+    /// Builds the title's note: whether the log is following or paused, the line count, and the filter and search.
     fn note(&self, last: Option<&LogRow>) -> Vec<(StyleRole, String)> {
         let screen = self.screen;
         let world = &self.model.clusters[screen.cluster].world;
@@ -94,7 +93,7 @@ impl<'a> LogView<'a> {
         };
         let mut parts = styled(role, state);
 
-        // The other lines that were read are those of other tasks.
+        // If only the task filter hides lines, do not show a count such as "3 of 90".
         let is_whole = shown == all || (screen.lines.task().is_some() && screen.lines.filter().is_empty());
         let count = if is_whole { counted(shown, "line") } else { format!("{shown} of {}", counted(all, "line")) };
         let since = screen.since.as_ref().map(|(_, since)| format!(" since {since}")).unwrap_or_default();
@@ -110,13 +109,13 @@ impl<'a> LogView<'a> {
         parts
     }
 
-    /// Formats a time of day, with the date if wanted.
+    /// Formats a local time of day, preceded by the month and day if `has_date` is true.
     fn time(&self, at: Time, has_date: bool) -> String {
         let (date, clock) = (at.date(self.model.offset), at.clock(self.model.offset));
         if has_date { format!("{} {clock}", date.get(5..).unwrap_or_default()) } else { clock }
     }
 
-    /// Describes the task whose lines are shown alone, and how it ended.
+    /// Describes the state of the task that the log is limited to, including how the task ended.
     fn task(&self) -> Option<String> {
         let id = self.screen.lines.task()?;
         let world = &self.model.clusters[self.screen.cluster].world;
@@ -142,7 +141,7 @@ impl<'a> LogView<'a> {
         Some(format!("task {name}, {} at {since}: {error}", task.state.as_str()))
     }
 
-    /// Says what is missing.
+    /// Describes why the log stream ended, and which sources' lines are missing.
     fn notes(&self) -> String {
         let gaps = self.screen.gaps.iter().chain(&self.screen.unreadable);
         let gaps: Vec<String> = gaps.map(|gap| format!("{} ({})", clean(&gap.source), clean(&gap.reason))).collect();
@@ -155,7 +154,8 @@ impl<'a> LogView<'a> {
         text.join(" · ")
     }
 
-    /// Says why no line is shown.
+    /// Returns the placeholder text for an empty log. The text is empty while loading, or if a note already gives the
+    /// reason.
     fn why_empty(&self) -> String {
         let (screen, all) = (self.screen, self.screen.lines.len());
         let keymap = &self.model.config.keymap;
@@ -177,7 +177,7 @@ impl<'a> LogView<'a> {
         }
     }
 
-    /// Builds a row of a line; the first one has its time and task.
+    /// Builds one screen row of a log line. Only the line's first row shows the time and the task.
     fn row(&self, line: &BufferedLine, (_, part): &LogRow, is_first: bool) -> LineBuilder<'a> {
         let mut pen = LineBuilder::new(self.model.theme(), self.room);
         let cells = self.screen.label_cells(self.room);
@@ -204,25 +204,25 @@ impl<'a> LogView<'a> {
         }
         let styled = line.text(self.screen.is_raw);
         let text = styled.as_str();
-        // The row has its time already.
+        // Skip the line's own timestamp, because the row already shows the time.
         let time = if part.start == 0 && line.entry.at.is_some() { timestamp_length(text).min(part.end) } else { 0 };
         let start = if part.start == 0 { time + front(&text[time..], self.screen.column).len() } else { part.start };
-        // A line may have a megabyte, of which a row shows a few cells.
+        // A line may be a megabyte long, while a row shows only a few cells.
         let end = part.end.min(text.floor_char_boundary(start + (self.room + 1) * CELL_BYTES));
         self.text(&mut pen, styled, start..end);
         pen
     }
 
-    /// Returns the text to highlight; empty without one.
+    /// Returns the text to highlight: the search text, or else the filter text.
     fn searched(&self) -> &str {
         let lines = &self.screen.lines;
         if lines.search().is_empty() { lines.filter().wanted() } else { lines.search().wanted() }
     }
 
-    /// Appends a part of a text with its own colours, and with the matches of search and filter.
+    /// Appends part of a log line in the line's own colours, highlighting the matches of the search or filter.
     fn text(&self, pen: &mut LineBuilder<'_>, text: &StyledText, part: Range<usize>) {
         let searched = self.searched();
-        // A program that colours its lines knows best.
+        // Colour an error red only if the program did not colour the line itself.
         let is_red = text.styles().iter().all(|style| style.tint.is_none()) && is_error(text.as_str());
         let mut at = part.start;
         let before = text.as_str().floor_char_boundary(part.start.saturating_sub(searched.len()));

@@ -1,4 +1,5 @@
-//! The node screen: whether the machine of a node can be stopped, what depends on it, and its tasks.
+//! The node screen, which shows whether a node's machine can be stopped safely, what depends on the node, and the
+//! node's tasks.
 
 use std::collections::BTreeSet;
 
@@ -26,7 +27,7 @@ use crate::screens::{
 use crate::widgets::task_table::task_dialog;
 use crate::widgets::{node_page, node_summary};
 
-/// One node, and the cursor in its tasks.
+/// The node that the screen shows, and the cursor in its task list.
 #[derive(Clone, Debug)]
 pub struct NodeScreenState {
     pub watched: WatchedNode,
@@ -65,7 +66,7 @@ impl Screen for NodeScreenState {
     fn resolve(&self, model: &Model, selection: &Selection<'_>, action: Action) -> Resolution {
         let (cluster, nodes) = (self.watched.cluster, GroupKey::nodes());
         match action {
-            // The changes of all nodes share one history, with one way back.
+            // All nodes share one history of changes, and one rollback.
             Action::Rollback => commands::rollback(model, selection, (nodes, Scope::Group)),
             Action::History => Ok(commands::open_change(model, cluster, &nodes)
                 .unwrap_or_else(|| Intent::history(model.active, HistoryScope::Group(nodes)))),

@@ -26,7 +26,7 @@ use crate::widgets::line_builder::{LineBuilder, draw_lines, window};
 use crate::widgets::{hint, symbols};
 use crate::wrap::{width, wrapped};
 
-/// The width in cells of the part before the text: sign, line number, blanks.
+/// The width of the margin with the severity sign and the line number, in cells.
 const GUTTER: usize = 7;
 
 pub(super) fn area(model: &Model) -> Rect {
@@ -39,18 +39,18 @@ pub(super) fn view(frame: &mut Frame<'_>, model: &Model, screen: &PinsState, tex
     draw_lines(frame, area(model), 0, rows.iter().skip(top).map(|(_, line)| line));
 }
 
-/// Returns the line of the text that is in a row of its area.
+/// Returns the index of the text line that is drawn in a row of the editor, for mouse clicks.
 pub(super) fn line_at(model: &Model, screen: &PinsState, row: usize) -> Option<usize> {
     let all = EditorRenderer::new(model, screen, screen.text()?).rows();
     all.rows.get(all.top + row).map(|(line, _)| *line)
 }
 
-/// The rows of the text that may be in view, with the findings below their lines.
+/// The laid-out screen rows around the cursor, including the findings below each line.
 struct EditorRows {
-    /// The rows, each with the number of its line.
+    /// The screen rows, each with the index of the text line that it belongs to.
     rows: Vec<(usize, Line<'static>)>,
 
-    /// The first row shown.
+    /// The index into `rows` of the first visible row.
     top: usize,
 }
 
@@ -68,7 +68,7 @@ impl<'a> EditorRenderer<'a> {
         Self { model, screen, text, cluster: &model.clusters[screen.cluster], room }
     }
 
-    /// Lays out the lines that may be in view: a page before the cursor's line, and a page behind it.
+    /// Lays out only the lines that may be visible: up to a page before and a page after the cursor's line.
     fn rows(&self) -> EditorRows {
         let page = usize::from(area(self.model).height);
         let (at, _) = self.text.editor.cursor();
@@ -112,7 +112,7 @@ impl<'a> EditorRenderer<'a> {
         // Some text after the cursor stays visible, and `…` marks that text before it is left out.
         let mut skip = if before + 2 > cells { before + 2 + cells / 4 - cells } else { 0 };
         if cursor.is_some() && !selected.is_empty() {
-            // What the next key replaces is shown from its beginning.
+            // Show the selection from its beginning, because the next key replaces it.
             let start: usize = text.chars().take(selected.start).map(|c| c.width().unwrap_or(0)).sum();
             skip = skip.min(start.saturating_sub(cells / 4));
         }
@@ -144,8 +144,8 @@ impl<'a> EditorRenderer<'a> {
         pen.line()
     }
 
-    /// Adds the lines under a text line: its findings, and its pending look-up. The details show what has no room on a
-    /// page.
+    /// Adds the rows below a text line: its findings, and the state of its registry lookup. At most a page of findings
+    /// is added; the details dialog has the rest.
     fn below(&self, at: usize, page: usize, lines: &mut Vec<Line<'static>>) {
         for placed in self.text.under(at).iter().take(page) {
             self.finding(&placed.finding, placed.key.is_some(), lines);
@@ -202,7 +202,7 @@ impl<'a> EditorRenderer<'a> {
     }
 }
 
-/// Returns the style role of each character: comment, key or section, value.
+/// Highlights a line of TOML, by returning a style for each character: comment, key or section, or value.
 fn roles(line: &str) -> Vec<StyleRole> {
     let trimmed = line.trim_start();
     let count = line.chars().count();
@@ -217,7 +217,7 @@ fn roles(line: &str) -> Vec<StyleRole> {
     with_comment(line, roles.collect())
 }
 
-/// Marks the comment, which begins at the first `#` outside of quotes.
+/// Applies the comment style from the first `#` outside of quotes to the end of the line.
 fn with_comment(line: &str, mut roles: Vec<StyleRole>) -> Vec<StyleRole> {
     let mut quote = None;
     for (at, c) in line.chars().enumerate() {

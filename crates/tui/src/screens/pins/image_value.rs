@@ -1,4 +1,4 @@
-//! The image value in a line of the pins, complete or partly typed.
+//! Finds and edits the value of `image = "…"` in a line of the pins, even if the value is only partly typed.
 
 use std::ops::Range;
 
@@ -16,7 +16,7 @@ pub struct PinImageValue {
 }
 
 impl PinImageValue {
-    /// Finds the value at the cursor; `None` in a comment, in another key, or before the `=`.
+    /// Finds the `image` value at the cursor. Returns `None` in a comment, in another key, or before the `=`.
     pub fn find(line: &str, cursor: usize) -> Option<Self> {
         let line: Vec<char> = line.chars().collect();
         let blank = |at: usize| line.get(at).is_some_and(|c| c.is_whitespace());
@@ -35,8 +35,8 @@ impl PinImageValue {
         let start = skip(equals + 1);
         let quote = line.get(start).copied().filter(|c| matches!(c, '"' | '\''));
         let inner = start + usize::from(quote.is_some());
-        // An image has no blanks: without a closing quote the value ends at a
-        // blank; without any quote, at a comment too.
+        // An image has no spaces, so a value without a closing quote ends at a space. An unquoted value also ends at a
+        // comment.
         let is_end = |at: &usize| match quote {
             Some(quote) if line.iter().skip(inner).any(|c| *c == quote) => line[*at] == quote,
             Some(_) => line[*at].is_whitespace(),
@@ -59,7 +59,8 @@ impl PinImageValue {
         &self.text
     }
 
-    /// Returns the range of the tag and of a digest after it, in characters of the line; without a tag, the end of the value.
+    /// Returns the character range of the tag and any digest within the line. Without a tag, returns an empty range at
+    /// the end of the value.
     pub(crate) fn tag(&self) -> Range<usize> {
         let count = self.text.chars().count();
         let inner = self.outer.start + usize::from(self.outer.len() > count);
@@ -72,13 +73,13 @@ impl PinImageValue {
     }
 }
 
-/// Returns whether the text is the host of a registry, so that a `:` after it begins a port.
+/// True if the text is a registry's hostname, so that a following `:` starts a port rather than a tag.
 fn is_host(text: &str) -> bool {
     !text.contains('/') && (text.contains('.') || text.split(':').next() == Some("localhost"))
 }
 
-/// Finds the image value of the cursor's line, wherever the cursor is. A proposed pin is a comment: also returns the number of
-/// characters that make it one.
+/// Finds the image value anywhere on the cursor's line. The template's proposed pins are commented out, so this also
+/// returns the length of any comment prefix.
 pub(crate) fn on_cursor_line(text: &EditedPins) -> Option<(usize, PinImageValue)> {
     let line = text.editor.lines().get(text.editor.cursor().0)?.as_str();
     let plain = if line.trim_start().starts_with('#') { line.trim_start_matches(['#', ' ', '\t']) } else { line };
@@ -87,13 +88,13 @@ pub(crate) fn on_cursor_line(text: &EditedPins) -> Option<(usize, PinImageValue)
     Some((line.chars().count() - plain.chars().count(), value))
 }
 
-/// Selects the tag of the image in the cursor's line, which becomes a pin if it is a comment.
+/// Selects the tag of the image on the cursor's line, uncommenting the line if necessary.
 pub(crate) fn select_tag(text: &mut EditedPins) {
     let Some((comment, value)) = on_cursor_line(text) else { return };
     if comment > 0 {
         text.editor.replace_in_line(0..comment, "");
     }
-    // A proposal for many services names none of their images.
+    // A proposal that covers many services has a placeholder instead of an image.
     if value.text() == "…" {
         let line = text.editor.cursor().0;
         text.editor.replace_in_line(value.outer.clone(), "\"\"");
@@ -103,7 +104,8 @@ pub(crate) fn select_tag(text: &mut EditedPins) {
     }
 }
 
-/// Returns the key of the pin to which a line belongs; by its section's header if the line cannot be parsed yet.
+/// Returns the scope of the pin on a line. If the line cannot be parsed yet, the scope comes from the section header
+/// above.
 pub(super) fn key_of(text: &EditedPins, line: usize) -> Option<PinScope> {
     if let Some(key) = text.pin_at(line) {
         return Some(key.clone());
@@ -115,7 +117,7 @@ pub(super) fn key_of(text: &EditedPins, line: usize) -> Option<PinScope> {
     text.doc.headers.iter().find(|(_, at)| text.line_of(at.start) == header).map(|(key, _)| key.clone())
 }
 
-/// Puts an image into the cursor's line, which becomes a pin if it is a comment. The rest of the line stays.
+/// Replaces the image on the cursor's line, uncommenting the line if necessary. The rest of the line is kept.
 pub(super) fn insert(text: &mut EditedPins, image: &str) {
     let Some((comment, value)) = on_cursor_line(text) else { return };
     let line = text.editor.cursor().0;

@@ -1,4 +1,12 @@
-//! The pins screen of a group: one draft, shown as a table or as text.
+//! The pins screen, on which the operator edits which images a group should run.
+//!
+//! The screen has one draft, which it shows either as a table or as TOML text. Start reading at [`PinsState`]. The
+//! other files are:
+//!
+//! - `text.rs` holds the draft and checks it.
+//! - `editor_view.rs` draws the text, and `image_value.rs` finds and edits the image in a line.
+//! - `table/` is the table view.
+//! - `outdated.rs` is the refresh screen, which uses the same table for all groups.
 
 mod editor_view;
 mod image_value;
@@ -48,42 +56,38 @@ use crate::widgets::styled_text::dotted;
 use crate::widgets::table::Table;
 use crate::widgets::{frame, hint};
 
-/// The state of the pins screen.
 #[derive(Clone, Debug)]
 pub struct PinsState {
     pub cluster: ClusterId,
-    /// The group whose pins are edited.
     pub group: GroupKey,
     /// The name of the service for which the screen was opened; the cursor starts at its pin.
     pub service: Option<String>,
 
-    /// The draft saved on disk, once it was looked up.
+    /// The draft that was found on disk when the screen opened.
     pub draft: SavedDraft,
-    /// The input mode.
     pub mode: PinsMode,
     table: PinTable,
-    /// Set if what is known has changed since the rows were made.
+    /// True if new data has arrived since the table's rows were built.
     has_news: bool,
 }
 
-/// The draft on disk, as far as it is known.
+/// The result of looking for a saved draft of the pins on disk.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum SavedDraft {
-    /// A draft that is being looked up.
+    /// The lookup has not finished yet.
     Asked,
-    /// No draft.
     None,
     /// The text of the draft, and the time at which it was saved, if known.
     Text(String, Option<Time>),
 }
 
-/// The input mode of the pins screen.
+/// Whether the pins are shown as a table or as text, and what letter keys do.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum PinsMode {
     Table,
-    /// Text input: keys type into the text.
+    /// The text is shown, and keys type into it.
     Editing,
-    /// Command input: keys are commands.
+    /// The text is shown, and keys are commands.
     Reading,
 }
 
@@ -110,7 +114,8 @@ pub(crate) const ACTIONS: &[Action] = &[
 ];
 
 impl PinsState {
-    /// Opens the pins of a group, with the cursor on a service, by its name.
+    /// Opens the pins of a group, and requests the saved draft. The cursor starts on the pin of the service named
+    /// `service`.
     pub(crate) fn open(
         cluster: ClusterId,
         group: GroupKey,
@@ -130,7 +135,7 @@ impl PinsState {
         }
     }
 
-    /// Returns the edited text; `None` until the pins in force and the draft are known.
+    /// Returns the draft being edited, or `None` until the current pins and the saved draft are loaded.
     pub fn text(&self) -> Option<&EditedPins> {
         self.table.drafts.get(&self.group)
     }
@@ -139,7 +144,8 @@ impl PinsState {
         self.table.drafts.get_mut(&self.group)
     }
 
-    /// Puts a chosen image into the table's row, or into the line of the text.
+    /// Writes an image from the chooser into the draft: into the target's table row, or into the cursor's line of the
+    /// text.
     pub(crate) fn set_pin(&mut self, model: &Model, target: &PinTarget, image: &str) {
         if self.mode == PinsMode::Table {
             return self.table.set_pin(model, target, image);
@@ -150,7 +156,7 @@ impl PinsState {
         }
     }
 
-    /// Opens the chooser for the cursor's line. An image that is being typed goes with it.
+    /// Opens the image chooser for the cursor's line. A partly typed image becomes the chooser's input.
     fn choose_for_line(&self, text: &EditedPins, model: &Model) -> Resolution {
         let (_, value) = on_cursor_line(text).ok_or(Unavailable::NoImage)?;
         let key = key_of(text, text.editor.cursor().0).ok_or(Unavailable::NoImage)?;
@@ -169,7 +175,8 @@ impl PinsState {
         Ok(Intent::ChooseImage(ImageRequest { target, name, purpose }))
     }
 
-    /// Brings the rows up to date. At first, the cursor goes to the row of the service that the screen was opened for.
+    /// Brings the table's rows up to date. The first time, also moves the cursor to the service that the screen was
+    /// opened for.
     fn follow_rows(&mut self, model: &Model) {
         let ClusterState { world, facts, .. } = &model.clusters[self.cluster];
         if std::mem::take(&mut self.has_news) {
@@ -188,7 +195,8 @@ impl PinsState {
         }
     }
 
-    /// Opens the text once its data is complete. Later, follows changes of the pins in force; edited pins stay.
+    /// Creates the draft once the current pins are loaded. Afterwards, updates the draft when the current pins change,
+    /// keeping the operator's edits.
     fn follow_pins_in_force(&mut self, world: &World) {
         let Some(in_force) = world.knows_journal().then(|| world.pins(&self.group).ok()).flatten() else {
             return;
@@ -210,7 +218,7 @@ impl PinsState {
                 if text.follow(in_force) {
                     let fresh = EditedPins::open(in_force, &unedited(), &SavedDraft::None);
                     if is_edited {
-                        // A draft that is discarded gives way to the pins in force by then.
+                        // Discarding the draft must restore the pins that are current at that time.
                         text.start = fresh.start;
                     } else {
                         *text = fresh;
@@ -222,12 +230,13 @@ impl PinsState {
         }
     }
 
-    /// Returns the text while keys type into it.
+    /// Returns the draft only if keys currently type into it.
     fn typed_text(&self) -> Option<&EditedPins> {
         self.text().filter(|_| self.mode == PinsMode::Editing)
     }
 
-    /// Shows the table, or the text with the cursor on the pin that was selected.
+    /// Switches between the table and the text. In the text, the cursor moves to the pin that was selected in the
+    /// table.
     fn switch_view(&mut self, model: &Model) {
         self.mode = if self.mode == PinsMode::Table { PinsMode::Editing } else { PinsMode::Table };
         let Some(row) = self.table.row() else { return };
@@ -241,14 +250,14 @@ impl PinsState {
         }
     }
 
-    /// Checks the text if that waits for a pause: an action may need the result.
+    /// Checks the draft without waiting for a pause in typing, because an action may need the result.
     pub(crate) fn check_now(&mut self, model: &Model) {
         if let Some(text) = self.table.drafts.get_mut(&self.group) {
             text.check(&self.group, &model.clusters[self.cluster]);
         }
     }
 
-    /// Saves what was typed since the last pause.
+    /// Saves the draft to disk if it was edited since the last pause in typing.
     pub(crate) fn save_draft(&mut self, effects: &mut Vec<Effect>) {
         if self.text().is_some_and(|text| text.edited.is_some()) {
             flush(self, effects);
@@ -256,7 +265,7 @@ impl PinsState {
     }
 }
 
-/// The actions that are judged by the selection alone, also while the text is still being read.
+/// The actions that depend only on the selection, and so work before the pins are loaded.
 const WITHOUT_TEXT: [Action; 11] = [
     Action::ToPin,
     Action::AcceptDrift,
@@ -271,8 +280,8 @@ const WITHOUT_TEXT: [Action; 11] = [
     Action::CopyFix,
 ];
 
-/// The largest text of pins that can be typed or pasted, in bytes. The journal keeps it twice in one config of the swarm,
-/// which holds at most 1,023,999 bytes (observed on Docker Engine 20.10 and 28.5).
+/// The maximum size of the pin text, in bytes. The journal stores the text twice in one Docker config, which holds at
+/// most 1,023,999 bytes (observed on Docker Engine 20.10 and 28.5).
 const LARGEST: usize = 400_000;
 
 impl Screen for PinsState {
@@ -465,7 +474,7 @@ impl Screen for PinsState {
                 flush(self, effects);
             }
         }
-        // Below another screen, the text is parsed and checked when it is on top again.
+        // While another screen is on top, postpone parsing and checking the text.
         if !news.is_on_top {
             return;
         }
@@ -491,7 +500,7 @@ impl Screen for PinsState {
             let unread = world.pins(&self.group).err();
             return unread.map(|change| FactQuery::Record(change.to_owned())).into_iter().collect();
         };
-        // Nothing is looked up for the text during the pause after an edit.
+        // Look nothing up until typing has paused.
         let judged = text.judged.as_ref().filter(|_| text.edited.is_none());
         let mut wants = judged.and_then(|judged| judged.queries.clone()).unwrap_or_default();
         if self.mode == PinsMode::Table {
@@ -517,7 +526,8 @@ impl Screen for PinsState {
     }
 }
 
-/// Saves the draft, or deletes it if the text is unchanged; ends the pause, so that images are looked up.
+/// Saves the draft to disk, or deletes the saved draft if the text is unchanged. Also marks typing as paused, so that
+/// images are looked up.
 fn flush(screen: &mut PinsState, effects: &mut Vec<Effect>) {
     let Some(text) = screen.table.drafts.get_mut(&screen.group) else { return };
     text.edited = None;
@@ -532,7 +542,7 @@ fn flush(screen: &mut PinsState, effects: &mut Vec<Effect>) {
     }
 }
 
-/// Changes the text, if it takes typed input.
+/// Applies `change` to the editor and records the time of the edit. Does nothing unless the screen is in editing mode.
 fn edit(model: &Model, screen: &mut PinsState, change: impl FnOnce(&mut Editor)) {
     let Some(text) = screen.table.drafts.get_mut(&screen.group).filter(|_| screen.mode == PinsMode::Editing) else {
         return;
@@ -544,7 +554,7 @@ fn edit(model: &Model, screen: &mut PinsState, change: impl FnOnce(&mut Editor))
     }
 }
 
-/// Returns whether so many bytes can be added to the text; else says that it is full.
+/// True if `more` bytes still fit into the pin text. Otherwise shows a warning.
 fn has_room(model: &mut Model, screen: &PinsState, more: usize) -> bool {
     let Some(text) = screen.typed_text() else { return true };
     if text.editor.size() + more <= LARGEST {
@@ -555,10 +565,10 @@ fn has_room(model: &mut Model, screen: &PinsState, more: usize) -> bool {
     false
 }
 
-/// Inserts a pasted text, if the text takes input.
+/// Inserts pasted text into the draft, if the draft accepts input.
 ///
-/// A database spec from pgEdge's API is converted to a pin document. Other JSON is rejected: it is no pin
-/// document, and it may contain passwords, which a draft would store on disk.
+/// A database spec from pgEdge's API is converted to a pin document. Other JSON is rejected, because it is not a pin
+/// document and may contain passwords, which a draft would store on disk.
 fn paste(model: &mut Model, screen: &mut PinsState, pasted: &str) {
     if screen.mode == PinsMode::Table && !pinning::is_json(pasted) && !pasted.trim().contains('\n') {
         let hint = format!("press {} to edit a pin, then paste", model.key(KeyContext::Pins, Action::Edit));
@@ -572,7 +582,7 @@ fn paste(model: &mut Model, screen: &mut PinsState, pasted: &str) {
         return;
     }
     if !pinning::is_json(pasted) {
-        // Half of a document would be another one: all of it is inserted, or nothing.
+        // Insert all of the text or nothing, because half of a document would mean something else.
         if has_room(model, screen, pasted.len()) {
             edit(model, screen, |editor| editor.paste(pasted));
         }
@@ -623,7 +633,7 @@ fn next_trouble(screen: &mut PinsState, forward: bool) {
     }
 }
 
-/// Builds the text with the findings of the cursor's line, or with all findings if the line has none.
+/// Builds a dialog with the findings on the cursor's line, or with all findings if that line has none.
 fn details(model: &Model, screen: &PinsState) -> Option<TextDialog> {
     let text = screen.text()?;
     let line = text.editor.cursor().0;
@@ -643,7 +653,7 @@ fn details(model: &Model, screen: &PinsState) -> Option<TextDialog> {
     Some(TextDialog::new(title, lines))
 }
 
-/// Restores the pins in force, or the template; undo takes this back like an edit.
+/// Discards the edits, restoring the current pins or the template. The undo key can bring the edits back.
 fn revert(model: &mut Model, screen: &mut PinsState, effects: &mut Vec<Effect>) {
     let Some(text) = screen.table.drafts.get_mut(&screen.group) else { return };
     let cursor = text.editor.cursor();

@@ -1,4 +1,5 @@
-//! The refresh plan: the pin table for all services that have a newer build or version. A marked row has its update as its pin.
+//! The refresh screen, a pin table of all services that have a newer build or version. Marking a row pins the row's
+//! update in a draft.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -30,18 +31,18 @@ use crate::screens::{ActionOutcome, Click, Intent, News, Resolution, Screen, loc
 use crate::widgets::pane::Title;
 use crate::widgets::styled_text::dotted;
 
-/// The most task histories that are asked for at once.
+/// The maximum number of task histories that are requested at once.
 const HISTORIES: usize = 20;
 
 pub(crate) const ACTIONS: &[Action] =
     &[Action::Open, Action::Plan, Action::Edit, Action::Mark, Action::MarkAll, Action::Details];
 
-/// The rows that are marked without the operator. The marks follow the answers of the registries.
+/// Which updates the screen marks automatically. These marks change as the registries answer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum AutomaticMarks {
-    /// The updates that `pinnace refresh` would take.
+    /// The updates that `pinnace refresh` would apply.
     Unattended,
-    /// Also the fixes and rebuilds that the command leaves out, because their plans have a warning for somebody to read.
+    /// Also the fixes and rebuilds that `pinnace refresh` skips because their plans have a warning.
     All,
     None,
 }
@@ -50,17 +51,19 @@ enum AutomaticMarks {
 pub struct OutdatedState {
     table: PinTable,
     summary: String,
-    /// The queries for all services. Until the records among them are read, an offer may be one that was rolled back.
+    /// The open queries for all services. Until the change records among them are read, an offered image may be one
+    /// that was rolled back.
     wants: BTreeSet<FactQuery>,
-    /// The queries for the dates of commits and moved tags.
+    /// The queries for the build dates of commit tags, and of tags that have a new digest.
     dates: BTreeSet<FactQuery>,
-    /// The images of the automatic marks, and the queries whose answers may change that.
+    /// The image that each automatically marked service would be updated to.
     chosen: BTreeMap<ServiceId, String>,
     choice_queries: BTreeSet<FactQuery>,
     marks: AutomaticMarks,
-    /// The services whose rows the operator has set meanwhile.
+    /// The services that the operator has marked or unmarked by hand. Automatic marks leave these alone.
     own_marks: BTreeSet<ServiceId>,
-    /// Set once the operator has moved the cursor. Until then it is on the first row, which changes while answers come in.
+    /// True once the operator has moved the cursor. Until then, the cursor stays on the first row, which changes as
+    /// answers arrive.
     has_moved: bool,
     is_outdated: bool,
 }
@@ -142,7 +145,8 @@ impl OutdatedState {
         }
     }
 
-    /// Marks the rows that a refresh would update. One that it no longer would loses its mark, unless the operator has set that.
+    /// Marks the rows that a refresh would update, and unmarks the others. Rows that the operator set by hand are left
+    /// alone.
     fn mark_choice(&mut self, model: &Model) {
         for row in self.table.rows.clone() {
             let Some(service) = row.services.first().filter(|service| !self.own_marks.contains(*service)) else {
@@ -168,7 +172,7 @@ impl OutdatedState {
         self.marks == AutomaticMarks::All && !self.table.rows.iter().any(is_open)
     }
 
-    /// Marks all fixes and rebuilds. The second time, removes all marks.
+    /// Marks all fixes and rebuilds or, if they are already marked, removes all marks.
     fn toggle_choice(&mut self, model: &Model) {
         if self.has_marked_all() {
             self.marks = AutomaticMarks::None;
@@ -180,7 +184,7 @@ impl OutdatedState {
         }
     }
 
-    /// Plans the marked rows, or without any the one under the cursor.
+    /// Plans the updates of the marked rows, or of the row under the cursor if none is marked.
     fn plan(&self, model: &Model) -> Intent {
         let mut table = self.table.clone();
         if let Some(row) = self.table.row().filter(|_| self.marked().next().is_none()) {
@@ -195,7 +199,8 @@ impl OutdatedState {
     }
 }
 
-/// Returns the name of a service; that of a database's instance is its db node, as in the list of services.
+/// Returns the label of a service's row. A database instance is labelled with its database and node, as in the service
+/// list.
 fn name(world: &World, service: &Service) -> String {
     if is_postgres(service) {
         format!("{} {}", GroupKey::of(service).name, member_of(service))
@@ -238,7 +243,7 @@ impl Screen for OutdatedState {
             Action::Open | Action::Plan if self.marks != AutomaticMarks::None && !self.choice_queries.is_empty() => {
                 Err(Unavailable::Reading)
             }
-            // `u enter a` must not take an update that the command would leave out.
+            // The key sequence `u enter a` must not apply an update that `pinnace refresh` would skip.
             Action::Open | Action::Plan if has_update && !has_marks && !self.has_moved => {
                 let key = model.key(KeyContext::Outdated, Action::Mark);
                 Err(nothing(&format!("a refresh would update nothing; press `{key}` to include this row")))
@@ -313,7 +318,7 @@ impl Screen for OutdatedState {
         if std::mem::take(&mut self.is_outdated) || news.knowledge {
             self.look(model);
         }
-        // Only what is marked is checked: each look at an image costs pulls.
+        // Check only the marked groups, because registries count image lookups as pulls.
         let groups: BTreeSet<GroupKey> = self.marked().map(|row| row.group.clone()).collect();
         for (group, text) in &mut self.table.drafts {
             if groups.contains(group) {

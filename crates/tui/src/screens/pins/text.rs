@@ -1,7 +1,8 @@
-//! The edited text of the pins, and its check.
+//! The draft of a group's pins, and its checks. Start reading at [`EditedPins`].
 //!
-//! A short text is checked at each key. A long one, which can pin thousands of services, is checked when the typing pauses, and
-//! before any other action. Until then, the lines that changed have no findings, and the screen says so.
+//! A short text is checked on every key press. A long text, which can pin thousands of services, is checked when typing
+//! pauses and before any other action. Until then, the changed lines have no findings, and the title shows
+//! `not checked yet`.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
@@ -22,16 +23,16 @@ use crate::model::clusters::ClusterState;
 use crate::screens::pins::SavedDraft;
 use crate::widgets::editor::Editor;
 
-/// The number of lines from which on a text is long.
+/// A text with more lines than this is checked only when typing pauses.
 const LONG: usize = 300;
 
-/// A text as it was parsed.
+/// A snapshot of the pin text at the last parse, with the positions of its lines and pins.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct ParsedText {
     text: String,
-    /// The byte at which each line starts.
+    /// The byte offset at which each line starts.
     starts: Vec<usize>,
-    /// The pins, each with the byte at which it starts, in the order of the text.
+    /// The byte offset and the scope of each pin, in text order.
     pins: Vec<(usize, PinScope)>,
 }
 
@@ -41,27 +42,28 @@ impl ParsedText {
     }
 }
 
-/// What the pins screen shows beside the text, derived from the parsed text and what is known of swarm and images.
+/// The results of checking the pin text against the swarm and the registries, other than the findings on its lines.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct PinsPreview {
-    /// The id of the first service that each pin covers: each typed key asks for it, and a stack can have a thousand.
+    /// The first service that each pin covers. This is cached because every key press needs it, and a stack can have a
+    /// thousand services.
     pub first_covered: BTreeMap<PinScope, ServiceId>,
-    /// The findings about the images that run now.
+    /// The findings about the images that the services currently run.
     pub running: Vec<Finding>,
-    /// The queries that must be answered to check the text; `None` during the pause after an edit.
+    /// The queries needed to check the text, or `None` until typing pauses.
     pub queries: Option<BTreeSet<FactQuery>>,
 }
 
-/// The edited text, with everything derived from it.
+/// The draft of a group's pins, with its parsed form and its findings.
 #[derive(Clone, Debug, Default)]
 pub struct EditedPins {
     /// The text with its cursor and undo history.
     pub editor: Editor,
-    /// The text before any edit: the document in force, or the template.
+    /// The text before any edit: the current pins, or a template if the group has none.
     pub start: String,
-    /// The pins in force now; a change can replace them while the text is open.
+    /// The group's current pins. A change can replace them while the draft is open.
     pub in_force: PinDoc,
-    /// The text of the pins in force; `None` if there are none.
+    /// The text of the group's current pins, or `None` if the group has none.
     pub(super) in_force_text: Option<String>,
     /// The save time of the draft with which the text was opened. Outer `None`: opened
     /// without a draft; inner `None`: the time is unknown.
@@ -70,26 +72,27 @@ pub struct EditedPins {
     pub saved: Option<String>,
     /// The time of the last edit; `None` once the typing has paused.
     pub edited: Option<Time>,
-    /// The text, parsed.
+    /// The pins in the draft, as of the last parse.
     pub doc: PinDoc,
-    /// The parsed text, with the places of its lines and pins.
+    /// The draft's text as of the last parse, with the positions of its lines and pins.
     pub(crate) parsed: ParsedText,
-    /// The findings, in the order of the text.
+    /// The findings about the draft with their positions, in text order.
     pub placed: Vec<SpannedFinding>,
-    /// What is derived from the parsed text and what was known then; `None` before the first check.
+    /// The other results of the last check, or `None` before the first check.
     pub(crate) judged: Option<PinsPreview>,
-    /// Set if what is known changed since the last check.
+    /// True if the text or the known facts have changed since the last check.
     pub(crate) has_news: bool,
-    /// The number of checks so far.
+    /// How many times the draft has been checked.
     pub(crate) checks: usize,
-    /// The edits that the text does not show: pins that are to take the new build of their tag, and cleared pins of a database's spec.
+    /// The pins with edits that the text cannot show: pins that should move to a new digest of the same tag, and pins
+    /// cleared from a database's spec.
     pub(crate) named: BTreeSet<PinScope>,
-    /// Set if the images that run now are not looked up.
+    /// True if the currently running images are not looked up in their registries.
     pub(crate) spares_running_images: bool,
 }
 
 impl EditedPins {
-    /// Opens the saved draft if it differs from the text before any edit: the document in force, or the template.
+    /// Starts editing from the saved draft if that differs from `unedited`, and otherwise from `unedited`.
     pub(crate) fn open(in_force: Option<&str>, unedited: &str, draft: &SavedDraft) -> Self {
         let start = Editor::new(unedited).text();
         let doc = in_force.map(pins::read).unwrap_or_default();
@@ -114,7 +117,8 @@ impl EditedPins {
         opened
     }
 
-    /// Follows a change of the pins in force; returns whether they mean something else now.
+    /// Rebases the draft after the group's current pins have changed. Returns true if their meaning changed, and not
+    /// just their formatting.
     pub(crate) fn follow(&mut self, in_force: Option<&str>) -> bool {
         if self.in_force_text.as_deref() == in_force {
             return false;
@@ -130,12 +134,12 @@ impl EditedPins {
         is_new
     }
 
-    /// Returns whether the text differs from the document in force or the template.
+    /// True if the text differs from the current pins or the template.
     pub(crate) fn is_edited(&self) -> bool {
         !self.editor.is(&self.start)
     }
 
-    /// Returns the pins of a database's spec that the edits leave.
+    /// Returns the pins from a database's control plane spec, without those that the operator has cleared.
     pub(super) fn in_spec(&self, world: &World, group: &GroupKey) -> PinDoc {
         let mut spec = pinning::spec_pins(world, group);
         spec.pins.retain(|key, _| !self.named.contains(key) || self.doc.pins.contains_key(key));
@@ -151,12 +155,12 @@ impl EditedPins {
         Goal::Pins { group: group.clone(), text: self.editor.text(), set: set.collect() }
     }
 
-    /// Counts the findings of a severity.
     pub fn count(&self, severity: Severity) -> usize {
         self.placed.iter().filter(|placed| placed.finding.severity == severity).count()
     }
 
-    /// Moves the cursor to the first of these pins that the text has, else to the place where it would be written.
+    /// Moves the cursor to the first of these pins that is in the text, or else to the section where such a pin would
+    /// be written.
     pub(crate) fn go_to(&mut self, keys: &[PinScope]) {
         let found = keys.iter().find_map(|key| self.doc.place.get(key).map(|at| (at.clone(), false)));
         let header = || keys.iter().find_map(|key| self.doc.headers.get(key).map(|at| (at.clone(), true)));
@@ -170,7 +174,7 @@ impl EditedPins {
             let end = self.editor.lines().get(line).map_or(0, |line| line.chars().count());
             self.editor.jump(line + below, if below == 1 { 0 } else { end });
         } else {
-            // The cursor goes to the end of the tag: a digest after it belongs to the image that is to be replaced.
+            // Put the cursor at the end of the tag, because any digest after it belongs to the image being replaced.
             let value = self.parsed.text().get(start..at.end.saturating_sub(1)).unwrap_or_default();
             let column = value.split('@').next().unwrap_or_default().chars().count();
             self.editor.jump(line, column);
@@ -187,13 +191,14 @@ impl EditedPins {
         self.has_news = true;
     }
 
-    /// Returns whether the check waits for a pause in typing. A new line moves the findings below it, so it does not wait.
+    /// True if checking the text can wait for a pause in typing. Adding or removing a line moves the findings, so that
+    /// check cannot wait.
     pub(super) fn can_wait(&self) -> bool {
         let lines = self.editor.lines().len();
         self.edited.is_some() && self.judged.is_some() && lines > LONG && lines == self.parsed.starts.len()
     }
 
-    /// Returns whether the text changed since the last check.
+    /// True if the text has changed since it was last parsed.
     pub(crate) fn is_unchecked(&self) -> bool {
         !self.editor.is(&self.parsed.text)
     }
@@ -205,12 +210,12 @@ impl EditedPins {
         self.editor.lines().get(line).map(String::as_str) != parsed
     }
 
-    /// Returns the number of checks so far.
+    /// Returns how many times the draft has been checked.
     pub fn checks(&self) -> usize {
         self.checks
     }
 
-    /// Parses the text if it changed, and checks it if it or what is known changed.
+    /// Parses and checks the draft, unless neither the text nor the known facts have changed.
     pub(crate) fn check(&mut self, group: &GroupKey, cluster: &ClusterState) {
         if self.is_unchecked() {
             self.parse();
@@ -241,7 +246,7 @@ impl EditedPins {
         }
     }
 
-    /// Returns the index of the line that contains a byte of the text.
+    /// Returns the index of the line that contains a byte offset of the parsed text.
     pub(crate) fn line_of(&self, byte: usize) -> usize {
         self.parsed.starts.partition_point(|start| *start <= byte).saturating_sub(1)
     }
@@ -252,7 +257,7 @@ impl EditedPins {
         start(line)..start(line + 1)
     }
 
-    /// Returns the findings to show under a line of the text; none while the line is not checked yet.
+    /// Returns the findings to show under a line. A line that changed since the last check has none.
     pub fn under(&self, line: usize) -> &[SpannedFinding] {
         if self.is_unchecked_line(line) {
             return &[];
@@ -262,14 +267,14 @@ impl EditedPins {
         &self.placed[place(bytes.start)..place(bytes.end)]
     }
 
-    /// Returns the key of the pin in a line of the text.
+    /// Returns the scope of the pin on a line, or `None` if the line has no pin.
     pub(crate) fn pin_at(&self, line: usize) -> Option<&PinScope> {
         let bytes = self.bytes_of(line);
         let next = self.parsed.pins.partition_point(|(start, _)| *start < bytes.start);
         self.parsed.pins.get(next).filter(|(start, _)| bytes.contains(start)).map(|(_, key)| key)
     }
 
-    /// Returns the image of the pin in a line, with what its registry says.
+    /// Returns the image that a line pins, with the registry's answer about that image.
     pub fn lookup<'a>(&self, line: usize, cluster: &'a ClusterState) -> Option<(ImageRef, &'a Fact<ResolvedImage>)> {
         if self.is_unchecked_line(line) {
             return None;

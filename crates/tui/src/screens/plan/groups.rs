@@ -1,5 +1,7 @@
-//! The plans of one action on services of several groups, in one cluster or in several. Each group has its own claim, record
-//! and way back, so it has its own plan; they are shown and decided together.
+//! Shows the plans of one action that spans several groups, in one or more clusters.
+//!
+//! Each group is claimed, recorded and rolled back separately, so each group has its own plan. The operator reviews and
+//! applies the plans together.
 
 use std::collections::BTreeSet;
 
@@ -14,7 +16,7 @@ use crate::screens::plan::readiness::is_blocked;
 use crate::screens::plan::{PlanState, view};
 use crate::widgets::step_table::StepPlace;
 
-/// The plans of the other groups: those before the one under the cursor, and those after it.
+/// The plans of the other groups on the screen, split into those before and those after the plan under the cursor.
 #[derive(Clone, Debug, Default)]
 pub struct OtherGroups {
     pub before: Vec<PlanState>,
@@ -22,7 +24,8 @@ pub struct OtherGroups {
 }
 
 impl PlanState {
-    /// Joins the plans of several groups, those that change something first, with the cursor on the first; `None` without any.
+    /// Joins the plans of several groups into one screen, with the plans that change something first. Returns `None` if
+    /// there are no plans.
     pub(crate) fn of_groups(mut plans: Vec<Self>) -> Option<Self> {
         plans.sort_by_key(|plan| plan.shown.plan.active().next().is_none());
         let mut plans = plans.into_iter();
@@ -31,12 +34,12 @@ impl PlanState {
         Some(first)
     }
 
-    /// Returns the plans of all groups in their order.
+    /// Iterates over the plans of all groups, including this one, in display order.
     pub fn each(&self) -> impl Iterator<Item = &Self> {
         self.others.before.iter().chain([self]).chain(&self.others.after)
     }
 
-    /// Updates the plans of all groups.
+    /// Calls `change` on the plan of every group, including this one.
     pub(crate) fn each_mut(&mut self, mut change: impl FnMut(&mut Self)) {
         let mut others = std::mem::take(&mut self.others);
         others.before.iter_mut().for_each(&mut change);
@@ -45,12 +48,12 @@ impl PlanState {
         self.others = others;
     }
 
-    /// Returns whether the action concerns several groups.
+    /// True if the screen has plans for more than one group.
     pub(crate) fn has_others(&self) -> bool {
         !self.others.before.is_empty() || !self.others.after.is_empty()
     }
 
-    /// Returns the clusters that the plans change.
+    /// Returns the clusters of all plans on the screen.
     pub(crate) fn clusters(&self) -> BTreeSet<ClusterId> {
         self.each().map(|plan| plan.cluster).collect()
     }
@@ -66,7 +69,7 @@ impl PlanState {
         (self.at, self.part) = (place.step, place.part);
     }
 
-    /// Moves the cursor to the plan of the next or the previous group; returns false if there is none.
+    /// Makes the next or previous group's plan the current plan. Returns false if there is no such plan.
     pub(crate) fn turn(&mut self, forward: bool) -> bool {
         let next = match forward {
             true if self.others.after.is_empty() => None,
@@ -88,7 +91,7 @@ impl PlanState {
         StepPlace { plan: self.others.before.len(), step: self.at, part: self.chosen_part().and(self.part) }
     }
 
-    /// Moves the cursor over the rows of all groups; returns whether the action was a motion.
+    /// Moves the cursor over the rows of all groups. Returns false if the action is not a cursor motion.
     pub(crate) fn scroll(&mut self, model: &Model, action: Action) -> bool {
         let places = view::cursor_places(model, self);
         let here = places.iter().position(|place| *place == self.cursor()).unwrap_or(0);
@@ -99,7 +102,7 @@ impl PlanState {
         true
     }
 
-    /// Moves to the next or the previous finding; after the last one to the first.
+    /// Moves the cursor to the next or previous finding, wrapping around at the ends.
     pub(crate) fn next_finding(&mut self, model: &Model, forward: bool) {
         let mut places = view::finding_places(model, self);
         if !forward {
@@ -116,7 +119,8 @@ impl PlanState {
         self.each().any(|plan| plan.shown.plan.active().next().is_some())
     }
 
-    /// Returns the plan that delays the others most; of plans that match their swarms, one whose cluster does not answer.
+    /// Returns the plan that is furthest from being ready to apply. Among up-to-date plans, that is one whose cluster
+    /// is unreachable.
     pub(crate) fn worst(&self, answers: impl Fn(ClusterId) -> bool) -> &Self {
         let weight = |plan: &&Self| match plan.fresh {
             Freshness::UpToDate => u8::from(!answers(plan.cluster)),
@@ -127,13 +131,13 @@ impl PlanState {
         self.each().max_by_key(weight).unwrap_or(self)
     }
 
-    /// Returns whether applying leaves the whole group out: nothing is to do, or errors block every step.
+    /// True if applying skips this group, because there is nothing to do or errors block every step.
     pub(crate) fn is_left_out(&self) -> bool {
         let plan: &Plan = &self.shown.plan;
         self.shown.wants.is_empty() && (plan.has_nothing_to_do() || is_blocked(plan))
     }
 
-    /// Returns the plans that applying carries out, each on its own, in their order.
+    /// Splits the screen into the separate plans that will be applied, in order, without the skipped groups.
     pub(crate) fn into_applied(mut self) -> Vec<Self> {
         let others = std::mem::take(&mut self.others);
         let all = others.before.into_iter().chain([self]).chain(others.after);

@@ -1,4 +1,4 @@
-//! The key that leaves a service out of a plan.
+//! Lets the operator leave a service out of a plan, or include it again.
 
 use pinnace_core::plan::{Step, StepAction};
 
@@ -11,7 +11,7 @@ impl PlanState {
         step.action == StepAction::None && self.options.left_out.contains(&step.name)
     }
 
-    /// Returns the step that the key leaves out, or takes in again.
+    /// Returns the selected step if it can be left out of the plan or included again, and otherwise the reason why not.
     pub(super) fn step_to_leave_out(&self) -> Result<&Step, Unavailable> {
         let plan = &self.shown.plan;
         let step = plan.steps.get(self.at).ok_or(Unavailable::NoService)?;
@@ -31,7 +31,7 @@ impl PlanState {
         Err(Unavailable::Obstacle(why.to_owned()))
     }
 
-    /// Plans again, and keeps the cursor on the service.
+    /// Leaves the selected step out or includes it again, and then replans with the cursor on the same service.
     pub(super) fn toggle_step(&mut self, model: &Model) {
         let Ok(name) = self.step_to_leave_out().map(|step| step.name.clone()) else { return };
         if !self.options.left_out.remove(&name) {

@@ -1,4 +1,15 @@
-//! The plan screen: review, options and apply.
+//! The plan screen, on which the operator reviews a plan, sets its options and applies it.
+//!
+//! The plan is rebuilt until all its queries are answered. From then on it is frozen, and new data can only mark it as
+//! stale. Start reading at [`PlanState`]. The other files are:
+//!
+//! - `readiness.rs` decides whether the plan can be applied, and which keys work.
+//! - `groups.rs` handles one action that needs a plan for each of several groups.
+//! - `options.rs`, `parts.rs` and `left_out.rs` handle the operator's choices.
+//! - `waiting.rs` lets a plan follow a change that is still being watched.
+//! - `view.rs`, `pane.rs`, `title.rs`, `summary.rs`, `status.rs` and `pin_changes.rs` draw the screen.
+//!
+//! The layout is shared with the change screen, in `widgets/change_page.rs`.
 
 mod groups;
 mod left_out;
@@ -54,46 +65,44 @@ use crate::widgets::step_table::effects;
 #[derive(Clone, Debug)]
 pub struct PlanState {
     pub cluster: ClusterId,
-    /// The goal that the plan is made for.
     pub goal: Goal,
-    /// The plan shown; fixed once nothing is left to learn.
+    /// The plan on the screen. It is frozen once all its queries are answered.
     pub shown: PlanDraft,
-    /// The time since which it waits for answers; `None` while it waits for none.
+    /// When the plan began waiting for answers to its queries, or `None` if it is not waiting.
     pub waits: Option<Time>,
     /// The result of the last staleness check.
     pub fresh: Freshness,
     pub warnings: AcknowledgementState,
-    /// The number of warnings that were on the screen, from the first one on.
+    /// How many warnings have been visible so far, counted from the first. All must be seen before they can be
+    /// acknowledged.
     pub(crate) read_warnings: usize,
-    /// The acknowledgement that no registry confirms the images of a rollback.
+    /// Whether the operator has accepted rollback images that no registry could verify.
     pub unchecked: AcknowledgementState,
-    /// The choice to pause after each step.
+    /// Whether the change will pause after each step.
     pub stepping: PauseMode,
-    /// The operator's options for the plan.
     pub options: PlanOptions,
     /// The operator's reason for the change; may be empty.
     pub why: String,
-    /// The name that the operator typed for the cluster.
+    /// The cluster name that the operator typed to confirm a change on a protected cluster.
     pub(crate) named: Option<String>,
-    /// The index of the chosen step or finding; the findings follow the steps.
+    /// The index of the selected step or finding. The findings are numbered after the steps.
     pub at: usize,
-    /// The index of the chosen part of that step; `None` on the step itself.
+    /// The index of the selected part of the selected step, or `None` if the cursor is on the step itself.
     part: Option<usize>,
-    /// The index of the chosen option, while the pane shows the checklist.
+    /// The index of the selected option, or `None` unless the pane shows the options checklist.
     chosen_option: Option<usize>,
     /// The indices of the steps that the operator unfolded.
     pub unfolded: BTreeSet<usize>,
     /// The queries that the staleness check of a complete plan still needs.
     pub second: BTreeSet<FactQuery>,
-    /// The plans of the same action for other groups.
+    /// The plans for the other groups, if the action spans several groups.
     pub others: OtherGroups,
     pub(crate) follows: Option<waiting::EndedWatch>,
 }
 
-/// The state of an acknowledgement by the operator.
+/// Whether the operator has accepted a risk of the plan, such as its warnings.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum AcknowledgementState {
-    /// A pending acknowledgement.
     Missing,
     Given,
 }
@@ -110,7 +119,7 @@ impl AcknowledgementState {
 }
 
 impl PlanState {
-    /// Makes a plan from what is known now; it may be incomplete.
+    /// Plans a goal from the data known now. The plan is incomplete if it still has open queries.
     pub fn new(cluster: ClusterId, goal: Goal, one: &ClusterState, now: Time) -> Self {
         let options = PlanOptions::offered_for(&goal);
         let shown = plan(&goal, &options, &one.world, &one.facts, now);
@@ -139,12 +148,13 @@ impl PlanState {
         state
     }
 
-    /// Returns the request to apply the plan.
+    /// Returns the request that admission checks before the plan is applied.
     pub(crate) fn request(&self) -> Request<'_> {
         Request::Apply { draft: &self.shown, freshness: &self.fresh }
     }
 
-    /// Returns what the operator has agreed to. That includes leaving blocked steps out, which the last question names.
+    /// Returns what the operator has agreed to. Skipping blocked steps counts as agreed, because the final confirmation
+    /// names those steps.
     pub(crate) fn consent(&self) -> Consent {
         Consent {
             acknowledged: Vec::new(),
@@ -156,14 +166,14 @@ impl PlanState {
         }
     }
 
-    /// Notes since when the plan waits for answers.
+    /// Starts or stops the timer that shows how long the plan has been waiting for answers.
     pub(crate) fn note_wait(&mut self, now: Time) {
         let is_waiting = matches!(self.fresh, Freshness::Incomplete | Freshness::Checking);
         self.waits = is_waiting.then(|| self.waits.unwrap_or(now));
     }
 
-    /// Plans again after new observations or facts: an incomplete plan is replaced, a complete one is only compared,
-    /// unless the change that it waited for has ended.
+    /// Plans again after new data has arrived. An incomplete plan is replaced. A complete plan is only checked for
+    /// staleness, unless the change that it was waiting for has ended.
     pub fn look(&mut self, one: &ClusterState, now: Time) {
         if self.fresh == Freshness::Incomplete {
             self.shown = self.draft(one, now);
@@ -190,7 +200,7 @@ impl PlanState {
         self.fresh = if self.shown.wants.is_empty() { Freshness::UpToDate } else { Freshness::Incomplete };
     }
 
-    /// Plans again on the operator's request; keeps the options, the reason and the cursor.
+    /// Replaces the plan with a fresh one, keeping the options, the reason and the cursor.
     pub fn again(&mut self, one: &ClusterState, now: Time) {
         let (options, why) = (self.options.clone(), std::mem::take(&mut self.why));
         *self = Self {
@@ -206,8 +216,8 @@ impl PlanState {
         }
     }
 
-    /// Fixes a plan that has nothing left to learn, and sets its defaults: the cursor,
-    /// and pauses if the roles of database nodes are unknown.
+    /// Freezes the plan if it has no open queries, and places the cursor. Also turns on pauses between steps if the
+    /// roles of database nodes are unknown.
     fn completed(&mut self) {
         if !self.shown.wants.is_empty() {
             return;
@@ -216,7 +226,7 @@ impl PlanState {
         if self.chosen_part().is_none() {
             let steps = &self.shown.plan.steps;
             let active = steps.iter().position(|step| step.action != StepAction::None);
-            // A plan that only offers parts waits for the choice of one.
+            // If the plan only offers parts to restore, start on the first part.
             let offer = steps.iter().position(|step| !step.parts().is_empty()).filter(|_| active.is_none());
             (self.at, self.part) = (active.or(offer).unwrap_or(0), offer.map(|_| 0));
         }
@@ -225,7 +235,7 @@ impl PlanState {
         }
     }
 
-    /// Returns whether the plan goes through the control plane, or says why it cannot.
+    /// True if the plan goes through the control plane, or was meant to but the control plane would refuse.
     pub(crate) fn is_delegated(&self) -> bool {
         let plan = &self.shown.plan;
         let is_by_setting =
@@ -258,7 +268,7 @@ impl PlanState {
         self.shown.plan.decisive_findings().nth(self.at.checked_sub(self.shown.plan.steps.len())?)
     }
 
-    /// Returns the step under the cursor, else one that the finding there is about, else the first.
+    /// Returns the step under the cursor, or else a step that the selected finding is about, or else the first step.
     fn chosen_step(&self) -> Option<&Step> {
         let steps = &self.shown.plan.steps;
         let named = || {
@@ -268,18 +278,19 @@ impl PlanState {
         steps.get(self.at).or_else(named).or(steps.first())
     }
 
-    /// Returns the code of the error that the key for overrides allows next: the one under the cursor, else the first.
+    /// Returns the code of the next error that the override key would allow: the error under the cursor, or else the
+    /// first overridable error.
     pub(crate) fn next_guess(&self) -> Option<&str> {
         let mut all = self.chosen_finding().into_iter().chain(self.each().flat_map(|plan| &plan.shown.plan.findings));
         all.find(|finding| finding.guess == Some(Guess::Blocks)).map(|finding| finding.code.as_str())
     }
 
-    /// Returns the queries for what has to be learned, for the plan itself or for its staleness check.
+    /// Returns the open queries of an incomplete plan, or those of a complete plan's staleness check.
     pub fn queries(&self) -> &BTreeSet<FactQuery> {
         if self.fresh == Freshness::Incomplete { &self.shown.wants } else { &self.second }
     }
 
-    /// Moves the chosen step by `by` positions; the order is part of the plan's id, so the id changes.
+    /// Moves the selected step by `by` positions. The order is part of the plan's id, so the id changes.
     pub(crate) fn move_unit(&mut self, by: isize) {
         let steps = &mut self.shown.plan.steps;
         let Some(to) = self.at.checked_add_signed(by).filter(|to| *to < steps.len() && self.at < steps.len()) else {
@@ -297,12 +308,12 @@ impl PlanState {
         self.shown.plan.steps.len() + self.shown.plan.decisive_findings().count()
     }
 
-    /// Returns whether the plan has neither steps nor findings.
+    /// True if the plan has neither steps nor findings.
     pub fn is_empty(&self) -> bool {
         self.len() == 0
     }
 
-    /// Makes the plans for the goals of one action; `None` without any.
+    /// Opens the screen with one plan per goal. Returns `None` if there are no goals.
     pub(crate) fn open(model: &mut Model, goals: Vec<(ClusterId, Goal)>) -> Option<Self> {
         for (cluster, goal) in &goals {
             forget_old(goal, &mut model.clusters[*cluster], model.now);
@@ -312,7 +323,7 @@ impl PlanState {
         Self::of_groups(plans.collect())
     }
 
-    /// Plans another number of replicas for a service, by its name.
+    /// Changes the planned replica count of the named service. Does nothing unless this is a scaling plan.
     pub(crate) fn set_replicas(&mut self, model: &Model, service: String, target: ReplicaTarget) {
         if let Goal::Scale { replicas, .. } = &mut self.goal {
             replicas.insert(service, target);
@@ -321,7 +332,7 @@ impl PlanState {
     }
 }
 
-/// The time for which a registry's answer shows a new plan that the registry is up.
+/// How long a registry's answer counts as proof, for a new plan, that the registry is up.
 const CONFIRMED: Duration = Duration::from_secs(5);
 
 /// Drops the facts about a goal's images, secrets and configs that may be out of date, so that they are looked up again.
@@ -333,7 +344,8 @@ pub(crate) fn forget_old(goal: &Goal, one: &mut ClusterState, now: Time) {
     let draft = plan(goal, &PlanOptions::offered_for(goal), &one.world, &one.facts, now);
     let mut images: BTreeSet<String> =
         draft.plan.steps.iter().filter_map(Step::service).map(|of| of.to.image.clone()).collect();
-    // The present image only says whether another one is the same build: what is known of it is good enough.
+    // The current image only matters for telling whether the new one is the same build, so only failed lookups are
+    // repeated.
     let present = draft.plan.steps.iter().filter_map(Step::service).map(|of| &of.from.image);
     images.extend(present.filter(|image| one.facts.image(image).failed().is_some()).cloned());
     if let Goal::Pins { group, text, .. } = goal.as_edit(&one.world).as_ref().unwrap_or(goal) {
@@ -341,7 +353,8 @@ pub(crate) fn forget_old(goal: &Goal, one: &mut ClusterState, now: Time) {
     }
     for image in images {
         forget_image(one, &image, now);
-        // What a digest names never changes, but its registry may have gone down since, and the nodes have to pull from it.
+        // A digest's content never changes, but the registry may have gone down since, and the nodes have to pull from
+        // it.
         if matches!(one.facts.image(&image), Fact::Known { at, .. } if now.since(*at) >= CONFIRMED) {
             one.facts.renew(&FactQuery::Image(image));
         }
@@ -440,7 +453,7 @@ impl Screen for PlanState {
                     return option.map_or(ActionOutcome::Handled, |option| self.run(model, *option, effects));
                 }
                 _ if options::OPTIONS.contains(&action) => {}
-                // Any other key is about the plan, which is shown again.
+                // Any other key applies to the plan, so close the checklist.
                 _ => self.chosen_option = None,
             }
             if matches!(action, Action::Options | Action::Back) {
@@ -466,7 +479,7 @@ impl Screen for PlanState {
             Action::Details => return ActionOutcome::show(details(model, self)),
             Action::EndWatch => self.end_watch(model, effects),
             Action::Acknowledge => acknowledge(model, self),
-            // What is decided here is decided for all groups on the screen.
+            // These choices apply to the plans of all groups on the screen.
             Action::AcceptUnverified => {
                 let said = self.unchecked.turned();
                 self.each_mut(|plan| plan.unchecked = said);
@@ -521,7 +534,7 @@ impl Screen for PlanState {
         }
         let is_idle = self.each().all(PlanState::is_left_out);
         let is_scale = matches!(self.goal, Goal::Scale { .. });
-        // No image helps a plan that waits for its turn, or sets the number of replicas.
+        // A different image does not help a plan that waits for another change, or that only scales.
         let needs_other_image = is_idle && !is_scale && !self.shown.plan.waits_for_change();
         let has_finding =
             |code| self.each().any(|plan| plan.shown.plan.findings.iter().any(|finding| finding.is(code)));
@@ -615,7 +628,8 @@ impl Screen for PlanState {
     }
 }
 
-/// Acknowledges the warnings of all groups, or takes that back. Those that were not on the screen yet are shown first.
+/// Toggles the acknowledgement of all groups' warnings. If some warnings have not been visible yet, scrolls to them
+/// instead.
 fn acknowledge(model: &mut Model, plan: &mut PlanState) {
     if plan.warnings == AcknowledgementState::Given {
         model.say(Severity::Warning, "acknowledgement withdrawn", "press the same key to acknowledge again");
@@ -627,7 +641,7 @@ fn acknowledge(model: &mut Model, plan: &mut PlanState) {
     plan.each_mut(|plan| plan.warnings = said);
 }
 
-/// Builds the text with all details of the chosen finding, or of the chosen step with the findings about it.
+/// Builds the details dialog for the selected finding, or for the selected step and its findings.
 fn details(model: &Model, screen: &PlanState) -> Option<TextDialog> {
     let plan = &screen.shown.plan;
     let Some(step) = plan.steps.get(screen.at) else {
@@ -663,8 +677,8 @@ fn details(model: &Model, screen: &PlanState) -> Option<TextDialog> {
     Some(TextDialog::new(clean(&step.name), lines))
 }
 
-/// Returns the question before the plan is applied: if steps are left out, or if the cluster is protected and nothing else was
-/// asked.
+/// Builds the final confirmation before applying. Returns `None` unless blocked steps will be skipped, or the cluster
+/// is protected and no other question was asked.
 pub(crate) fn question(model: &Model, screen: &PlanState, is_first_question: bool) -> Option<Confirmation> {
     let mut lines = Vec::new();
     let steps = screen.each().flat_map(|plan| &plan.shown.plan.steps);

@@ -1,4 +1,4 @@
-//! The options of a plan: one checklist with their state and their keys.
+//! The checklist of a plan's options, such as a canary or start-first, with the state and the key of each.
 
 use pinnace_core::plan::{
     CredentialOrigin, CredentialPolicy, Goal, RedeployImage, RollbackOptions, UpdateOrderOption, Via,
@@ -49,19 +49,19 @@ fn is_on(screen: &PlanState, action: Action) -> bool {
     }
 }
 
-/// Lists the options that are on.
+/// Lists the options that are turned on, in checklist order.
 pub(super) fn chosen(screen: &PlanState) -> impl Iterator<Item = Action> {
     OPTIONS.iter().copied().filter(|action| is_on(screen, *action))
 }
 
-/// Lists the options that are on, or that would change the plan.
+/// Lists the options for the checklist: those that are turned on, and those that would change the plan.
 pub(super) fn offered(model: &Model, screen: &PlanState) -> Vec<Action> {
-    // One that waits for an answer keeps its place.
+    // An option that is only waiting for a lookup stays in the list.
     let is_possible = |action| matches!(check_action(model, screen, action), Ok(()) | Err(Unavailable::Stale));
     OPTIONS.iter().copied().filter(|action| is_on(screen, *action) || is_possible(*action)).collect()
 }
 
-/// Makes the checklist, with one line for each option.
+/// Builds the pane with the checklist, one line per option.
 pub(super) fn pane<'a>(model: &'a Model, screen: &PlanState) -> Pane<'a> {
     let mut pane = Pane::new(model, Title::new("Options"));
     let offered = offered(model, screen);
@@ -94,7 +94,7 @@ fn effect(action: Action) -> &'static str {
     }
 }
 
-/// Toggles an option of the plan, and plans again.
+/// Toggles an option in the plans of all groups, and replans.
 pub(super) fn choose(model: &mut Model, plan: &mut PlanState, action: Action) {
     let now = model.now;
     let sends = is_on(plan, Action::Credentials);

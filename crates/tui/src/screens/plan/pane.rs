@@ -1,4 +1,5 @@
-//! The pane of a plan: what stands in its way, its risks, then what the selected step does. Or the checklist of its options.
+//! The pane of the plan screen, which lists the plan's obstacles, then its risks, then what the selected step does.
+//! While the options are open, the pane shows their checklist instead.
 
 use std::ops::Range;
 
@@ -26,18 +27,19 @@ use crate::widgets::styled_text::{StyledText, dotted, styled};
 
 pub(super) struct PlanPane<'a> {
     pub pane: Pane<'a>,
-    /// The lines of the finding or the option under the cursor.
+    /// The pane lines of the finding or option under the cursor.
     pub chosen: Option<Range<usize>>,
-    /// The place of each finding, from top to bottom.
+    /// The cursor position of each finding, from top to bottom.
     pub findings: Vec<StepPlace>,
-    /// The place and the lines of each warning.
+    /// The cursor position and the pane lines of each warning.
     pub warnings: Vec<(StepPlace, Range<usize>)>,
     /// The number of lines that have to be read before the plan is applied. Only these take room from the table.
     pub urgent_lines: usize,
 }
 
 impl<'a> PlanPane<'a> {
-    /// `is_origin_shown` says that the table has the values that are replaced.
+    /// Builds the pane. `is_origin_shown` is true if the table already shows the old values, so the pane need not
+    /// repeat them.
     pub(super) fn new(model: &'a Model, screen: &PlanState, is_origin_shown: bool) -> Self {
         if let Some(at) = screen.chosen_option {
             let pane = options::pane(model, screen);
@@ -65,7 +67,8 @@ impl<'a> PlanPane<'a> {
         page
     }
 
-    /// Returns the first line in view. A finding under the cursor comes to the top, so that those behind it can be read too.
+    /// Returns the pane's first visible line. A selected finding that does not fit is scrolled to the top, so that the
+    /// findings after it are visible too.
     pub(super) fn top(&self, panes: &Panes) -> usize {
         match &self.chosen {
             Some(lines) if lines.end > panes.pane_lines() => {
@@ -76,7 +79,7 @@ impl<'a> PlanPane<'a> {
     }
 
     fn add_findings(&mut self, model: &Model, screen: &PlanState, is_wanted: impl Fn(&Finding) -> bool) {
-        // The status says how this plan gets its turn.
+        // If the status line already explains the wait for another change, omit the finding about that change.
         let has_turn =
             screen.follows.is_some() || screen.waits_for_journal(model) || screen.watched_change(model).is_ok();
         let mut infos = Vec::new();
@@ -116,13 +119,13 @@ impl<'a> PlanPane<'a> {
     }
 }
 
-/// True if a finding says what to do after the change, so that the result shows it. For a database, the finding helps to choose
-/// between a direct change and the control plane.
+/// True if a finding is only a reminder for after the change, so the change screen shows it instead. For a database,
+/// the finding stays in the plan, because it helps to choose between a direct change and the control plane.
 fn is_reminder(plan: &Plan, finding: &Finding) -> bool {
     finding.is(Code::WillBeOverwritten) && finding.severity == Severity::Info && plan.group.kind != GroupKind::Database
 }
 
-/// Says what the operator has to decide, or has decided.
+/// Summarizes the acknowledgements for the pane's title, such as `2 warnings to acknowledge`.
 fn decisions(screen: &PlanState) -> StyledText {
     let plans = || screen.each().map(|plan| &plan.shown.plan);
     let warnings: usize = plans().map(Plan::warnings).sum();
@@ -143,13 +146,13 @@ fn decisions(screen: &PlanState) -> StyledText {
     dotted(parts)
 }
 
-/// Adds the risks of all steps, each once, except an outage: its row says all that there is to say.
+/// Adds each distinct risk of the plans' steps. Downtime is omitted, because the step's row already shows it.
 fn add_risks(pane: &mut Pane<'_>, model: &Model, screen: &PlanState) {
     let mut risks = Vec::new();
     for state in screen.each() {
         let plan = state.in_its_turn();
         let steps: Vec<&Step> = plan.active().map(|(_, step)| step).collect();
-        // The notes of several steps name their services.
+        // In a plan with several steps, the notes already name their services.
         let subject = match steps[..] {
             _ if screen.clusters().len() > 1 => model.name_of(state.cluster, &plan.group),
             [step] if screen.has_others() => clean(&step.name),
@@ -170,7 +173,7 @@ fn add_risks(pane: &mut Pane<'_>, model: &Model, screen: &PlanState) {
     }
 }
 
-/// Adds what a step does besides its difference; all its reasons and effects if it is unfolded.
+/// Adds the details of a step that its table row does not show. An unfolded step lists all its reasons and effects.
 fn add_step(pane: &mut Pane<'_>, model: &Model, screen: &PlanState, step: &Step, is_origin_shown: bool) {
     let plan = screen.in_its_turn();
     let document = plan.document(Detail::Brief, Naming::Short);
@@ -181,7 +184,7 @@ fn add_step(pane: &mut Pane<'_>, model: &Model, screen: &PlanState, step: &Step,
     }
     let mut facts = Vec::new();
     for line in &entry.forecast {
-        // A warning above says it already.
+        // Do not repeat a reason that a warning above already gives.
         let is_said = plan.findings.iter().any(|finding| finding.message == line.why);
         let why = if line.why.is_empty() || is_said { String::new() } else { format!(": {}", line.why) };
         let role = if line.is_bad { StyleRole::Warning } else { StyleRole::Text };
@@ -217,7 +220,7 @@ fn add_step(pane: &mut Pane<'_>, model: &Model, screen: &PlanState, step: &Step,
         let whole = |image: &str| clean(if is_unfolded || !has_tag(image) { image } else { without_digest(image) });
         let images = match shared {
             _ if from.image == to.image => vec![("image", whole(&to.image))],
-            // The table has the new tag.
+            // The table already shows the new tag.
             Some(difference) => {
                 let repository = ImageRef::parse(&to.image).map(|image| clean(image.repository())).unwrap_or_default();
                 let origin = (!is_origin_shown).then_some(("was", difference.from));

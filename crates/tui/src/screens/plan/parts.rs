@@ -1,4 +1,5 @@
-//! The parts of a rollback on the plan screen: their rows below the steps, and the operator's choices about them.
+//! Lets the operator choose which *parts* of a service a rollback restores. A part is one piece of the spec, such as
+//! the image or an environment variable, and has its own row below its step.
 
 use pinnace_core::finding::Code;
 use pinnace_core::plan::{Pace, PaceChoice, PartChoice, PlannedPart, Step, StepAction};
@@ -11,22 +12,22 @@ use crate::model::clusters::ClusterState;
 use crate::model::unavailable::Unavailable;
 use crate::screens::plan::PlanState;
 
-/// The name by which a choice means every part.
+/// The name in a [`PartChoice`] that selects every part.
 const ALL: &str = "all";
 
-/// Returns the name by which a choice means one part of one service.
+/// Returns the name in a [`PartChoice`] that selects one part of one service, as `service:part`.
 fn choice_name(step: &Step, part: &PlannedPart) -> String {
     format!("{}:{}", step.name, part.name())
 }
 
 impl PlanState {
-    /// Returns the part under the cursor, with its step.
+    /// Returns the part of a rollback under the cursor, together with its step.
     pub(super) fn chosen_part(&self) -> Option<(&Step, &PlannedPart)> {
         let step = self.shown.plan.steps.get(self.at)?;
         Some((step, step.parts().get(self.part?)?))
     }
 
-    /// Takes the part under the cursor or leaves it out, and plans again; returns false if the cursor is on no part.
+    /// Includes or excludes the part under the cursor, and replans. Returns false if the cursor is not on a part.
     pub(super) fn toggle_part(&mut self, model: &Model) -> bool {
         let Some((step, part)) = self.chosen_part() else { return false };
         let choice = PartChoice { name: choice_name(step, part), is_taken: !part.is_taken };
@@ -37,19 +38,19 @@ impl PlanState {
         true
     }
 
-    /// Returns whether the plan leaves out a part that it could restore.
+    /// True if the rollback leaves out a setting that it could restore.
     pub(super) fn offers_parts(&self) -> bool {
         self.shown.plan.steps.iter().flat_map(Step::parts).any(|part| !part.is_taken && part.obstacle.is_none())
     }
 
-    /// Takes every part, and plans again.
+    /// Includes every restorable setting in the rollback, and replans.
     pub(super) fn take_all_parts(&mut self, model: &Model) {
         self.options.rollback.parts = vec![PartChoice { name: ALL.to_owned(), is_taken: true }];
         self.choose(&model.clusters[self.cluster], model.now);
     }
 
-    /// Plans with the operator's options. Choices of parts that the plan no longer has are dropped: they would be errors, and no
-    /// row is left to take them back on.
+    /// Plans with the operator's options. Choices about parts that the plan no longer has are dropped, because they
+    /// would be errors and have no row on which to undo them.
     pub(super) fn draft(&mut self, one: &ClusterState, now: Time) -> PlanDraft {
         let draft = plan(&self.goal, &self.options, &one.world, &one.facts, now);
         let has = |name: &str, step: &Step| step.parts().iter().any(|part| choice_name(step, part) == name);
@@ -60,18 +61,18 @@ impl PlanState {
         if choices.len() == before { draft } else { plan(&self.goal, &self.options, &one.world, &one.facts, now) }
     }
 
-    /// Returns the step whose values are shown: the one under the cursor, else the first that has any.
+    /// Returns a step that restores settings other than the image, preferring the step under the cursor.
     pub(super) fn step_with_values(&self) -> Option<&Step> {
         let steps = &self.shown.plan.steps;
         steps.get(self.at).into_iter().chain(steps).find(|step| step.parts().iter().any(|part| !part.is_image()))
     }
 
-    /// Returns whether the plan rolls a service back whose tasks may be replaced together.
+    /// True if the plan rolls back a service whose tasks may all be replaced at once.
     fn can_hurry(&self, model: &Model) -> bool {
         let world = &model.clusters[self.cluster].world;
         let choice = PaceChoice { all_at_once: true, start_first: None };
         let plan = &self.shown.plan;
-        // A redeploy that spreads tasks has a pace too, but a fixed one.
+        // A rebalancing redeploy also has a pace, but that pace cannot be changed.
         let goes_back = |step: &Step| step.action == StepAction::Rollback || plan.restored_release().is_some();
         let paced = plan.image_updates().filter(|placed| placed.image.pace.is_some() && goes_back(placed.step));
         let mut services = paced.filter_map(|placed| world.services.get(&placed.image.service));
@@ -79,7 +80,7 @@ impl PlanState {
     }
 }
 
-/// Checks whether an action on the parts or the options of a rollback is possible.
+/// Checks that an action on a rollback's parts or options is possible.
 pub(super) fn check(model: &Model, screen: &PlanState, action: Action) -> Result<(), Unavailable> {
     let options = &screen.options.rollback;
     let names_others = |plan: &PlanState| plan.shown.plan.findings.iter().any(|finding| finding.is(Code::SameDeploy));

@@ -1,4 +1,4 @@
-//! What a plan does to the pins of its group.
+//! Describes how a plan changes the pins of its group.
 
 use std::collections::BTreeSet;
 
@@ -10,7 +10,7 @@ use pinnace_core::text::sanitize::clean;
 
 use super::readiness::is_blocked;
 
-/// Names the pins that differ once the change is done: `api is pinned to 2.8.1, web is unpinned`.
+/// Describes the plan's changes to the pins, such as `api is pinned to 2.8.1, web is unpinned`.
 pub(super) fn describe(plan: &Plan) -> Option<String> {
     if !plan.changes_pins() || plan.steps.is_empty() || is_blocked(plan) {
         return None;

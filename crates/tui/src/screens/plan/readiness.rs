@@ -1,4 +1,4 @@
-//! Whether the plan on the screen can be applied now, and which of its other actions are possible.
+//! Decides whether the plan on the screen can be applied now, and which of the screen's other actions are possible.
 
 use pinnace_core::admission::{Admitted, Freshness, Need, admit};
 use pinnace_core::finding::Code;
@@ -16,8 +16,8 @@ use crate::model::Model;
 use crate::model::unavailable::Unavailable;
 use crate::screens::plan::{PlanState, parts};
 
-/// Returns the reason why the plan on the screen cannot be applied now; `None` if it can. Of several groups, those without
-/// anything to do are left out.
+/// Returns why the plans on the screen cannot be applied now, or `None` if they can. Among several groups, those that
+/// would be skipped are ignored.
 pub fn obstacle(model: &Model, screen: &PlanState) -> Option<String> {
     if !screen.has_others() {
         return obstacle_of(model, screen);
@@ -39,7 +39,7 @@ fn obstacle_of(model: &Model, screen: &PlanState) -> Option<String> {
     let need = needs.into_iter().find(|need| !need.is_question());
     let of_cluster = match need {
         Some(Need::Locked(_) | Need::ReadOnly) => None,
-        // First: whatever else stands in the way cannot be mended without the cluster.
+        // Report an unreachable cluster first, because no other obstacle can be fixed without the cluster.
         _ if cluster.world.link != ConnectionState::Live => {
             Some(format!("cluster {} is not responding", cluster.title()))
         }
@@ -50,7 +50,7 @@ fn obstacle_of(model: &Model, screen: &PlanState) -> Option<String> {
     of_cluster.map(|text| clean(&text)).or(need.map(|need| need.to_string()))
 }
 
-/// Admits the plan of one group; the error is the reason why it cannot be applied now.
+/// Asks admission for permission to apply one group's plan. The error is the reason why the plan cannot be applied now.
 pub(crate) fn admitted(model: &Model, screen: &PlanState) -> Result<Admitted, String> {
     if let Some(why) = obstacle_of(model, screen) {
         return Err(why);
@@ -58,7 +58,7 @@ pub(crate) fn admitted(model: &Model, screen: &PlanState) -> Result<Admitted, St
     admit(screen.request(), model.guard(screen.cluster), &screen.consent()).map_err(|needs| needs[0].to_string())
 }
 
-/// Checks whether the chosen step can change places with its neighbour.
+/// Checks that the selected step can swap places with its neighbour.
 fn check_move(screen: &PlanState, action: Action) -> Result<(), Unavailable> {
     let plan = &screen.shown.plan;
     let has_peers = |step: &Step| step.member_rule().is_some_and(|rule| rule.cluster.len() > 1);
@@ -79,7 +79,7 @@ fn check_move(screen: &PlanState, action: Action) -> Result<(), Unavailable> {
     Err(Unavailable::Obstacle(why.to_owned()))
 }
 
-/// Checks whether the plan can go through a control plane.
+/// Checks that the plan can be switched between a direct update and the control plane.
 fn check_via(model: &Model, screen: &PlanState) -> Result<(), Unavailable> {
     let group = &screen.shown.plan.group;
     let is_known = || model.clusters[screen.cluster].world.has_control_plane(group) || screen.is_delegated();
@@ -94,7 +94,8 @@ fn check_via(model: &Model, screen: &PlanState) -> Result<(), Unavailable> {
     }
 }
 
-/// Returns why the way that the plan does not take would not work. The note about its way has either that reason or the offer.
+/// Returns why the plan cannot switch between a direct update and the control plane, or `None` if it can. The answer
+/// comes from the hint of the `UpdateWay` finding.
 fn closed_way(screen: &PlanState) -> Option<String> {
     let hint = &screen.shown.plan.findings.iter().find(|finding| finding.is(Code::UpdateWay))?.hint;
     if screen.is_delegated() {
@@ -104,7 +105,7 @@ fn closed_way(screen: &PlanState) -> Option<String> {
     }
 }
 
-/// Checks whether an action is possible on the plan screen.
+/// Checks that an action is possible for the plans on the screen. The error is the reason shown to the operator.
 pub(crate) fn check_action(model: &Model, screen: &PlanState, action: Action) -> Result<(), Unavailable> {
     let plan = &screen.shown.plan;
     match action {
@@ -153,7 +154,7 @@ pub(crate) fn check_action(model: &Model, screen: &PlanState, action: Action) ->
         Action::StopFirst | Action::Override if screen.each().any(|plan| !plan.queries().is_empty()) => {
             Err(Unavailable::Stale)
         }
-        // They are about the update of an image.
+        // These options only affect image updates.
         Action::Credentials | Action::StartFirst if plan.image_updates().next().is_none() => {
             Err(Unavailable::NothingPlanned)
         }
@@ -165,7 +166,7 @@ pub(crate) fn check_action(model: &Model, screen: &PlanState, action: Action) ->
         {
             Err(Unavailable::NothingPlanned)
         }
-        // It pauses between groups too.
+        // Step mode also pauses between groups.
         Action::StepMode if screen.each().count() > 1 => Ok(()),
         Action::Canary | Action::PullFirst | Action::StepMode | Action::Credentials | Action::StartFirst => {
             let reasons: Option<Vec<_>> = screen.each().map(|plan| is_useless(model, plan, action)).collect();
@@ -176,7 +177,8 @@ pub(crate) fn check_action(model: &Model, screen: &PlanState, action: Action) ->
     }
 }
 
-/// Returns why an option can do nothing for a plan; one that is on can always be turned off.
+/// Returns why an option would have no effect on the plan, or `None` if the option is useful. An option that is on can
+/// always be turned off.
 fn is_useless(model: &Model, screen: &PlanState, action: Action) -> Option<String> {
     let (one, plan, options) = (&model.clusters[screen.cluster], &screen.shown.plan, &screen.options);
     let mut steps =
@@ -218,7 +220,7 @@ fn is_useless(model: &Model, screen: &PlanState, action: Action) -> Option<Strin
     Some(why.to_owned())
 }
 
-/// Returns whether a plan replaces tasks of a service that needs the order stop-first.
+/// True if the plan replaces tasks of a service that needs the stop-first update order.
 fn offers_stop_first(model: &Model, screen: &PlanState) -> bool {
     let plan = &screen.shown.plan;
     let lacks_room = plan.findings.iter().any(|finding| finding.is(Code::NoRoom));
@@ -230,7 +232,7 @@ fn offers_stop_first(model: &Model, screen: &PlanState) -> bool {
     steps.filter_map(|placed| one.world.services.get(&placed.image.service)).any(needs_stop_first)
 }
 
-/// Returns whether a plan replaces tasks in an order of its own, as a rollback does.
+/// True if the plan overrides a service's update policy with its own pace, as a rollback does.
 fn has_pace(plan: &Plan) -> bool {
     plan.image_steps().any(|placed| placed.image.pace.is_some())
 }
@@ -239,7 +241,7 @@ fn chosen_pace(screen: &PlanState) -> PaceChoice {
     PaceChoice::for_restore(screen.options.replacing, screen.options.rollback.all_at_once)
 }
 
-/// Returns whether errors block every step of a plan, so that there is nothing to acknowledge or to apply.
+/// True if errors block every step of the plan, so there is nothing to acknowledge or apply.
 pub(crate) fn is_blocked(plan: &Plan) -> bool {
     plan.active().next().is_none() && plan.steps.iter().any(|step| step.action == StepAction::Blocked)
 }

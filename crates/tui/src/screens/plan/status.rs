@@ -1,4 +1,4 @@
-//! The line that says what a plan waits for, or why it cannot be applied.
+//! The status line of the plan screen, which explains what a plan is waiting for or why it cannot be applied.
 
 use pinnace_core::admission::Freshness;
 use pinnace_core::image::registry::FactQuery;
@@ -13,7 +13,8 @@ use crate::action::{Action, KeyContext};
 use crate::config::StyleRole;
 use crate::model::Model;
 
-/// Says what the plans wait for, or why they cannot be applied, unless a finding does.
+/// Explains what the plans are waiting for or why they cannot be applied. Returns `None` if they are ready, or if a
+/// finding gives the reason.
 pub(super) fn describe(model: &Model, screen: &PlanState) -> Option<(StyleRole, String)> {
     let key = |action| model.key(KeyContext::Plan, action);
     let worst = screen.worst(|cluster| model.clusters[cluster].world.link == ConnectionState::Live);
@@ -52,9 +53,9 @@ pub(super) fn describe(model: &Model, screen: &PlanState) -> Option<(StyleRole, 
     }
 }
 
-/// Names a cluster of the plans that does not answer: no other obstacle matters then.
+/// Returns the name of an unreachable cluster that the plans need. That obstacle outranks all others.
 fn silent_cluster(model: &Model, screen: &PlanState) -> Option<String> {
-    // Beside others that can be applied, a plan that is left out needs no cluster.
+    // If other plans can be applied, the cluster of a skipped plan is not needed.
     let has_work = !screen.each().all(PlanState::is_left_out);
     let plans = screen.each().filter(|plan| !(has_work && plan.is_left_out()));
     let mut clusters = plans.map(|plan| &model.clusters[plan.cluster]);

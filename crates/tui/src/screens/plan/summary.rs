@@ -1,4 +1,5 @@
-//! The summary of a plan that has not been applied. Nothing in it may read as if something had happened.
+//! The summary rows of a plan that has not been applied yet. Their wording must not suggest that anything has already
+//! happened.
 
 use pinnace_core::plan::Plan;
 

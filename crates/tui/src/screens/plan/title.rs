@@ -1,4 +1,4 @@
-//! The title of a plan: what it does, how long it takes, and the worst that it costs.
+//! The title of the plan screen: what the plan does, how long it takes, and its worst impact.
 
 use pinnace_core::admission::Freshness;
 use pinnace_core::plan::{Impact, Plan};
@@ -23,7 +23,7 @@ pub(super) fn of_screen(model: &Model, screen: &PlanState) -> Title {
     let time = time.filter(|_| !screen.has_others() || screen.shown.plan.refresh).unwrap_or_default();
     let (preview, time) = ((StyleRole::Dim, "preview".to_owned()), (StyleRole::Dim, time));
     let risk = (StyleRole::Waiting, Impact::worst(steps).unwrap_or_default());
-    // A title gives half of its line to a note. The risk comes last, and is never cut.
+    // A title gives half of its line to the note. The risk comes last, and is never truncated.
     let room = Panes::without_pane(model.body()).room().saturating_sub(3);
     let has_room =
         |note: &StyledText| text_width(note) <= room - width(&step_table::title(model, &plans, room)).min(room / 2);
@@ -33,10 +33,10 @@ pub(super) fn of_screen(model: &Model, screen: &PlanState) -> Title {
     Title::new(step_table::title(model, &plans, text_width(&note))).with_note(note)
 }
 
-/// Describes one of several plans, behind the name of its group.
+/// Returns the note after a group's name when several plans are listed, such as the plan's duration.
 pub(super) fn of_group(model: &Model, plan: &PlanState) -> StyledText {
     match staleness(model, plan) {
-        // The heading may be that of several updates.
+        // In a refresh, one heading may cover several updates.
         _ if plan.shown.plan.refresh => Vec::new(),
         Some(text) => vec![text],
         // The other groups may have steps, so the screen must not say that there is nothing to do.
@@ -50,7 +50,7 @@ fn duration(model: &Model, plan: &PlanState) -> String {
     plan.shown.plan.describe_duration(model.config.settings.settle()).unwrap_or_default()
 }
 
-/// Says why a plan may not match the swarm; `None` if it does.
+/// Returns a label such as `stale` if the plan may not match the swarm, or `None` if the plan is up to date.
 fn staleness(model: &Model, plan: &PlanState) -> Option<(StyleRole, String)> {
     let world = &model.clusters[plan.cluster].world;
     Some(match &plan.fresh {

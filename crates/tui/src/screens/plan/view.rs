@@ -1,4 +1,5 @@
-//! The view of a plan: its steps and their summary, and in the pane what speaks against it, then what the selected step does.
+//! Draws the plan screen: the table of steps, the summary, and the pane with the findings and the selected step's
+//! details.
 
 use pinnace_core::admission::Freshness;
 use pinnace_core::swarm::GroupKey;
@@ -13,7 +14,7 @@ use crate::widgets::line_builder::select;
 use crate::widgets::step_table::{StepPlace, StepStatus, StepTable};
 use crate::widgets::table::Table;
 
-/// A plan laid out for the screen.
+/// The laid-out plan screen, which drawing, mouse clicks and cursor motion all use.
 struct PlanPage<'a> {
     steps: StepTable,
     cursor: StepPlace,
@@ -70,13 +71,14 @@ pub(super) fn view(frame: &mut Frame<'_>, model: &Model, screen: &PlanState) {
     }
 }
 
-/// Returns the step or the part at a cell of the screen.
+/// Returns the step or part at a terminal cell, for mouse clicks.
 pub(super) fn place_at(model: &Model, screen: &PlanState, column: u16, row: u16) -> Option<StepPlace> {
     let PlanPage { steps, cursor, page, .. } = PlanPage::new(model, screen);
     steps.place_at(&page.panes, cursor, column, row)
 }
 
-/// Lists where the arrow keys take the cursor. The cursor leaves the table only to scroll a pane that is too short.
+/// Lists the positions that the arrow keys move through. The findings are included only if the pane needs scrolling or
+/// already has the cursor.
 pub(super) fn cursor_places(model: &Model, screen: &PlanState) -> Vec<StepPlace> {
     let PlanPage { steps, pane, page, .. } = PlanPage::new(model, screen);
     let mut places = steps.places();
@@ -86,17 +88,18 @@ pub(super) fn cursor_places(model: &Model, screen: &PlanState) -> Vec<StepPlace>
     places
 }
 
-/// Lists the findings in the pane, from top to bottom.
+/// Lists the cursor positions of the findings in the pane, from top to bottom.
 pub(super) fn finding_places(model: &Model, screen: &PlanState) -> Vec<StepPlace> {
     PlanPane::new(model, screen, false).findings
 }
 
-/// Returns how many warnings, from the first one on, were on the screen by now, and the place of the next one.
+/// Returns how many warnings have been visible so far, counted from the first, and the position of the first unseen
+/// warning.
 pub(super) fn read_warnings(model: &Model, screen: &PlanState) -> (usize, Option<StepPlace>) {
     let PlanPage { pane, page: ChangePage { panes, .. }, .. } = PlanPage::new(model, screen);
     let in_view = pane.top(&panes)..pane.top(&panes) + panes.pane_lines();
     let known = screen.read_warnings.min(pane.warnings.len());
-    // A warning that is longer than the pane was read once its beginning was there.
+    // A warning that is longer than the pane counts as seen once its first line is visible.
     let shown = pane.warnings[known..].iter().take_while(|(_, lines)| {
         in_view.contains(&lines.start) && (lines.end <= in_view.end || lines.len() > in_view.len())
     });

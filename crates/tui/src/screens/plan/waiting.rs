@@ -1,4 +1,7 @@
-//! A plan that waits for a change of its group, and follows it once the operator has ended its watch.
+//! Handles a plan that is blocked by an unfinished change of its group.
+//!
+//! If that change is only watching its services, the operator can end the watch early. The plan is then applied
+//! automatically, unless it has changed meanwhile.
 
 use std::borrow::Cow;
 
@@ -14,7 +17,7 @@ use crate::model::unavailable::Unavailable;
 use crate::msg::Effect;
 use crate::screens::plan::{AcknowledgementState, PlanState, readiness};
 
-/// The change whose watch was ended, and the plan that the operator saw then.
+/// A change whose watch the operator ended early, with the waiting plan as the operator saw it then.
 #[derive(Clone, Debug)]
 pub(crate) struct EndedWatch {
     change: ChangeId,
@@ -22,14 +25,15 @@ pub(crate) struct EndedWatch {
 }
 
 impl PlanState {
-    /// Returns whether an unfinished change is all that blocks the plan.
+    /// True if an unfinished change is the only thing that blocks the plan.
     fn only_waits(&self) -> bool {
         let mut errors =
             self.shown.plan.findings.iter().filter(|finding| finding.severity == Severity::Error).peekable();
         errors.peek().is_some() && errors.all(|finding| finding.is(Code::ChangeUnfinished))
     }
 
-    /// Returns the plan as if it did not wait, so that its gates and remarks can be read meanwhile.
+    /// Returns the plan as it will be once the unfinished change has ended, so that its gates and notes can be reviewed
+    /// meanwhile.
     pub(super) fn in_its_turn(&self) -> Cow<'_, Plan> {
         let mut plan = Cow::Borrowed(&self.shown.plan);
         if self.only_waits() {
@@ -40,7 +44,8 @@ impl PlanState {
         plan
     }
 
-    /// Returns whether the plan waits only for a change of this console that has ended, which the journal does not show yet.
+    /// True if the plan is only blocked by a change that this console has finished, but that the journal still shows as
+    /// unfinished.
     pub(super) fn waits_for_journal(&self, model: &Model) -> bool {
         let cluster = &model.clusters[self.cluster];
         let open = cluster.world.history(self.goal.group()).unfinished();
@@ -49,7 +54,7 @@ impl PlanState {
         has_ended && self.only_waits()
     }
 
-    /// Returns the change whose watch can be ended for this plan.
+    /// Returns the running change that blocks this plan, if the operator can end that change's watch early.
     pub(super) fn watched_change<'a>(&self, model: &'a Model) -> Result<&'a ChangeId, Unavailable> {
         let mut local = model.clusters[self.cluster].local_changes.iter();
         let local = local.rfind(|local| local.plan.group == *self.goal.group() && local.is_at_work());
@@ -72,7 +77,8 @@ impl PlanState {
         effects.push(Effect::OperatorCommand { cluster: self.cluster, change, order: OperatorCommand::EndWatch });
     }
 
-    /// Once the change has ended and the plan is made again, returns whether it may follow unasked, or why not.
+    /// Decides whether the plan may be applied automatically after the operator ended the previous change's watch.
+    /// Returns `None` while the plan is not ready, and an error with the reason if it may not be applied.
     pub(crate) fn take_turn(&mut self, model: &Model) -> Option<Result<(), String>> {
         self.follows.as_ref()?;
         let waits = self.shown.plan.findings.iter().any(|finding| finding.is(Code::ChangeUnfinished));
@@ -96,14 +102,15 @@ impl PlanState {
     }
 }
 
-/// Returns whether a plan's only warning is that the engine still monitors the change before it. Who ends the watch accepts that.
+/// True if the plan's only warnings are that Docker still monitors the `before` change. An operator who ends the watch
+/// has accepted that.
 fn only_warns_of_rollout(plan: &Plan, before: &Plan) -> bool {
     let was_changed = |name: &String| before.active().any(|(_, step)| step.name == *name);
     let mut warnings = plan.findings.iter().filter(|finding| finding.severity == Severity::Warning);
     warnings.all(|finding| finding.is(Code::RolloutActive) && finding.services.iter().all(was_changed))
 }
 
-/// Returns whether a plan does or risks anything that the operator has not seen.
+/// True if `plan` has a step or a risk that differs from the plan that the operator has `seen`.
 fn has_news(plan: &Plan, seen: &Plan) -> bool {
     let is_same = |(step, seen): (&Step, &Step)| {
         (step.target(), step.spec(), step.parts(), &step.gates)

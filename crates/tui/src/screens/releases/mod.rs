@@ -1,4 +1,5 @@
-//! The releases of a group, as a screen. It has the keys of a service's rollback candidates.
+//! The releases screen, which lists a group's stored releases so that one can be restored. It shares its key bindings
+//! with the rollback chooser.
 
 mod view;
 
@@ -28,10 +29,10 @@ use crate::screens::{ActionOutcome, Click, Closed, Resolution, Screen, commands,
 pub struct ReleasesState {
     pub cluster: ClusterId,
     pub group: GroupKey,
-    /// The number of the release under the cursor, once that was moved.
+    /// The number of the release under the cursor, or `None` until the cursor is moved.
     chosen: Option<u64>,
     top: usize,
-    /// Set from the choice of a release until it has been compared with the swarm.
+    /// True while a chosen release is being compared with the swarm.
     is_proposing: bool,
 }
 
@@ -44,7 +45,8 @@ impl ReleasesState {
         ReleaseRow::list(model.clusters[self.cluster].world.releases(&self.group))
     }
 
-    /// The cursor starts on the release that ran before the present specs.
+    /// Returns the cursor and the scroll position. The cursor starts on the newest release that differs from the
+    /// current specs.
     fn scroll(&self, model: &Model, rows: &[ReleaseRow<'_>]) -> ListState {
         let find = |number: u64| rows.iter().position(|row| row.release.number == number);
         let releases = model.clusters[self.cluster].world.releases(&self.group);

@@ -1,4 +1,4 @@
-//! The list of a group's releases, with all changes of the chosen one below it.
+//! Draws the list of a group's releases, with the changes of the selected release in the pane.
 
 use pinnace_core::journal::ReleaseLoss;
 use pinnace_core::text::command::Command;
@@ -49,7 +49,7 @@ pub(super) fn view(frame: &mut Frame<'_>, model: &Model, screen: &ReleasesState)
     frame::view(frame, model, &panes, &title, &table, &pane);
 }
 
-/// Says why releases are missing, if some may be.
+/// Explains why the list of releases is empty or may be incomplete.
 fn problem(model: &Model, screen: &ReleasesState) -> Option<(StyleRole, String)> {
     let world = &model.clusters[screen.cluster].world;
     let releases = world.releases(&screen.group);

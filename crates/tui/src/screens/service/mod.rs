@@ -1,4 +1,7 @@
-//! The service screen: the tasks, settings, changes and placement of one service.
+//! The service screen, which has tabs for one service's tasks, settings, changes and placement.
+//!
+//! Start reading at [`ServiceState`]. `view.rs` draws the screen, and `placement.rs` and `placement_view.rs` build the
+//! placement tab.
 
 mod placement;
 mod placement_view;
@@ -39,17 +42,16 @@ use crate::screens::{
 use crate::widgets::task_table::task_dialog;
 use crate::wrap::width;
 
-/// A tab of the service screen.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum ServiceTab {
-    /// The tasks, by slot.
+    /// The service's current and past tasks, grouped by slot.
     #[default]
     Tasks,
     /// The labels, constraints and update policy.
     Settings,
     /// The changes that edited the service.
     Changes,
-    /// The nodes, with what keeps a task off each.
+    /// The nodes, each with the reasons why it cannot run a task of the service.
     Placement,
 }
 
@@ -67,7 +69,6 @@ impl ServiceTab {
     }
 }
 
-/// The state of the service screen.
 #[derive(Clone, Debug)]
 pub struct ServiceState {
     pub cluster: ClusterId,
@@ -75,22 +76,22 @@ pub struct ServiceState {
     /// The service's name, kept so that it is known after the service is removed.
     pub name: String,
     pub group: GroupKey,
-    /// The tab shown.
     pub tab: ServiceTab,
-    /// The cursor and the first line shown in the tab.
+    /// The cursor and the scroll position within the current tab.
     pub scroll: ListState,
-    /// The places of its tasks in the world's list, in the order of the table; none after news, until they are sorted again.
+    /// The cached display order of the service's tasks, as indexes into `World::tasks`. New data resets the cache to
+    /// `None`.
     pub order: Option<Arc<[usize]>>,
-    /// The diagnosis of its placement; none before that tab is shown.
+    /// The diagnosis of the service's placement, or `None` until the placement tab is shown.
     pub placement: Option<Arc<PlacementDiagnosis>>,
-    /// Set once the operator asked for all nodes of the placement.
+    /// True once the operator has expanded the placement tab to list all nodes.
     pub all_nodes: bool,
-    /// The width of the longest image that a task had since the screen was opened.
+    /// The width of the longest task image seen since the screen was opened, so that the column never shrinks.
     widest_image: usize,
 }
 
 impl ServiceState {
-    /// Makes the screen of a service. It opens on the tab with the reason, if a task waits for a node.
+    /// Creates the screen on the tasks tab, or on the placement tab if a task is waiting for a node.
     pub(crate) fn new(world: &World, cluster: ClusterId, service: ServiceId, name: String, group: GroupKey) -> Self {
         let tab = if waits_for_placement(world, &service) { ServiceTab::Placement } else { ServiceTab::Tasks };
         let scroll = ListState::default();
@@ -108,12 +109,12 @@ impl ServiceState {
         }
     }
 
-    /// Returns the places of the tasks in the world's list, in the order of the table.
+    /// Returns the display order of the service's tasks, as indexes into `World::tasks`.
     pub(crate) fn task_order(&self, world: &World) -> Arc<[usize]> {
         self.order.clone().unwrap_or_else(|| tasks::order(world, &self.service))
     }
 
-    /// Returns the task under the cursor.
+    /// Returns the task under the cursor, or `None` on any tab other than the tasks tab.
     fn chosen_task<'a>(&self, world: &'a World) -> Option<&'a Task> {
         if self.tab == ServiceTab::Tasks { self.tasks(world).nth(self.scroll.at) } else { None }
     }
@@ -123,7 +124,7 @@ impl ServiceState {
         shell::command(model, self.cluster, self.chosen_task(&one.world)?).map(|words| command_line(&words))
     }
 
-    /// Returns the tasks in the order of the table.
+    /// Returns the service's tasks in display order.
     pub(crate) fn tasks<'a>(&self, world: &'a World) -> impl Iterator<Item = &'a Task> + use<'a> {
         let order = self.task_order(world);
         let tasks = world.tasks(&self.service);
@@ -324,7 +325,8 @@ impl Screen for ServiceState {
     }
 }
 
-/// Beside the tasks, the pane has the larger part of the screen: it has the diagnosis. The other tabs are what they are opened for.
+/// Divides the screen. On the tasks tab the pane gets the larger part, because it shows the diagnosis. On the other
+/// tabs the table has priority.
 fn panes(model: &Model, screen: &ServiceState) -> Panes {
     match screen.tab {
         ServiceTab::Tasks => {
@@ -343,13 +345,13 @@ pub(crate) fn show(screen: &mut ServiceState, tab: ServiceTab) {
     (screen.tab, screen.scroll, screen.placement) = (tab, ListState::default(), None);
 }
 
-/// Returns whether the cursor is on the line in place of the farther nodes.
+/// True if the cursor is on the placement tab's "more nodes" line.
 fn is_on_other_nodes(model: &Model, screen: &ServiceState) -> bool {
     let is_it = || placement::lines(model, screen).get(screen.scroll.at).cloned();
     screen.tab == ServiceTab::Placement && matches!(is_it(), Some(PlacementLine::OtherNodes(_)))
 }
 
-/// Returns the number of lines in the tab.
+/// Returns the number of rows in the current tab.
 fn length(model: &Model, screen: &ServiceState) -> usize {
     let world = &model.clusters[screen.cluster].world;
     match screen.tab {
@@ -365,12 +367,12 @@ fn length(model: &Model, screen: &ServiceState) -> usize {
     }
 }
 
-/// Builds the text with all details of the chosen task.
+/// Builds the details dialog for the selected task, or for the first task on other tabs.
 fn details(model: &Model, screen: &ServiceState) -> Option<TextDialog> {
     let found = if screen.tab == ServiceTab::Tasks { screen.scroll.at } else { 0 };
     let task = screen.tasks(&model.clusters[screen.cluster].world).nth(found)?;
     Some(task_dialog(model, screen.cluster, task, &screen.name))
 }
 
-/// The most change records requested at once.
+/// The maximum number of change records that are requested at once.
 const RECORDS: usize = 20;

@@ -1,4 +1,5 @@
-//! The placement tab of a service: nodes against the conditions of the scheduler, and what would help.
+//! The placement tab of the service screen, which checks each node against the scheduler's conditions and suggests
+//! remedies.
 
 use pinnace_core::diagnosis::placement::{ConditionState, NodeVerdict, PlacementCondition, PlacementDiagnosis};
 use pinnace_core::plan::Goal;
@@ -17,29 +18,27 @@ use pinnace_core::diagnosis::NextStep;
 use pinnace_core::plan::NodeLabels;
 use pinnace_core::world::selector;
 
-/// The least number of nodes that are listed, however much there is to say below them.
+/// The minimum number of nodes that are listed, however many notes and remedies follow.
 const LEAST_NODES: usize = 4;
 
-/// A line of the placement tab.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum PlacementLine {
-    /// A node, by its place in the diagnosis.
+    /// A node, given by its index in the placement diagnosis.
     Node(usize),
-    /// The number of nodes that are left out.
+    /// A line that replaces this number of hidden nodes.
     OtherNodes(usize),
     Blank,
-    /// A part of a note about what is not known.
+    /// One wrapped line of a note about something that could not be checked.
     Note(String),
     /// The heading of the remedies.
     RemedyTitle,
-    /// A part of a remedy's text, by the remedy's place; the first part has its key.
+    /// One wrapped line of a remedy: the remedy's index, its key (on the first line only), and the text.
     Remedy(usize, Option<String>, String),
-    /// The command of a remedy.
+    /// A remedy's index, and the command line that applies the remedy.
     Command(usize, String),
 }
 
 impl PlacementLine {
-    /// Returns the remedy that the line belongs to.
     fn remedy<'a>(&self, found: &'a PlacementDiagnosis) -> Option<&'a NextStep> {
         match self {
             Self::Remedy(at, ..) | Self::Command(at, _) => found.remedies.get(*at),
@@ -48,7 +47,8 @@ impl PlacementLine {
     }
 }
 
-/// Returns the goal of the remedy that labels a node, while it is shown and the key for nodes has no other use.
+/// Returns the goal of a remedy that adds labels to a node. Returns `None` unless the placement tab is open and the
+/// node actions key has no other target.
 pub(super) fn missing_labels(model: &Model, screen: &ServiceState) -> Option<Goal> {
     if screen.tab != ServiceTab::Placement || commands::selected_node(model, &screen.selection(model)).is_ok() {
         return None;
@@ -62,7 +62,7 @@ pub(super) fn missing_labels(model: &Model, screen: &ServiceState) -> Option<Goa
     })
 }
 
-/// Returns the key of a remedy's plan, if pinnace has one.
+/// Returns the key that opens a plan for the remedy, or `None` if this screen has no such key.
 fn plan_key(model: &Model, screen: &ServiceState, remedy: &NextStep) -> Option<String> {
     let command = remedy.command.as_ref()?;
     let has_plan = match command {
@@ -82,7 +82,7 @@ fn command_line(model: &Model, screen: &ServiceState, remedy: &NextStep) -> Opti
     Some(clean(&model.invocation(screen.cluster).complete(&remedy.command.as_ref()?.line())))
 }
 
-/// Lists the lines of the tab.
+/// Lists the placement tab's lines: as many nodes as fit, then the notes, then the remedies.
 pub(crate) fn lines(model: &Model, screen: &ServiceState) -> Vec<PlacementLine> {
     let Some(found) = &screen.placement else { return Vec::new() };
     let room = Panes::without_pane(model.body()).room().saturating_sub(4);
@@ -113,7 +113,7 @@ pub(crate) fn lines(model: &Model, screen: &ServiceState) -> Vec<PlacementLine> 
     lines
 }
 
-/// Describes the nodes that are left out, by the condition for which the engine refuses them.
+/// Summarizes the hidden nodes by the condition that each fails, such as `… 5 more nodes not active`.
 pub(crate) fn others(found: &PlacementDiagnosis, count: usize) -> String {
     let left_out = &found.nodes[found.nodes.len().saturating_sub(count)..];
     let mut parts = Vec::new();
@@ -139,7 +139,7 @@ pub(crate) fn others(found: &PlacementDiagnosis, count: usize) -> String {
     }
 }
 
-/// Returns the command under the cursor, or the first one if the cursor is on no remedy.
+/// Returns the command of the remedy under the cursor, or else the first listed command, for the copy key.
 pub(crate) fn command(model: &Model, screen: &ServiceState) -> Option<String> {
     let found = screen.placement.as_ref().filter(|_| screen.tab == ServiceTab::Placement)?;
     let lines = lines(model, screen);
@@ -152,7 +152,7 @@ pub(crate) fn command(model: &Model, screen: &ServiceState) -> Option<String> {
     })
 }
 
-/// Describes the node or the remedy under the cursor in full, else the whole diagnosis.
+/// Returns the details dialog's lines for the selected node or remedy, or else for the whole placement diagnosis.
 pub(crate) fn details(model: &Model, screen: &ServiceState) -> Vec<String> {
     let Some(found) = &screen.placement else { return vec!["no placement information yet".to_owned()] };
     let line = lines(model, screen).into_iter().nth(screen.scroll.at);
@@ -187,7 +187,7 @@ pub(crate) fn details(model: &Model, screen: &ServiceState) -> Vec<String> {
     if text.is_empty() { vec!["no task is waiting for a node".to_owned()] } else { text }
 }
 
-/// Describes a verdict in a clause.
+/// Returns the words that follow a node's name, such as `cannot run a task`.
 pub(crate) fn verdict(verdict: NodeVerdict) -> &'static str {
     match verdict {
         NodeVerdict::Fits => "can run one more task",

@@ -1,4 +1,4 @@
-//! The table of the placement tab: nodes against the conditions of the scheduler, and what would help.
+//! Draws the placement tab's table, with a row for each node and a column for each of the scheduler's conditions.
 
 use pinnace_core::diagnosis::placement::{ConditionState, NodeSuitability, NodeVerdict, PlacementCondition};
 use pinnace_core::text::sanitize::clean;
@@ -12,14 +12,14 @@ use crate::widgets::styled_text::styled;
 use crate::widgets::table::{Column, Fit, Row, Table};
 use crate::wrap::middle;
 
-/// The widest column of a condition.
+/// The maximum width of a condition's column, in cells.
 const WIDEST: usize = 28;
 
 pub(super) fn table(model: &Model, screen: &ServiceState, panes: &Panes) -> Table {
     let Some(found) = &screen.placement else {
         return Table::empty(StyleRole::Dim, "no placement information");
     };
-    // A condition that every node meets says least.
+    // A condition that every node meets is the least informative, so its column is optional.
     let condition = |(at, condition): (usize, &PlacementCondition)| {
         let is_met = found.nodes.iter().all(|node| node.checks[at].state == ConditionState::Met);
         Column::new(middle(&clean(&condition.to_string()), WIDEST), if is_met { Fit::Optional } else { Fit::Name })
@@ -55,7 +55,7 @@ fn node(node: &NodeSuitability) -> Row {
         return Row::new(cells);
     }
     for (at, check) in node.checks.iter().enumerate() {
-        // The first refusal is the one that the engine counts.
+        // Docker reports only the first condition that a node fails.
         let (sign, role) = match check.state {
             ConditionState::Met => ("", StyleRole::Dim),
             ConditionState::Refused if node.counted_by == Some(at) => ("✖ ", StyleRole::Failing),

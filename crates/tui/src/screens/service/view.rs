@@ -1,4 +1,4 @@
-//! The view of a service: a tab with its tasks, settings, changes or placement, and below it what is wrong.
+//! Draws the service screen: the current tab, and below it the pane with the service's diagnosis.
 
 use pinnace_core::text::sanitize::clean;
 use pinnace_core::world::World;

@@ -1,4 +1,4 @@
-//! The usage screen: what nodes and services use, the highest first.
+//! The usage screen, which lists the CPU, memory and disk usage of services and nodes, the highest first.
 
 mod view;
 
@@ -34,9 +34,9 @@ pub struct UsageState {
     list: UsageList,
     order: UsageOrder,
     scroll: ListState,
-    /// The service that the operator moved to. The cursor stays on it when the order changes.
+    /// The service under the cursor, so that the cursor stays on it when new measurements change the order.
     chosen: Option<ServiceId>,
-    /// The measurement that the list was made from; `None` before the first.
+    /// The number of the measurement round that the list was built from, or `None` before the first measurement.
     round: Option<u64>,
 }
 
@@ -69,7 +69,7 @@ impl UsageState {
             crate::layout::scrolled(self.scroll.top, (self.scroll.at, 1), self.page(model), self.list.services.len());
     }
 
-    /// The pane has the nodes, with their headings.
+    /// Divides the screen between the service table and the pane, which lists the nodes.
     fn panes(&self, model: &Model) -> Panes {
         let world = &model.clusters[self.cluster].world;
         model.panes(world.services.len(), (world.nodes.len() + 1).min(model.page() * 2 / 3))
@@ -79,13 +79,13 @@ impl UsageState {
         self.panes(model).page()
     }
 
-    /// Iterates over the services, from the first one on the screen on.
+    /// Iterates over the listed services, starting at the first visible row.
     pub(crate) fn services(&self) -> impl Iterator<Item = &ServiceId> {
         self.list.services.iter().skip(self.scroll.top).map(|row| &row.id)
     }
 }
 
-/// Says what the sampler is, before it is started.
+/// Builds the confirmation for starting the sampler, a temporary service that measures usage on every node.
 pub(crate) fn question(model: &Model) -> Confirmation {
     Confirmation {
         what: ActionToConfirm::StartSampler,

@@ -1,4 +1,4 @@
-//! The view of usage: the services, and below them the nodes.
+//! Draws the usage screen, with the services above the nodes.
 
 use pinnace_core::report::usage::UsageOrder;
 use pinnace_core::swarm::usage::Gauge;
@@ -14,7 +14,7 @@ use crate::widgets::styled_text::{StyledText, styled};
 use crate::widgets::table::{Column, Fit, Row, Table};
 use crate::widgets::{frame, usage};
 
-// The room for an amount alone, and for one with its limit.
+// The column widths for an amount alone, and for an amount with its limit.
 const AMOUNT: usize = "no counter".len();
 const LIMITED_CPU: usize = "0.25 of 0.25, throttled".len();
 const LIMITED_BYTES: usize = "1000 MiB of 1000 GiB".len();

@@ -1,5 +1,5 @@
-//! How a change ended, and what else the operator has to know before the next decision: services in trouble, and edits by other
-//! clients.
+//! Describes how a change ended, and what else the operator needs for the next decision: services that need attention,
+//! and edits by other tools.
 
 use std::collections::BTreeSet;
 
@@ -26,7 +26,7 @@ use crate::widgets::styled_text::styled;
 use crate::widgets::symbols;
 
 impl<'a> ChangeView<'a> {
-    /// Says what to do next. The summary has the rollback.
+    /// Adds the suggested next steps, except for a rollback, which the summary already offers.
     fn next_steps(&self, outcome: &Outcome, lines: &mut Vec<Line<'static>>) {
         for next in outcome.next.iter().chain(&outcome.left_to_do) {
             let text = match next.command().and_then(|command| hint::binding(command, KeyContext::Change)) {
@@ -50,7 +50,8 @@ impl<'a> ChangeView<'a> {
         Some(ended.outcome(Naming::Full))
     }
 
-    /// Says how the change has ended, if it has. The stored summary stands in for a plan that is not read.
+    /// Returns the one-line outcome, or `None` if the change has not ended. Until the plan is loaded, the summary
+    /// stored in the journal is used.
     pub(super) fn headline(&self) -> Option<(StyleRole, String)> {
         let (state, summary) = self.seen.progress.ended.as_ref()?;
         let outcome = self.outcome(*state);
@@ -64,7 +65,8 @@ impl<'a> ChangeView<'a> {
         Some((role, format!("{sign} {}", instruction(&clean(headline)))))
     }
 
-    /// Adds what the summary does not say of the outcome, what became of the services since, and what to do next.
+    /// Describes an ended change in the pane: the details that the summary omits, the current state of the services,
+    /// and the next steps.
     pub(super) fn ended(&self, state: ChangeState, lines: &mut Vec<Line<'static>>) {
         let progress = &self.seen.progress;
         let is_in_summary = |headline: &(StyleRole, String)| {
@@ -111,7 +113,8 @@ impl<'a> ChangeView<'a> {
         }
     }
 
-    /// Adds what would undo the changes later, such as the next deploy of a stack file. Each reminder appears once, when all is over.
+    /// Adds reminders about anything that would overwrite the change later, such as the next deploy of a stack file.
+    /// Each reminder appears once, after the whole batch has ended.
     pub(super) fn add_reminders(&self, pane: &mut Pane<'_>) {
         if self.seen.progress.ended.is_none() || self.screen.has_more_to_apply(self.seen) {
             return;
@@ -149,7 +152,8 @@ impl<'a> ChangeView<'a> {
         }
     }
 
-    /// Adds the state of the group's other services, and which steps to come another tool changed.
+    /// Adds the context for answering a question: the state of the group's other services, and any pending steps whose
+    /// services another tool edited.
     pub(crate) fn attention_before_answer(&self, question: &Question, lines: &mut Vec<Line<'static>>) {
         let asked = match question {
             Question::Failed { unit }
@@ -173,7 +177,7 @@ impl<'a> ChangeView<'a> {
         self.edited_to_come(lines);
     }
 
-    /// Adds which steps to come another tool changed.
+    /// Names the pending steps whose services another tool has edited since the plan was made.
     fn edited_to_come(&self, lines: &mut Vec<Line<'static>>) {
         let edited = self.seen.edited.difference(&self.seen.contradicted).filter(|at| self.is_to_come(**at));
         let edited = edited.filter_map(|at| self.unit_of(*at));
@@ -184,7 +188,8 @@ impl<'a> ChangeView<'a> {
         }
     }
 
-    /// Adds what other tools did to the services of an unfinished change, and which of them the journal describes wrongly.
+    /// Adds the context for resuming a change: the services that other tools edited, and those that contradict the
+    /// journal.
     pub(crate) fn attention_before_resuming(&self, lines: &mut Vec<Line<'static>>) {
         self.edited_to_come(lines);
         for at in self.seen.edited.iter().filter(|at| !self.is_to_come(**at)) {
@@ -196,8 +201,8 @@ impl<'a> ChangeView<'a> {
         }
     }
 
-    /// Returns the services without a running task that wait for a node which the change activated, or start on it. The
-    /// change itself is done as soon as the node takes tasks.
+    /// Returns the names of the services that have no running task yet, and are waiting for or starting on a node that
+    /// the change activated. The change itself is done as soon as the node accepts tasks.
     fn down_on_active_nodes(&self) -> Vec<String> {
         let one = &self.model.clusters[self.screen.cluster];
         let steps = self.seen.plan.into_iter().flat_map(Plan::active).map(|(_, step)| step);
@@ -219,7 +224,7 @@ impl<'a> ChangeView<'a> {
         one.world.services.values().filter(is_down).map(|service| clean(&service.name)).collect()
     }
 
-    /// Adds that another tool changed the service of an ended step, and what it runs now.
+    /// Reports that another tool has edited the service of step `at`, and what the service runs now.
     pub(crate) fn edited_since(&self, at: usize, lines: &mut Vec<Line<'static>>) {
         let Some(step) = self.unit_of(at) else { return };
         let now = self.present(step).map(|now| format!(": {now}")).unwrap_or_default();
@@ -227,7 +232,8 @@ impl<'a> ChangeView<'a> {
         self.say(StyleRole::Waiting, &text, lines);
     }
 
-    /// Adds which of these services need attention: those that already did before the change are no fault of it.
+    /// Names the given services that need attention. Services that already did before the change get a separate
+    /// sentence, because the change is not to blame.
     fn attention(&self, ids: &BTreeSet<&ServiceId>, lines: &mut Vec<Line<'static>>) {
         let (before, new) = ids.iter().copied().partition(|id| self.seen.needed_attention_before(id));
         self.sentence(&self.names(&new, HealthState::is_trouble), ("needs attention now", "need attention now"), lines);
@@ -242,15 +248,15 @@ impl<'a> ChangeView<'a> {
         }
     }
 
-    /// Returns the names of the services whose state is meant.
+    /// Returns the names of the given services whose health state matches the predicate.
     fn names(&self, ids: &BTreeSet<&ServiceId>, is_meant: impl Fn(HealthState) -> bool) -> Vec<String> {
         let one = &self.model.clusters[self.screen.cluster];
         let meant = ids.iter().filter(|id| is_meant(one.world.state(id)));
         meant.filter_map(|id| one.world.services.get(*id)).map(|service| clean(&service.name)).collect()
     }
 
-    /// Returns the ids of the services that the change touches. A drain is done once the tasks that can run elsewhere do,
-    /// whatever became of the others.
+    /// Returns the services that the change affects, including those with tasks on a drained node. A drain counts as
+    /// done even if some of those tasks could not move.
     fn touched(&self) -> impl Iterator<Item = &'a ServiceId> {
         let steps = self.seen.plan.into_iter().flat_map(Plan::active);
         steps.flat_map(|(_, step)| {
@@ -267,7 +273,8 @@ impl<'a> ChangeView<'a> {
     }
 }
 
-/// Lists what a plan says about owners who will restore their own image, while a service still has the image of the plan.
+/// Lists the plan's notes that another tool will later overwrite the image. The list is empty once no service has the
+/// plan's image.
 fn overwritten<'a>(world: &World, plan: &'a Plan) -> impl Iterator<Item = &'a Finding> {
     let lasts = |of: StepService<'_>| world.services.get(of.id).is_some_and(|service| service.image() == of.to.image);
     let has_lasted = plan.active().filter_map(|(_, step)| step.service()).any(lasts);
@@ -276,5 +283,5 @@ fn overwritten<'a>(world: &World, plan: &'a Plan) -> impl Iterator<Item = &'a Fi
     plan.decisive_findings().filter(move |finding| has_lasted && is_reminder(finding))
 }
 
-/// The most services that a sentence names.
+/// The maximum number of services that one sentence lists by name.
 pub(crate) const NAMED: usize = 4;

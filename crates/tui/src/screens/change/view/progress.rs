@@ -1,4 +1,4 @@
-//! How far a change is: the last column of each step, and the bar in the title.
+//! Shows the progress of a change, in the last column of each step and as a bar in the title.
 
 use pinnace_core::change::{ChangeAdvance, ChangeState, StepPhase, StepProgress, WHOLE, replaced_tasks};
 use pinnace_core::finding::Severity;
@@ -17,14 +17,14 @@ use crate::widgets::step_table::{self, StepStatus, StepTable};
 use crate::widgets::styled_text::{StyledText, styled, text_width};
 use crate::widgets::symbols;
 
-/// The width of the bar, in cells.
+/// The width of the progress bar, in cells.
 const BAR: usize = 16;
 const CHECKING: &str = "waiting for checks";
-/// The most tasks of a step that get a dot each.
+/// A step with at most this many tasks shows one dot per task. Larger steps show a count.
 const MOST_DOTS: usize = 6;
 
 impl ChangeView<'_> {
-    /// Lists the steps of the change, between those of the groups that were planned with it.
+    /// Builds the table of steps. For a batch, the table has the steps of all plans under group headings.
     pub(super) fn steps(&self) -> StepTable {
         let mut table = StepTable::default();
         let is_going_on = self.seen.progress.ended.is_none() && !self.seen.is_left_open();
@@ -58,7 +58,7 @@ impl ChangeView<'_> {
         Title::new(name).with_note(note)
     }
 
-    /// Describes a change that does not move.
+    /// Returns the state label that the title shows when there is no progress bar, such as `unfinished`.
     fn state(&self) -> StyledText {
         let queue_end = self.seen.local.and_then(|local| local.queue_end.first());
         match (&self.seen.progress.ended, self.seen.stage) {
@@ -83,7 +83,7 @@ impl ChangeView<'_> {
         }
     }
 
-    /// Shows how far the change is; `None` unless it runs here and waits for no answer.
+    /// Returns the progress bar for the title, or `None` unless the change is advancing in this console.
     fn bar(&self) -> Option<StyledText> {
         let progress = &self.seen.progress;
         let is_moving = match progress.ended {
@@ -91,7 +91,7 @@ impl ChangeView<'_> {
             None if self.seen.stage == Some(&ChangeStage::Claiming) => self.screen.place > 0,
             None => self.seen.is_running() && progress.asking.is_none(),
         };
-        // What was reached is being undone.
+        // A rollback undoes the progress, so a bar would mislead.
         if !is_moving || progress.steps.iter().any(|step| step.state == StepState::RollingBack) {
             return None;
         }
@@ -111,7 +111,7 @@ impl ChangeView<'_> {
     }
 }
 
-/// Describes a step that has not begun. Only one that is still to come waits.
+/// Describes a step that has not begun. The step reads `waiting` only if it is still going to run.
 fn untouched(plan: &Plan, step: &Step, is_to_come: bool) -> StepStatus {
     match step.action {
         StepAction::None => StepStatus::planned(plan, step),
@@ -128,7 +128,8 @@ fn untouched(plan: &Plan, step: &Step, is_to_come: bool) -> StepStatus {
     }
 }
 
-/// Says what a step in progress does now. If the step has been further before, the words say why it is back.
+/// Describes what a running step is doing, such as `restarting on wrk-1`. If the step has fallen back from its
+/// `furthest` stage, the text gives the reason.
 fn activity(planned: &Step, step: &StepProgress, furthest: StepStage) -> String {
     let stage = StepStage::of(planned, step);
     let verb = match planned.effect {
@@ -162,7 +163,8 @@ fn activity(planned: &Step, step: &StepProgress, furthest: StepStage) -> String 
     }
 }
 
-/// Draws a dot for each task that a step starts or moves: full if it runs, half while it starts.
+/// Draws a dot for each task that a step starts or moves: full for a running task, half for a starting task, and empty
+/// otherwise.
 fn dots(planned: &Step, step: &StepProgress) -> StyledText {
     let [running, all] =
         <[u64; 2]>::from(replaced_tasks(planned, step)).map(|count| usize::try_from(count).unwrap_or(usize::MAX));
@@ -178,7 +180,7 @@ fn dots(planned: &Step, step: &StepProgress) -> StyledText {
     }
 }
 
-/// Says how far a step is.
+/// Returns the sign and the text for a step's progress column.
 fn status(seen: &ShownChange<'_>, at: usize, planned: &Step, is_going_on: bool) -> StepStatus {
     let (Some(plan), Some(step)) = (seen.plan, seen.progress.steps.get(at)) else {
         return StepStatus { sign: ("?", StyleRole::Unknown), text: Vec::new() };

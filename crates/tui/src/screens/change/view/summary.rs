@@ -1,4 +1,5 @@
-//! The summary of a change that runs or has ended. The impact becomes the progress, and then the result.
+//! The three summary rows of a running or ended change. The row that showed the plan's impact shows the progress, and
+//! finally the result.
 
 use pinnace_core::change::{ChangeState, RepairEnd, StepProgress, replaced_tasks};
 use pinnace_core::finding::Severity;
@@ -18,7 +19,7 @@ use crate::screens::Screen as _;
 use crate::widgets::plan_summary::{self, NAMED, PlanSummary, fits, quoting, with_verb};
 use crate::widgets::styled_text::{StyledText, styled};
 
-/// What has become of a service that was failing before the change, the worst first.
+/// The state of a service that was failing before the change, ordered from worst to best.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Recovery {
     StillFailing,
@@ -52,7 +53,8 @@ impl ChangeView<'_> {
         }
     }
 
-    /// Describes what the only step of a change waits for, if the row has room for that. Otherwise the pane does.
+    /// Describes what a single-step change is waiting for. Returns `None` if the text does not fit into the summary
+    /// row, in which case the pane shows the text.
     pub(super) fn awaited(&self) -> Option<StyledText> {
         let progress = &self.seen.progress;
         let is_alone = self.screen.plans(self.seen).into_iter().flat_map(Plan::active).nth(1).is_none();
@@ -61,7 +63,7 @@ impl ChangeView<'_> {
         fits(self.model, &text).then_some(text)
     }
 
-    /// Counts the new tasks that run, and the steps that are done, in all plans on the screen.
+    /// Describes the progress of all plans on the screen, such as `2 of 3 new tasks running`.
     fn advance(&self) -> String {
         if self.seen.progress.steps.iter().any(|step| step.state == StepState::RollingBack) {
             return "rolling back".to_owned();
@@ -100,7 +102,7 @@ impl ChangeView<'_> {
         format!("{done} of {} done", counted(all, self.noun()))
     }
 
-    /// Says what a successful change has done, as a sentence that follows its headline.
+    /// Returns the sentence that follows the headline of a successful change, such as `3 tasks restarted.`
     fn done_work(&self) -> StyledText {
         let progress = &self.seen.progress;
         let is_success = matches!(progress.ended, Some((ChangeState::Done, _)))
@@ -174,7 +176,8 @@ impl ChangeView<'_> {
         }
     }
 
-    /// The journal has no errors, so of another console's change only the names of the failing services are known.
+    /// Names the services that were failing before another console's change. The journal stores only their names, not
+    /// their errors.
     fn stored_failures(&self) -> StyledText {
         let failing = self.seen.plan.into_iter().flat_map(|plan| {
             let own = plan.active().filter(|(_, step)| plan.before.failing.contains(&step.name));

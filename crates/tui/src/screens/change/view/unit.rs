@@ -1,4 +1,4 @@
-//! The selected step of a change in the pane: what it waits for, its tasks, and why it failed.
+//! Describes the selected step of a change in the pane: what the step waits for, its tasks, and why it failed.
 
 use std::time::Duration;
 
@@ -24,13 +24,14 @@ use crate::widgets::hint;
 use crate::widgets::line_builder::plain_line;
 use crate::wrap::{middle, right};
 
-/// The most lines that are shown of the log of a task that still ran when its step failed.
+/// The maximum number of log lines shown for a task that was still running when its step failed.
 const QUOTED_LINES: usize = 4;
-/// The most tasks that are listed; the details have all.
+/// The maximum number of tasks in the pane. The details dialog lists all tasks.
 const MOST_TASKS: usize = 8;
 
 impl ChangeView<'_> {
-    /// Adds what has to be said about the selected step, and returns the live details, which change all the time.
+    /// Adds the selected step's notes and failure to `lines`. The live task lines change constantly, so they are
+    /// returned separately and do not affect the layout.
     pub(super) fn add_selected_step(&self, lines: &mut Vec<Line<'static>>) -> Vec<Line<'static>> {
         let at = self.screen.selected_step(self.seen).unwrap_or(0);
         let mut tasks = Vec::new();
@@ -87,7 +88,7 @@ impl ChangeView<'_> {
         tasks
     }
 
-    /// Adds the last words and the first suspect, unless another change has followed.
+    /// Adds the error from the service's log and the most likely cause. Adds nothing if the group has a newer change.
     fn cause(&self, planned: Option<&Step>, lines: &mut Vec<Line<'static>>) {
         let one = &self.model.clusters[self.screen.cluster];
         let newest = one.world.history(&self.screen.group).newest_first().next();
@@ -134,7 +135,7 @@ impl ChangeView<'_> {
         }
     }
 
-    /// Describes what the engine reports now about the service of a step; `None` for a node.
+    /// Describes the current image, update status and task count of a step's service. Returns `None` for a node step.
     pub(super) fn present(&self, planned: &Step) -> Option<String> {
         let world = &self.model.clusters[self.screen.cluster].world;
         let service = world.services.get(planned.service()?.id)?;
@@ -147,7 +148,7 @@ impl ChangeView<'_> {
         Some(format!("now on {}{update}{}", image_at(service.image()), tasks.unwrap_or_default()))
     }
 
-    /// Lists the live details of a step in progress: what it waits for, the engine's update status, and its tasks.
+    /// Lists the live details of a running step: what the step waits for, Docker's update status, and the tasks.
     fn in_work(&self, at: usize, unit: &StepProgress) -> Vec<Line<'static>> {
         let mut lines = Vec::new();
         // An open question or the summary may show this text already.
@@ -161,11 +162,11 @@ impl ChangeView<'_> {
             self.say(StyleRole::Dim, &format!("Docker: {}", clean(&unit.update)), &mut lines);
         }
         let began = unit.steps().first().map(|(_, from, _)| *from);
-        // What ended before the step began has nothing to do with it.
+        // Tasks that ended before the step began are unrelated to the step.
         let is_old = |task: &&TaskLine| task.is_over() && task.since.zip(began).is_some_and(|(end, began)| end < began);
         let marks = self.unit_of(at).map_or(TaskWords::REPLACED, |step| step.task_words(unit.direction));
         for task in unit.tasks.iter().filter(|task| !is_old(task)).take(MOST_TASKS) {
-            // A rollback leaves alone what the update had not reached. The two times are of different clocks.
+            // A rollback keeps the tasks that the update had not reached. The two times come from different clocks.
             let before = task.since.zip(began).map(|(since, began)| began.since(since));
             let is_kept = !task.is_over() && before.is_some_and(|before| before > CLOCK_DIFFERENCE);
             lines.push(match self.with_node_down(task) {
@@ -176,7 +177,8 @@ impl ChangeView<'_> {
         lines
     }
 
-    /// Returns what is known of a task whose node is down: the engine keeps the last state that the node reported.
+    /// Returns a copy of the task with an unknown state if the task's node is down. Docker would keep showing the last
+    /// state that the node reported.
     fn with_node_down(&self, task: &TaskLine) -> Option<TaskLine> {
         let world = &self.model.clusters[self.screen.cluster].world;
         let is_down = world.nodes.values().any(|node| node.state == NodeState::Down && node.hostname == task.node);
@@ -186,7 +188,8 @@ impl ChangeView<'_> {
         Some(TaskLine { state: "not known".into(), since: None, error: "node down".into(), ..task.clone() })
     }
 
-    /// Builds the line of a task, marked by whether it is what the step leads to, in either direction.
+    /// Builds the line for a task. The first column shows whether the task has the spec that the update or rollback
+    /// leads to.
     fn task(&self, task: &TaskLine, marks: TaskWords) -> Line<'static> {
         let mut pen = self.pen();
         let widest = &self.model.clusters[self.screen.cluster].widest;
@@ -210,5 +213,5 @@ impl ChangeView<'_> {
     }
 }
 
-/// The most that the clocks of a manager and of this machine are expected to differ.
+/// The largest expected difference between a manager's clock and this machine's clock.
 const CLOCK_DIFFERENCE: Duration = Duration::from_secs(60);

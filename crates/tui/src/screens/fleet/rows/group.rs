@@ -1,4 +1,6 @@
-//! A group while its rows are built, and the cache of rows and drift, so that an event needs this work only for its group.
+//! Builds the rows of one group, and caches them so that an event only rebuilds the rows of its own group.
+//!
+//! Start reading at `gather`. [`RowCache`] holds the cached rows and drift.
 
 use std::cell::OnceCell;
 use std::collections::{BTreeSet, HashMap, HashSet};
@@ -26,30 +28,30 @@ use crate::screens::fleet::order::{FleetOrder, ServiceLoss};
 use crate::screens::fleet::rows::service::{is_old, missing, row};
 use crate::screens::fleet::rows::{FleetRow, FleetRowId, FleetRowsInput, Fold, GroupRow, ServiceRow, is_updating};
 
-/// A group that passes the filter. Its members are read when a row needs them: thousands of groups have not changed since
-/// their rows were built.
+/// A group with at least one service that matches the filter. The members are read lazily, because thousands of groups
+/// may be unchanged since their rows were built.
 pub(super) struct ListedGroup<'a> {
     pub key: &'a GroupKey,
-    /// The ids of all its services.
+    /// The ids of all of the group's services, including those that the filter hides.
     ids: &'a [ServiceId],
     pub summary: Arc<GroupSummary>,
     members: OnceCell<GroupMembers<'a>>,
 }
 
-/// What the layout of the list needs to know of a group.
+/// The totals of a group that decide its position in the list and how many of its rows are shown.
 #[derive(Debug)]
 pub(super) struct GroupSummary {
     class: Urgency,
     breaks_other_groups: bool,
-    /// True if one of its services logs errors for which no other is blamed.
+    /// True if a service of the group logs errors for which no other service is blamed.
     has_own_errors: bool,
-    /// The largest loss by one of its services.
+    /// The worst loss that any of the group's services has or causes.
     loss: ServiceLoss,
     /// The number of services, missing ones included.
     pub count: usize,
     /// The number of services that are not healthy or no longer exist.
     pub troubled: usize,
-    /// The ids of the services that do not run the image of their pin, each with the image that it demands.
+    /// The services that do not run their pinned image, each with that pinned image.
     pub drifted: Vec<(ServiceId, String)>,
 }
 
@@ -60,40 +62,41 @@ pub(super) struct GroupMembers<'a> {
     pub pins: Option<PinDoc>,
 }
 
-/// A service with its health; `None` if that is not known.
+/// An existing service of a group, with the facts that decide its urgency.
 pub(super) struct GroupMember<'a> {
     pub service: &'a Service,
-    /// Heading and row both may need it, and it is most of their cost.
+    /// The report is computed lazily and shared, because it is most of the cost of both the heading and the row.
     report: OnceCell<ServiceReport<'a>>,
     health: Option<&'a Health>,
-    /// True if it has again what was rolled back.
+    /// True if the service again runs a version that was rolled back earlier.
     has_returned: bool,
-    /// What other services lose because of it.
+    /// The worst loss among the services that fail because of this service.
     caused: ServiceLoss,
-    /// True if it has a concern, or others log errors because of it.
+    /// True if the service has a concern, such as a full disk, or makes other services log errors.
     has_concern: bool,
 }
 
-/// The urgency of a group or service, in display order. An update that goes well is not urgent, so that it moves no row.
+/// How urgently a group or service needs attention, in display order. A healthy update is not urgent, so that it moves
+/// no rows.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Urgency {
     Trouble,
     Unfinished,
-    /// Its tasks run, but something is wrong, not known, or waits for a decision.
+    /// The tasks are running, but something is wrong, unknown, or waiting for a decision.
     Doubtful,
     Healthy,
 }
 
-/// How much of a group is listed.
+/// Which of a group's services are listed, and in which order.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct GroupLayout {
     open: bool,
-    /// True if its healthy services are listed too.
+    /// True if the group's healthy services are listed too.
     all: bool,
     order: FleetOrder,
 }
 
-/// Returns the groups that pass the filter.
+/// Collects the groups that match the filter, using cached summaries where possible.
 pub(super) fn gather<'a>(view: &FleetRowsInput<'a>) -> Vec<ListedGroup<'a>> {
     let is_kept = view.filter.is_empty();
     let listed = |(key, ids): (&'a GroupKey, &'a [ServiceId])| {
@@ -187,7 +190,7 @@ impl<'a> GroupMembers<'a> {
     }
 
     pub(super) fn heading(&self, view: &FleetRowsInput<'a>, key: &GroupKey, open: bool) -> GroupRow {
-        // What ran to its end lacks no task.
+        // A finished job is not missing any tasks.
         let unfinished = || self.healths().filter(|health| health.state != HealthState::Finished);
         let missing = (!self.missing.is_empty()).then(|| (HealthState::Missing, HealthState::Missing.into()));
         let statuses = self
@@ -225,7 +228,7 @@ impl<'a> GroupMembers<'a> {
     }
 
     fn bad_deploy(&self, view: &FleetRowsInput<'a>) -> Option<(usize, Option<Time>)> {
-        // No deploy is blamed for a service of which nothing was read.
+        // A deploy cannot be blamed for a service whose past tasks have not been read.
         let is_read = |member: &&GroupMember<'_>| view.world.knows_history(&member.service.id);
         let loud = self.services.iter().filter(|member| member.urgency() != Urgency::Healthy).filter(is_read);
         let loud: Vec<&GroupMember<'a>> = loud.collect();
@@ -237,7 +240,8 @@ impl<'a> GroupMembers<'a> {
         Some((1 + incident.alike.len(), LastChange::time(view.world, incident.head.service)))
     }
 
-    /// Builds the rows of the services that are at least this urgent, under the cursor, or missing.
+    /// Builds rows for the services that are at least as urgent as `least`, for the service under the cursor, and for
+    /// missing services.
     pub(super) fn service_rows(
         &self,
         view: &FleetRowsInput<'a>,
@@ -256,7 +260,7 @@ impl<'a> GroupMembers<'a> {
         rows
     }
 
-    /// Builds the rows of the group: its heading, unless it is a lone service, and what is listed below.
+    /// Builds a group's heading and the rows below it. A standalone service has no heading.
     fn rows(&self, view: &FleetRowsInput<'a>, key: &GroupKey, layout: GroupLayout) -> Vec<FleetRow> {
         let mut rows = Vec::new();
         if key.kind != GroupKind::Service {
@@ -268,9 +272,9 @@ impl<'a> GroupMembers<'a> {
         let least = if layout.all { Urgency::Healthy } else { Urgency::Doubtful };
         let mut own = self.service_rows(view, key, least);
         let left_out = self.services.len() + self.missing.len() - own.len();
-        // The worst first. The sort is stable: equal rows keep the order of the members.
+        // Put the worst first. The sort is stable, so equal rows keep their order.
         own.sort_by_key(|row| {
-            // An update that goes well moves no row.
+            // A healthy update must not move the row.
             let is_explained = row.summary.explanation.is_some() && row.summary.status.condition != Condition::Changing;
             let is_news = row.waits_for_operator() || is_explained;
             (!row.is_root, row.loss, !row.has_own_errors, !is_news)
@@ -293,7 +297,8 @@ impl<'a> ListedGroup<'a> {
         self.summary.class == Urgency::Healthy
     }
 
-    /// Returns the group's place among the others: the most urgent first, of those the largest loss, a root before its victims, then by name.
+    /// Returns the group's sort key: the most urgent group first, then the largest loss, then a cause before its
+    /// victims, then the name.
     pub(super) fn place(&self) -> (Urgency, ServiceLoss, bool, &'a str, &'a GroupKey) {
         let is_blamed = self.summary.breaks_other_groups || self.summary.has_own_errors;
         (self.summary.class, self.summary.loss, !is_blamed, &self.key.name, self.key)
@@ -303,12 +308,12 @@ impl<'a> ListedGroup<'a> {
         self.members.get_or_init(|| GroupMembers::read(view, self.key))
     }
 
-    /// Returns whether the cursor is on one of the group's services.
+    /// True if the cursor is on one of the group's services.
     pub(super) fn is_kept(&self, view: &FleetRowsInput<'_>) -> bool {
         view.kept.and_then(FleetRowId::service).is_some_and(|kept| self.ids.iter().any(|id| id == kept))
     }
 
-    /// Returns whether the cursor is on the heading of the group.
+    /// True if the cursor is on the group's heading.
     pub(super) fn has_cursor(&self, view: &FleetRowsInput<'_>) -> bool {
         matches!(view.kept, Some(FleetRowId::Group(group)) if group == self.key)
     }
@@ -324,7 +329,8 @@ impl<'a> ListedGroup<'a> {
 
     pub(super) fn rows(&self, view: &FleetRowsInput<'a>, density: Density, rows: &mut Vec<FleetRow>) {
         let layout = self.layout(view, density);
-        // The service under the cursor is listed among those left out, and a filter leaves out others.
+        // Bypass the cache if the rows depend on a filter, or on a cursor that keeps an otherwise hidden service
+        // listed.
         if !view.filter.is_empty() || (!layout.all && self.is_kept(view)) {
             return rows.extend(self.members(view).rows(view, self.key, layout));
         }
@@ -337,12 +343,13 @@ impl<'a> ListedGroup<'a> {
     }
 }
 
-/// The density of the list: what is left out so that all trouble fits on the first page.
+/// A level of detail for the service list. Healthy rows are hidden as needed so that all problems fit on the first
+/// page.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Density {
-    /// True if healthy groups are open.
+    /// True if healthy groups are unfolded.
     pub well_open: bool,
-    /// True if healthy services are listed beside those in trouble.
+    /// True if a group with a problem also lists its healthy services.
     pub siblings: bool,
 }
 
@@ -352,51 +359,52 @@ impl Density {
         [Self { well_open: true, siblings: true }, Self { well_open: false, siblings: true }, Self::LEAST];
 }
 
-/// The time after which all rows are built again: some of them show what is news for a day.
+/// How long rows are cached before all are rebuilt. Some rows show a notice that expires after a day.
 const KEPT: Duration = Duration::from_secs(3600);
 
-/// The number of services whose rows are built anew at a time, unless more are on the screen: no key waits for thousands.
+/// The number of services whose rows are rebuilt in one pass, so that a key press never waits for thousands. Visible
+/// rows are always rebuilt.
 const AT_A_TIME: usize = 20;
 
-/// Rows by the ids of their services. They only save work: with an empty cache, the same rows are built.
+/// Caches the rows of services and groups. The cache only saves work: an empty cache leads to the same rows.
 #[derive(Clone, Debug, Default)]
 pub struct RowCache {
     rows: HashMap<ServiceId, Arc<ServiceRow>>,
-    /// The images that pins demand of services which have others; `None` for a service without drift.
+    /// The pinned image of each drifted service, or `None` for a service that has not drifted.
     due: HashMap<ServiceId, Option<String>>,
-    /// The groups, as they are without a filter.
+    /// The cached groups. They are only used while no filter is set.
     groups: HashMap<GroupKey, CachedGroup>,
-    /// The groups on the screen: their rows are never old.
+    /// The visible groups, whose rows are always rebuilt at once.
     in_view: HashSet<GroupKey>,
-    /// The number of services out of sight whose rows may still be built anew this time.
+    /// How many more off-screen services may be rebuilt in the current pass.
     left: usize,
     since: Time,
-    /// True if the rows are those of a flat list: only there do they name their group and their cluster.
+    /// True if the rows were built for a flat list, where each row names its group and cluster.
     is_flat: bool,
-    /// True if some rows are still old.
+    /// True if the last pass left some rows out of date.
     is_behind: bool,
-    /// The number of rows that were built, for tests.
+    /// The number of rows built so far, for tests.
     built: usize,
 }
 
-/// A group with its rows as they were listed last.
+/// A group's cached summary, and its rows in the layout that was last used.
 #[derive(Clone, Debug)]
 struct CachedGroup {
-    /// True if something in it changed since.
+    /// True if the group has changed since it was cached.
     is_old: bool,
     summary: Arc<GroupSummary>,
     rows: Option<(GroupLayout, Vec<FleetRow>)>,
 }
 
 impl RowCache {
-    /// Notes that all rows are out of date.
+    /// Marks all cached rows as out of date.
     pub(crate) fn outdate_all(&mut self) {
         self.rows.clear();
         self.due.clear();
         self.groups.values_mut().for_each(|known| known.is_old = true);
     }
 
-    /// Notes that the rows of a group and of its services, given by their ids, are out of date.
+    /// Marks the cached rows of a group and of the given services as out of date.
     pub(crate) fn outdate<'a>(&mut self, group: &GroupKey, services: impl IntoIterator<Item = &'a ServiceId>) {
         if let Some(known) = self.groups.get_mut(group) {
             known.is_old = true;
@@ -407,8 +415,8 @@ impl RowCache {
         }
     }
 
-    /// Returns what is known of a group; `None` if it has to be read. Of many old groups, some are returned as they were: then the
-    /// rows have to be built once more.
+    /// Returns a group's cached summary, or `None` if the caller must rebuild it. Once this pass has used up its
+    /// budget, an outdated off-screen group is returned as it is, and another pass is needed.
     fn group(&mut self, group: &GroupKey) -> Option<Arc<GroupSummary>> {
         let known = self.groups.get(group)?;
         if known.is_old && self.in_view.contains(group) {
@@ -422,7 +430,7 @@ impl RowCache {
         Some(Arc::clone(&known.summary))
     }
 
-    /// Returns whether something in a group changed since its rows were built.
+    /// True if the group is not cached, or has changed since its rows were built.
     pub(crate) fn is_old(&self, group: &GroupKey) -> bool {
         self.groups.get(group).is_none_or(|known| known.is_old)
     }
@@ -432,7 +440,7 @@ impl RowCache {
         self.groups.insert(group.clone(), known);
     }
 
-    /// Returns the rows of a group, if they were last listed in this layout.
+    /// Returns a group's cached rows if they were built for the same layout.
     fn group_rows(&self, group: &GroupKey, layout: GroupLayout) -> Option<&[FleetRow]> {
         let (known, rows) = self.groups.get(group)?.rows.as_ref()?;
         (*known == layout).then_some(rows)
@@ -448,7 +456,8 @@ impl RowCache {
         self.built
     }
 
-    /// Prepares the cache for building the rows: forgets what is too old, and what was built for the other kind of list.
+    /// Starts a pass of building rows, and sets the pass's budget. Clears the cache if it has expired, or if the list
+    /// switched to or from the flat view.
     pub(crate) fn begin(&mut self, now: Time, is_flat: bool, is_awaited: bool, in_view: HashSet<GroupKey>) {
         if now.since(self.since) >= KEPT || self.is_flat != is_flat {
             *self = Self { since: now, is_flat, built: self.built, ..Self::default() };
@@ -458,14 +467,14 @@ impl RowCache {
         (self.in_view, self.left, self.is_behind) = (in_view, left, false);
     }
 
-    /// Returns whether some rows are still old, so that they have to be built once more.
+    /// True if some rows are still out of date, so another pass is needed.
     pub(crate) fn is_behind(&self) -> bool {
         self.is_behind
     }
 }
 
 impl<'a> FleetRowsInput<'a> {
-    /// Returns the image that the pins in force demand of a service, if it has drifted.
+    /// Returns the service's pinned image if the service runs a different image.
     pub(super) fn due(&self, group: &GroupKey, pins: Option<&PinDoc>, service: &Service) -> Option<String> {
         let pins = pins?;
         let mut cache = self.cache.borrow_mut();

@@ -1,23 +1,24 @@
-//! The rows of a cluster, with running totals: a key and a frame touch only the rows on the screen, however many there are.
+//! Stores a cluster's rows with running totals, so that a key press or a frame only touches the visible rows, however
+//! long the list is.
 
 use std::ops::{AddAssign, Deref, Range};
 
 use crate::screens::fleet::rows::{FleetRow, FleetRowId};
 
-/// The rows of a cluster, from top to bottom.
+/// A cluster's rows from top to bottom, indexed for fast lookup by line number.
 #[derive(Clone, Debug, Default)]
 pub struct ListRows {
     rows: Vec<FleetRow>,
-    /// What is above each row, and at the end what is in all.
+    /// For each row, the totals of the rows above it. The last element has the totals of all rows.
     above: Vec<RowTotals>,
 }
 
-/// What some rows come to.
+/// The counts for a range of rows.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct RowTotals {
     pub rows: usize,
     pub lines: usize,
-    /// The rows that need an operator.
+    /// The number of rows that need attention.
     pub troubled: usize,
 }
 
@@ -51,7 +52,7 @@ impl Deref for ListRows {
 }
 
 impl ListRows {
-    /// Adds up the rows at these places.
+    /// Returns the totals for a range of row indexes, in constant time.
     pub(crate) fn totals(&self, places: Range<usize>) -> RowTotals {
         let above = |place: usize| self.above.get(place).or(self.above.last()).copied().unwrap_or_default();
         let (start, end) = (above(places.start), above(places.end));
@@ -62,13 +63,14 @@ impl ListRows {
         }
     }
 
-    /// Returns the place of the row with this line, counted from the row at `start`; behind the last row if there are fewer lines.
+    /// Returns the index of the row that is `line` lines below the top of row `start`, or the row count if the list is
+    /// shorter.
     pub(crate) fn at_line(&self, start: usize, line: usize) -> usize {
         let wanted = self.totals(0..start).lines + line;
         self.above.partition_point(|above| above.lines <= wanted).saturating_sub(1).min(self.rows.len())
     }
 
-    /// Returns the place of a row; `likely` is where it was last.
+    /// Finds the index of a row by its id, trying the index `likely` first.
     pub(crate) fn place_of(&self, id: &FleetRowId, likely: usize) -> Option<usize> {
         let is_there = self.rows.get(likely).is_some_and(|row| row.is(id));
         if is_there { Some(likely) } else { self.rows.iter().position(|row| row.is(id)) }

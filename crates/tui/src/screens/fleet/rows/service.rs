@@ -1,4 +1,4 @@
-//! The construction of a service's row.
+//! Builds the fleet screen's row for an existing or missing service.
 
 use pinnace_core::diagnosis::cause::causes;
 use pinnace_core::diagnosis::cause::has_own_errors;
@@ -17,7 +17,6 @@ use crate::model::changes;
 use crate::screens::fleet::order::ServiceLoss;
 use crate::screens::fleet::rows::{FleetRowsInput, ServiceRow};
 
-/// Builds the row of a service.
 pub(super) fn row(
     view: &FleetRowsInput<'_>,
     group: &GroupKey,
@@ -67,7 +66,7 @@ fn note(world: &World, group: &GroupKey, service: &Service) -> Option<RowNote> {
     world.membership(service).map(|member| RowNote::Role(Box::new(member)))
 }
 
-/// Returns the row of a service that the swarm does not have.
+/// Returns a row with the defaults of a missing service, for the caller to fill in.
 fn bare_row(view: &FleetRowsInput<'_>, group: &GroupKey, name: &str, member: String, summary: Summary) -> ServiceRow {
     ServiceRow {
         group: group.clone(),
@@ -93,7 +92,8 @@ fn bare_row(view: &FleetRowsInput<'_>, group: &GroupKey, name: &str, member: Str
     }
 }
 
-/// Returns the name of a service in its row. Without a heading above it, a database's node has the name of the database too.
+/// Returns the name to show in a service's row. A flat list has no headings, so there a database node's label includes
+/// the database's name.
 fn label(view: &FleetRowsInput<'_>, group: &GroupKey, service: &str, member: &str) -> String {
     match (group.kind, view.flat) {
         (GroupKind::Database, Some(_)) if member != service => clean(&format!("{} {member}", group.name)),
@@ -102,12 +102,12 @@ fn label(view: &FleetRowsInput<'_>, group: &GroupKey, service: &str, member: &st
     }
 }
 
-/// Returns whether a cluster does not answer, so that its rows are as old as its last answer.
+/// True if the connection to the cluster is lost, so its rows show the last known state.
 pub(super) fn is_old(world: &World) -> bool {
     matches!(world.link, ConnectionState::Lost { .. })
 }
 
-/// Builds the row of a service that a change names and that no longer exists.
+/// Builds the row of a service that was part of a change but no longer exists.
 pub(crate) fn missing(view: &FleetRowsInput<'_>, group: &GroupKey, entry: &ChangeEntry, step: &Step) -> ServiceRow {
     let summary = Summary {
         status: HealthState::Missing.into(),
@@ -125,7 +125,7 @@ pub(crate) fn missing(view: &FleetRowsInput<'_>, group: &GroupKey, entry: &Chang
     }
 }
 
-/// Returns the image on which a change left a step.
+/// Returns the image that a step's service had when the change ended.
 fn left_by(entry: &ChangeEntry, step: &Step) -> String {
     let steps = entry.record.iter().flat_map(|record| &record.plan.steps);
     let at = steps.into_iter().position(|other| other.name == step.name).unwrap_or(0);

@@ -1,4 +1,7 @@
-//! The pin table, for a group or for everything that is outdated. It has no draft of its own: every edit is one of a group's text.
+//! The pin table, which lists the pins of one group or, on the refresh screen, all outdated services.
+//!
+//! The table has no draft of its own: every edit is made to a group's pin text. Start reading at [`PinTable`].
+//! `rows.rs` builds the rows, and `view.rs` draws them.
 
 pub(super) mod rows;
 pub(super) mod view;
@@ -33,17 +36,17 @@ pub struct PinTable {
     pub(super) cluster: ClusterId,
     pub(super) drafts: BTreeMap<GroupKey, EditedPins>,
     pub(super) rows: Vec<PinRow>,
-    /// Set for the table of a refresh.
+    /// True on the refresh screen, where the table covers all groups.
     pub(super) is_of_all_groups: bool,
     pub(super) scroll: ListState,
     pub(super) survey: Survey,
-    /// What is newer, by the first service of a row.
+    /// The available updates for each row, keyed by the row's first service.
     pub(super) newer: BTreeMap<ServiceId, Outdated>,
-    /// What a refresh says of the services that it does not update.
+    /// The reasons why a refresh would skip some services.
     pub(super) remarks: Vec<Remark>,
-    /// The largest update that is offered unless the operator chooses another.
+    /// The largest kind of update that is offered by default, such as a patch release.
     usual_level: Level,
-    /// The levels that the operator chose.
+    /// The kind of update that the operator chose for a service, overriding `usual_level`.
     levels: BTreeMap<ServiceId, Level>,
 }
 
@@ -81,7 +84,7 @@ impl PinTable {
         &self.rows[top..self.rows.len().min(top + self.panes(model).page())]
     }
 
-    /// Replaces the rows; the cursor stays on its pin.
+    /// Replaces the rows, and keeps the cursor on the same pin.
     pub(super) fn set_rows(&mut self, rows: Vec<PinRow>) {
         let is_selected = |row: &PinRow| self.row().is_some_and(|old| (&old.group, &old.key) == (&row.group, &row.key));
         self.scroll.at = rows.iter().position(is_selected).unwrap_or(0);
@@ -92,14 +95,15 @@ impl PinTable {
         self.newer.get(row.services.first()?)
     }
 
-    /// Returns the weightiest reason why a refresh leaves a service, by its name, as it is.
+    /// Returns the most important reason why a refresh would skip the service with this name.
     pub(super) fn remark(&self, service: &str) -> Option<&Remark> {
         self.remarks
             .iter()
             .find(|remark| remark.kind != RemarkKind::Note && remark.services.iter().any(|name| name == service))
     }
 
-    /// Returns the update that a key would pin: the operator's, else the newest up to the usual level, else the smallest.
+    /// Returns a row's selected update: the operator's choice, or else the newest update within the default level, or
+    /// else the smallest update.
     pub(super) fn offer(&self, row: &PinRow) -> Option<&Offer> {
         let outdated = self.outdated(row)?;
         let chosen = self.levels.get(&outdated.service).and_then(|level| outdated.offer(*level));
@@ -108,7 +112,8 @@ impl PinTable {
         chosen.or_else(|| outdated.best(self.usual_level)).or_else(smallest)
     }
 
-    /// Returns the next smaller or larger update of the selected row.
+    /// Returns the level of the selected row's next smaller update for `Action::Left`, and otherwise of the next larger
+    /// update.
     pub(super) fn level_beside(&self, action: Action) -> Option<Level> {
         let row = self.row()?;
         let now = self.offer(row).map(|offer| offer.level);
@@ -124,7 +129,7 @@ impl PinTable {
         self.drafts.get(&row.group).is_some_and(|text| row.is_edited(text))
     }
 
-    /// Returns the goal for the draft of a group.
+    /// Returns the goal that applies a group's draft, with each edited row named as an explicit pin.
     pub(super) fn goal(&self, world: &World, group: &GroupKey) -> Option<Goal> {
         let text = self.drafts.get(group)?;
         let edited = self.rows.iter().filter(|row| row.group == *group && row.is_edited(text));
@@ -135,7 +140,7 @@ impl PinTable {
         ))
     }
 
-    /// Returns the queries for what is newer than the rows on the screen.
+    /// Returns the queries needed to find updates for the visible rows.
     pub(super) fn queries(&self, model: &Model) -> BTreeSet<FactQuery> {
         let cluster = &model.clusters[self.cluster];
         let mut wants = BTreeSet::new();
@@ -149,7 +154,8 @@ impl PinTable {
         wants
     }
 
-    /// Returns the edits that give the selected image to all that runs from its repository. The lower levels of a database inherit it.
+    /// Returns the edits that pin the selected row's image on all rows that use the same repository. A database's nodes
+    /// and instances inherit the image instead of getting their own pins.
     pub(super) fn same_tag_edits(&self, model: &Model) -> Vec<(PinScope, Option<String>)> {
         let world = &model.clusters[self.cluster].world;
         let Some((row, text)) = self.row().and_then(|row| Some((row, self.drafts.get(&row.group)?))) else {
@@ -162,14 +168,14 @@ impl PinTable {
         rows.map(|row| (row.key_in(&text.doc).clone(), (!row.inherits()).then(|| image.text.clone()))).collect()
     }
 
-    /// Opens the chooser for the selected row.
+    /// Opens the image chooser for the selected row.
     pub(super) fn choose(&self, model: &Model) -> Resolution {
         let row = self.row().ok_or(Unavailable::NoRow)?;
         let text = self.drafts.get(&row.group).ok_or(Unavailable::Reading)?;
         let target = PinTarget { cluster: self.cluster, group: row.group.clone(), key: row.key_in(&text.doc).clone() };
         let name =
             if row.key == PinScope::Group { row.group.name.clone() } else { format!("{} {}", row.name, row.host) };
-        // A pin with an error is corrected in place.
+        // If the pin has an error, prefill the chooser with its tag so that it can be corrected.
         let has_error = view::findings(model, self, row).iter().any(|finding| finding.severity == Severity::Error);
         let wrong = row.image(&text.doc, &model.clusters[self.cluster].world).filter(|_| has_error);
         let typed = wrong.and_then(|image| image.tag).unwrap_or_default();
@@ -177,7 +183,7 @@ impl PinTable {
         Ok(Intent::ChooseImage(ImageRequest { target, name: name.trim().to_owned(), purpose }))
     }
 
-    /// Carries out an action, and returns whether it is one of the table.
+    /// Carries out an action on the selected row. Returns false if the table does not handle the action.
     pub(super) fn run(&mut self, model: &Model, action: Action) -> bool {
         let page = self.panes(model).page();
         let Some(row) = self.row().cloned() else { return false };
@@ -202,7 +208,7 @@ impl PinTable {
         true
     }
 
-    /// Clears the pin of a row, also in the spec of its database.
+    /// Clears a row's pin, including any pin in the database's control plane spec.
     fn unpin(&mut self, model: &Model, row: &PinRow) {
         self.write(model, row, None);
         let in_spec = pinning::spec_pins(&model.clusters[self.cluster].world, &row.group).pins.into_keys();
@@ -222,7 +228,7 @@ impl PinTable {
         }
     }
 
-    /// Puts a chosen image into the draft, unless its row is gone by now.
+    /// Writes an image from the chooser into the draft, unless the target's row has disappeared meanwhile.
     pub(crate) fn set_pin(&mut self, model: &Model, target: &PinTarget, image: &str) {
         let Some(text) = self.drafts.get(&target.group) else { return };
         let row = self.rows.iter().find(|row| row.group == target.group && *row.key_in(&text.doc) == target.key);
@@ -231,8 +237,8 @@ impl PinTable {
         }
     }
 
-    /// Sets or clears the pin of a row. An offer counts as an edit even if the pin names it already: the tag may have
-    /// moved, or a deploy may have replaced the image.
+    /// Sets or clears a row's pin. An offered update counts as an edit even if the pin already names that image,
+    /// because the tag may have a new digest or a deploy may have replaced the image.
     pub(super) fn write(&mut self, model: &Model, row: &PinRow, image: Option<&str>) {
         let mut offers = self.outdated(row).into_iter().flat_map(|outdated| &outdated.offers);
         let is_pinned = self.drafts.get(&row.group).is_some_and(|text| row.own_pin(&text.in_force) == image);

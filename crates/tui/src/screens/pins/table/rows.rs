@@ -1,4 +1,5 @@
-//! The rows of the pin table: services, or a database with its nodes, and the instances of a node that has several.
+//! Builds the rows of the pin table. A service gets one row. A database gets a row for all its nodes, one per node, and
+//! one per instance if a node has several.
 
 use pinnace_core::pinning::key_for;
 use pinnace_core::pins::{PinDoc, PinScope, keys_of};
@@ -15,13 +16,13 @@ use crate::screens::pins::text::EditedPins;
 pub struct PinRow {
     pub group: GroupKey,
     pub name: String,
-    /// The node that runs an instance of a database.
+    /// For a database instance, the hostname of the swarm node that runs it. Otherwise empty.
     pub host: String,
-    /// The number of rows that it stands below.
+    /// The row's indentation level.
     pub depth: usize,
-    /// The key under which a new pin is written.
+    /// The scope under which a new pin for this row is written.
     pub key: PinScope,
-    /// All keys that mean this row, and those of the levels above it; the strongest first.
+    /// All pin scopes that refer to this row, the strongest first. `above` has the scopes that the row inherits from.
     own: Vec<PinScope>,
     above: Vec<PinScope>,
     pub services: Vec<ServiceId>,
@@ -41,7 +42,7 @@ impl PinRow {
         }
     }
 
-    /// Makes the row of one service, with a pin for it alone.
+    /// Creates the row of a single service, whose pin covers only that service.
     pub fn of_service(world: &World, name: &str, service: &Service) -> Self {
         let group = GroupKey::of(service);
         let key = key_for(world, &group, &service.name).unwrap_or_else(|| PinScope::Service(service.name.clone()));
@@ -82,12 +83,12 @@ impl PinRow {
         rows
     }
 
-    /// Returns whether it inherits the pin of another row.
+    /// True if the row can inherit its pin from a row above, as a database node does.
     pub(crate) fn inherits(&self) -> bool {
         !self.above.is_empty()
     }
 
-    /// Returns the key under which its pin is written: that of the pin which it has, if any.
+    /// Returns the scope of the row's existing pin in `doc`, or else the scope for a new pin.
     pub(crate) fn key_in(&self, doc: &PinDoc) -> &PinScope {
         self.own.iter().find(|key| doc.pins.contains_key(key)).unwrap_or(&self.key)
     }
@@ -96,7 +97,7 @@ impl PinRow {
         self.services.iter().filter_map(|id| world.services.get(id))
     }
 
-    /// Returns whether a key means this row.
+    /// True if a pin with this scope is the row's own pin, rather than an inherited one.
     pub(crate) fn has_key(&self, key: &PinScope) -> bool {
         self.own.contains(key)
     }
@@ -105,26 +106,26 @@ impl PinRow {
         self.own.iter().find_map(|key| doc.pins.get(key)).map(String::as_str)
     }
 
-    /// Returns whether its pin differs from that in force, or is edited without a trace in the text.
+    /// True if the row's pin differs from the current pin, or has an edit that the text cannot show.
     pub fn is_edited(&self, text: &EditedPins) -> bool {
         self.own_pin(&text.doc) != self.own_pin(&text.in_force) || self.own.iter().any(|key| text.named.contains(key))
     }
 
-    /// Returns its own pin or the one that it inherits, with the key of that level.
+    /// Returns the scope and the image of the row's own pin, or else of the pin that the row inherits.
     pub fn pin<'a>(&self, doc: &'a PinDoc) -> Option<(&'a PinScope, &'a String)> {
         self.own.iter().chain(&self.above).find_map(|key| doc.pins.get_key_value(key))
     }
 
-    /// Returns the image that it is to run.
+    /// Returns the row's pinned image or, without a pinned tag or digest, the image that its first service runs.
     pub fn image(&self, doc: &PinDoc, world: &World) -> Option<ImageRef> {
         let pinned = self.pin(doc).and_then(|(_, text)| ImageRef::parse(text).ok());
-        // The word `manifest` reads as a reference too.
+        // The keyword `manifest` also parses as an image reference.
         pinned
             .filter(|image| image.tag.is_some() || image.digest.is_some())
             .or_else(|| ImageRef::parse(self.members(world).next()?.image()).ok())
     }
 
-    /// Returns whether a finding is about its pin, or about the pin that was cleared there.
+    /// True if a finding is about this row's pin, or about a pin that was cleared from this row.
     pub fn owns(&self, placed: &SpannedFinding, world: &World) -> bool {
         match &placed.key {
             Some(key) => self.own.contains(key),
@@ -133,7 +134,8 @@ impl PinRow {
     }
 }
 
-/// Returns the stack of which all services are. Its name then stands in the title, and not in each row.
+/// Returns the stack if all services in the swarm belong to one stack. The title then shows the stack's name, and the
+/// rows omit it.
 pub(crate) fn only_stack(world: &World) -> Option<&GroupKey> {
     let mut groups = world.groups().map(|(group, _)| group);
     groups.next().filter(|group| group.kind == GroupKind::Stack && groups.next().is_none())

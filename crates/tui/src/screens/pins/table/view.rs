@@ -41,11 +41,11 @@ use crate::wrap::width;
 
 const IN_SPEC: &str = " (spec)";
 
-/// Where the rows name what is newer.
+/// Where the pin table shows a row's available update.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum NewestPlace {
     Column,
-    /// In the cell of the check, if that is empty. In the cell of the pin, it would look like a pin.
+    /// In the check column, if that is empty. In the pin column, the update would look like a pin.
     EmptyCheck,
 }
 
@@ -62,7 +62,7 @@ pub(crate) fn view(frame: &mut Frame<'_>, model: &Model, table: &PinTable, title
     frame::view(frame, model, &panes, title, &rows, &pane(model, table));
 }
 
-/// Counts the edits and the findings of the drafts, for a title.
+/// Returns the counts of unapplied edits, errors and warnings for the screen's title.
 pub(crate) fn counts(table: &PinTable) -> Vec<(StyleRole, String)> {
     let edits = table.rows.iter().filter(|row| table.is_edited(row)).count();
     let mut parts = Vec::new();
@@ -84,8 +84,8 @@ pub(crate) fn finding_counts(table: &PinTable) -> Vec<(StyleRole, String)> {
     parts
 }
 
-/// Returns the widths of the names, of what runs, and of the pins. The rows of a refresh come as registries answer, so it has room
-/// for every service.
+/// Returns the widths of the name, running tag and pin columns. The refresh screen gains rows as registries answer, so
+/// it reserves room for every service.
 fn widths(model: &Model, table: &PinTable) -> [usize; 3] {
     let ClusterState { world, widest, .. } = &model.clusters[table.cluster];
     if table.is_of_all_groups {
@@ -188,7 +188,7 @@ fn running(world: &World, row: &PinRow) -> Vec<String> {
     tags.into_iter().collect()
 }
 
-/// Returns the tag of an image, and its repository if a service runs from another one.
+/// Formats an image as its tag alone, or with its repository if that differs from the service's repository.
 fn short_beside(text: &str, service: Option<&Service>) -> String {
     let Ok(image) = ImageRef::parse(text) else { return clean(text) };
     let runs = service.and_then(|service| ImageRef::parse(service.image()).ok());
@@ -200,7 +200,7 @@ fn name_of(offer: &Offer) -> String {
     if offer.level == Level::Digest { "new build".to_owned() } else { clean(&offer.word()) }
 }
 
-/// Lists the updates of a row. Of several, the one that a key would pin stands in brackets.
+/// Lists a row's available updates. If there are several, the selected update is in brackets.
 fn offers(table: &PinTable, row: &PinRow, with_levels: bool) -> StyledText {
     let all = table.outdated(row).map_or(&[][..], |outdated| &outdated.offers);
     let mut text = Vec::new();
@@ -223,7 +223,7 @@ fn offers(table: &PinTable, row: &PinRow, with_levels: bool) -> StyledText {
     text
 }
 
-/// Lists the findings about the pin of a row, or about what it runs if it has none.
+/// Lists the findings about a row's pin or, if the row has no pin, about its running image.
 pub(super) fn findings<'a>(model: &Model, table: &'a PinTable, row: &PinRow) -> Vec<&'a Finding> {
     let world = &model.clusters[table.cluster].world;
     let Some(text) = table.drafts.get(&row.group) else { return Vec::new() };
@@ -280,7 +280,7 @@ fn pane<'a>(model: &'a Model, table: &PinTable) -> Pane<'a> {
     pane
 }
 
-/// Builds the text with all that the pane could say, and the hints of the findings.
+/// Builds the details dialog for the selected row, with the pane's facts and each finding's hint.
 pub(crate) fn details(model: &Model, table: &PinTable) -> Option<TextDialog> {
     let row = table.row()?;
     let mut dialog = TextDialog::of_facts(row.name.clone(), about(model, table, row));
@@ -306,7 +306,7 @@ pub(crate) fn details(model: &Model, table: &PinTable) -> Option<TextDialog> {
     Some(dialog)
 }
 
-/// An error in the text as a whole blocks every pin.
+/// Returns the pin text's first error if that error belongs to no row. Such an error blocks every pin.
 fn error_outside_rows(model: &Model, table: &PinTable, text: &EditedPins) -> Option<Check> {
     let world = &model.clusters[table.cluster].world;
     let placed = text.placed.iter().find(|placed| placed.finding.severity == Severity::Error)?;
@@ -319,7 +319,7 @@ fn error_outside_rows(model: &Model, table: &PinTable, text: &EditedPins) -> Opt
     table.rows.iter().all(|row| !row.owns(placed, world)).then(|| Check::error("", words))
 }
 
-/// Says what a row runs, where its pin comes from, and what is newer.
+/// Lists the pane's facts about a row: the running image, the origin of the pin, and the available updates.
 fn about(model: &Model, table: &PinTable, row: &PinRow) -> Vec<LabelledText> {
     let world = &model.clusters[table.cluster].world;
     let key = |action| model.config.keymap.keys_for(model.focus.screen, action).map(ToString::to_string);
@@ -368,11 +368,11 @@ fn about(model: &Model, table: &PinTable, row: &PinRow) -> Vec<LabelledText> {
     facts.extend(arrows.map(|(left, right)| {
         LabelledText::new("", StyleRole::Dim, format!("press {left} or {right} to choose a version"))
     }));
-    // They say why a newer tag is not offered.
+    // The remarks explain why a newer tag is not offered.
     let mut remarks = outdated.remarks();
     if let Some(remark) = table.remark(&outdated.name) {
         remarks.retain(|text| !remark.text.ends_with(text) && (remark.kind != RemarkKind::Base || text != OLD_BASE));
-        // Its mark takes an update here.
+        // Omit a hint that suggests a command, because on this screen marking the row does the same job.
         let hint = if remark.hint.is_empty() || remark.hint.command().is_some() {
             String::new()
         } else {
@@ -387,7 +387,8 @@ fn about(model: &Model, table: &PinTable, row: &PinRow) -> Vec<LabelledText> {
     facts
 }
 
-/// Says what the pins mean for a row beyond its own cell: the image that the version manifest gives it, and the pins that lose.
+/// Describes a pin's indirect effects on a row: the image that the version manifest resolves to, and the weaker pins
+/// that are overridden.
 fn consequences(cluster: &ClusterState, row: &PinRow, text: &EditedPins) -> Vec<LabelledText> {
     let doc = &text.doc;
     let ClusterState { world, facts, .. } = cluster;
