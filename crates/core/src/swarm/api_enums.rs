@@ -1,4 +1,5 @@
-//! The engine's words for states and settings; a word that the engine adds later is kept, never refused.
+//! Enums for the states and settings in the Docker Engine API. A value that a later engine adds is kept as `Other`,
+//! never refused.
 
 use serde::{Deserialize, Serialize};
 
@@ -9,11 +10,11 @@ macro_rules! words {
         #[serde(from = "String", into = "String")]
         pub enum $name {
             $($(#[$vdoc])* $variant,)*
-            /// A word that this version does not know.
+            /// A value that this version of pinnace does not know.
             Other(String),
         }
         impl $name {
-            /// Returns the word of the Docker Engine API.
+            /// Returns the value as the Docker Engine API spells it.
             pub fn as_str(&self) -> &str {
                 match self { $(Self::$variant => $text,)* Self::Other(text) => text }
             }
@@ -39,15 +40,13 @@ words! {
     Role {
         /// A manager: it holds the Raft store and serves the swarm API.
         Manager = "manager",
-        /// A worker: it only runs tasks.
         Worker = "worker",
     }
 }
 
 words! {
-    /// The availability of a node, which an operator sets.
+    /// Whether a node accepts tasks, as set by `docker node update --availability`.
     Availability {
-        /// The node takes new tasks.
         Active = "active",
         /// The node keeps its tasks, but takes no new ones.
         Pause = "pause",
@@ -71,14 +70,13 @@ words! {
 }
 
 words! {
-    /// The state of a task; the order of the variants is that of its life cycle.
+    /// The state of a task. The variants are ordered by the task's life cycle, so states can be compared with `<`.
     TaskState {
         New = "new",
         /// Resources of the task, such as networks, were allocated.
         Allocated = "allocated",
         /// The task waits for the scheduler to assign a node.
         Pending = "pending",
-        /// The scheduler assigned a node.
         Assigned = "assigned",
         Accepted = "accepted",
         /// The node pulls the image and prepares the container.
@@ -105,7 +103,7 @@ words! {
 }
 
 impl Availability {
-    /// Returns the word for a node in this condition, such as `drained`.
+    /// Returns the adjective for a node with this availability, such as `drained` for `drain`.
     pub fn label(&self) -> &str {
         match self {
             Self::Drain => "drained",
@@ -116,19 +114,20 @@ impl Availability {
 }
 
 impl TaskState {
-    /// Returns whether the task ended with an error of its own: failed or rejected.
+    /// True for `failed` and `rejected`, the states of a task that ended with an error.
     pub fn is_failure(&self) -> bool {
         matches!(self, Self::Failed | Self::Rejected)
     }
 
-    /// Returns whether the task has ended, successfully or not.
+    /// True if the task has ended, successfully or not.
     pub fn is_over(&self) -> bool {
         matches!(self, Self::Complete | Self::Shutdown | Self::Failed | Self::Rejected | Self::Remove | Self::Orphaned)
     }
 }
 
 words! {
-    /// The engine's state of a rollout. It is assessed together with spec and tasks, never alone.
+    /// The state that Docker reports for a rollout. It can mislead, so always judge it together with the spec and the
+    /// tasks.
     UpdateState {
         /// The rollout is in progress, or waits for a task that may never start.
         Updating = "updating",
@@ -146,19 +145,17 @@ words! {
 }
 
 impl UpdateState {
-    /// Returns whether the engine is replacing tasks, for an update or for its rollback.
     pub fn is_in_progress(&self) -> bool {
         matches!(self, Self::Updating | Self::RollbackStarted)
     }
 }
 
 words! {
-    /// The engine's action when a new task fails during a rollout.
+    /// What Docker does when a new task fails during a rollout.
     FailureAction {
         /// The rollout stops, and the failed tasks stay.
         Pause = "pause",
         Continue = "continue",
-        /// The engine rolls back to the previous spec.
         Rollback = "rollback",
     }
 }
@@ -166,9 +163,7 @@ words! {
 words! {
     /// The condition under which an ended task is replaced by a new one.
     RestartCondition {
-        /// Restart after every end.
         Any = "any",
-        /// Restart after an end with an error.
         OnFailure = "on-failure",
         None = "none",
     }

@@ -1,4 +1,4 @@
-//! The numbers that Docker chose for published ports that name none.
+//! Finds the port numbers that Docker assigned where a spec publishes a port without a number.
 
 use std::collections::BTreeSet;
 
@@ -6,13 +6,13 @@ use super::{PublishedPort, Service, Task, TaskState};
 use crate::text::clean;
 
 impl Service {
-    /// Lists its published ports for a column: `443:8443, 53:53/udp`.
+    /// Formats the service's published ports for a table column, such as `443:8443, 53:53/udp`.
     pub fn describe_ports(&self, tasks: &[Task]) -> String {
         clean(&self.published_ports(tasks).iter().map(|port| format!("{port:#}")).collect::<Vec<_>>().join(", "))
     }
 
-    /// Returns the ports that it publishes, with the numbers that Docker chose for those that name none. In host mode, each of its
-    /// tasks gets a number of its own.
+    /// Returns the service's published ports, including the numbers that Docker assigned where the spec has none. In
+    /// host mode, Docker assigns a separate number to each task.
     pub fn published_ports(&self, tasks: &[Task]) -> Vec<PublishedPort> {
         let mut ports = Vec::new();
         for port in self.names.assigned_ports.as_deref().unwrap_or(&self.names.ports) {

@@ -3,22 +3,21 @@
 use crate::text::mask::Mask;
 use crate::text::sanitize::{clean, cut};
 
-/// What is known of the health check of a task.
+/// The command and the last result of a task's health check, with secrets masked.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Checkup {
-    /// `None` if the task has no health check, or none is known.
+    /// The health check's command; `None` if the task has no health check, or the command is unknown.
     pub command: Option<String>,
-    /// The result of its last run, or why that is not known.
+    /// The exit code and output of the check's last run. `Err` explains why the result is unknown.
     pub last: Result<String, String>,
-    /// `None` unless its last run is known to have failed.
+    /// How the check's last run failed; `None` if it passed, or the result is unknown.
     pub(crate) fault: Option<CheckFault>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum CheckFault {
-    /// The check took longer than its `timeout`.
     TimedOut,
-    /// Its command is missing, or cannot be executed.
+    /// The check's command is missing, or cannot be executed.
     CannotRun,
     /// The check ran, and found the program unhealthy.
     Failed,
@@ -40,7 +39,10 @@ impl CheckFault {
 }
 
 impl Checkup {
-    /// Makes it from the engine's words, without the secrets of the check, the variables (`NAME=value`) and the task's own `command`.
+    /// Builds a checkup from Docker's `Test` array and the last exit code and output.
+    ///
+    /// Masks the secrets found in `test`, in the environment `variables` (`NAME=value`) and in the task's own
+    /// `command`.
     pub fn new(test: &[String], last: Result<(i64, String), String>, variables: &[String], command: &[String]) -> Self {
         let mut mask = Mask::new(variables, command);
         let test = mask.take_passwords(test);
@@ -55,7 +57,7 @@ impl Checkup {
     }
 }
 
-/// The most characters of a command or an output that are kept.
+/// The maximum number of characters that are kept of a health check's command or output.
 const LENGTH: usize = 400;
 
 #[cfg(test)]

@@ -1,4 +1,4 @@
-//! The new tasks of a held service beside its old ones.
+//! Compares the canary tasks of a held rollout with the service's old tasks.
 
 use std::time::Duration;
 
@@ -10,10 +10,10 @@ use crate::time::Time;
 /// The longest time over which log lines are counted.
 const WINDOW: Duration = Duration::from_secs(300);
 
-/// The time after a task's start whose log lines are not counted, in milliseconds.
+/// Log lines from this many milliseconds after a new task's start are not counted.
 const START_MILLIS: i64 = 2000;
 
-/// Says that more tasks are new than were to go first.
+/// Returns the message for a rollout that updated more tasks than the planned number of canaries.
 pub fn describe_spread(new: u64, planned: u64) -> String {
     format!(
         "{new} tasks were updated instead of {planned}, because of a leader election, a drain, a crash or another \
@@ -21,47 +21,48 @@ pub fn describe_spread(new: u64, planned: u64) -> String {
     )
 }
 
-/// A table, and what the new task said last.
+/// A table that compares the canary tasks with the old tasks, and the last log lines of a canary.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Comparison {
-    /// What is compared, its value in the new tasks, and in the old ones.
+    /// Each row has a heading, the value for the new tasks, and the value for the old tasks.
     pub rows: Vec<[String; 3]>,
     pub last_lines: Vec<String>,
 }
 
-/// What is needed to compare the tasks of a held step.
+/// A request to compare the canary tasks of a held service with its old tasks.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct ComparisonQuery {
     pub service: ServiceId,
-    /// The number of tasks that were to go first.
+    /// The planned number of canary tasks.
     pub(crate) canaries: u64,
     pub(crate) has_health_check: Option<bool>,
     pub(crate) has_probe: bool,
 }
 
-/// The log of one task, in figures.
+/// How many lines one task logged within a period.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct LogCount {
     pub lines: u32,
-    /// Those of them on the error stream.
+    /// How many of the counted lines went to stderr.
     pub errors: u32,
     pub span: Duration,
 }
 
-/// The new tasks or the old ones.
+/// One side of a canary comparison: either the new tasks or the old tasks.
 #[derive(Clone, Debug, Default)]
 pub struct Side {
-    /// The ids of those that run.
+    /// The ids of this side's running tasks.
     pub running: Vec<String>,
     starting: usize,
     restarts: usize,
     pub answers: Vec<ProbeAnswer>,
-    /// Of some of them; empty if no log can be read.
+    /// Line counts for a sample of this side's tasks; empty if no log can be read.
     pub logs: Vec<LogCount>,
 }
 
 impl Side {
-    /// Returns the new side and the old one, and the time from which their logs count.
+    /// Splits a service's tasks into the new side and the old side, in that order. Also returns the time from which log
+    /// lines should be counted.
     pub fn both(service: &Service, tasks: &[Task], now: Time) -> ([Self; 2], Time) {
         let is_wanted = |task: &&Task| task.desired <= TaskState::Running;
         let began = service.update.as_ref().and_then(|update| update.started);
@@ -87,7 +88,7 @@ impl Side {
             }
         };
         let earliest = Time(now.0 - i64::try_from(WINDOW.as_millis()).unwrap_or(0));
-        // The old tasks wrote what a start writes long ago.
+        // Skip the new tasks' startup messages. The old tasks logged theirs long ago.
         let new = tasks.iter().filter(|task| task.state == TaskState::Running && service.is_up_to_date(task));
         let started = new.filter_map(|task| task.since).max().map(|since| Time(since.0 + START_MILLIS).min(now));
         ([side(true), side(false)], started.or(began).unwrap_or(earliest).max(earliest))
@@ -106,7 +107,8 @@ impl Side {
 }
 
 impl Comparison {
-    /// Compares the sides. A task runs only once its health check has passed.
+    /// Builds the table from the new side and the old side. Running tasks count as healthy, because Docker reports
+    /// `running` only after the health check has passed.
     pub fn of(sides: &[Side; 2], asked: &ComparisonQuery, last_lines: Vec<String>) -> Self {
         let row = |name: &str, value: &dyn Fn(&Side) -> String| [name.to_owned(), value(&sides[0]), value(&sides[1])];
         let health = |side: &Side| match (side.starting, asked.has_health_check) {
@@ -131,7 +133,6 @@ impl Comparison {
         Self { rows, last_lines }
     }
 
-    /// Returns the rows as aligned lines.
     pub fn lines(&self) -> impl Iterator<Item = String> {
         self.rows.iter().map(|[name, new, old]| format!("{name:<26}{new:<14}{old}").trim_end().to_owned())
     }

@@ -1,4 +1,4 @@
-//! Paths inside a container: where its mounts are, and where its variables and options put the data.
+//! Paths inside a container: where the mounts are, and where environment variables and options put a database's data.
 
 use std::path::{Component, Path};
 
@@ -20,7 +20,8 @@ const SYSTEM_FOLDERS: [&str; 11] = [
     "/var/tmp",
 ];
 
-/// The names of folders that a program keeps beside its data, and the extensions of such files.
+/// Folder names and file extensions that suggest something other than a program's data, such as backups or
+/// configuration.
 #[rustfmt::skip]
 const BESIDE_DATA: &[&str] = &[
     // Copies of the data.
@@ -32,7 +33,8 @@ const BESIDE_DATA: &[&str] = &[
     "cache", "log", "logs", "node_modules", "run", "sessions", "sock", "static", "temp", "tmp", "vendor",
 ];
 
-/// Returns whether the name of a path shows that it holds no data, such as `/var/cache/nginx`, `/backups` or `/app/redis.conf`.
+/// True if the name of a path shows that it does not hold a program's data, such as `/var/cache/nginx`, `/backups` or
+/// `/app/redis.conf`.
 pub(crate) fn is_beside_data(path: &str) -> bool {
     let ending = path.trim_end_matches('/').rsplit(['/', '.']).next().unwrap_or_default();
     BESIDE_DATA.contains(&ending)
@@ -40,7 +42,8 @@ pub(crate) fn is_beside_data(path: &str) -> bool {
         || SYSTEM_FOLDERS.iter().any(|folder| Path::new(path).starts_with(folder))
 }
 
-/// An absolute path, kept as the hashes of itself and its parents. The path may be the value of a variable, which is never stored.
+/// An absolute path, kept as the hashes of the path and its parents. The text is not kept, because it may be the value
+/// of an environment variable.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct HashedPath(Vec<u64>);
 
@@ -70,7 +73,7 @@ impl HashedPath {
     }
 }
 
-/// A variable or an option that sets the data directory of a known database, such as `PGDATA` or `--datadir`.
+/// An environment variable or option that sets the data directory of a known database, such as `PGDATA` or `--datadir`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct DirectorySetting {
     pub name: &'static str,
@@ -100,7 +103,7 @@ impl DirectorySetting {
 /// What becomes of the files in a mount when the task ends.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum MountKind {
-    /// A bind mount, a named volume or a cluster volume keeps them.
+    /// A bind mount, a named volume or a cluster volume, whose files outlast the task.
     Persistent,
     /// Swarm removes an anonymous volume with its task.
     Anonymous,
@@ -114,7 +117,7 @@ pub struct MountPoint {
     /// The path in the container.
     pub target: String,
     pub kind: MountKind,
-    /// Set if a variable or an argument in the spec is a path in this mount.
+    /// True if an environment variable or an argument in the spec is a path inside this mount.
     pub is_named_in_spec: bool,
 }
 

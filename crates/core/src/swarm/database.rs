@@ -1,5 +1,7 @@
-//! The one answer to "is this service a database?", and to whether two of its tasks would share a data directory: two
-//! servers on one directory destroy it.
+//! Decides whether a service is a database, and whether two of its tasks would share a data directory. Two database
+//! servers on one directory destroy the data.
+//!
+//! All other code relies on this module for both questions. Start at `Database::of`.
 
 use super::container_paths::is_beside_data;
 use super::{Clustering, ROLE, Service, is_postgres, member_of};
@@ -17,7 +19,8 @@ pub struct WritableMount {
 }
 
 impl WritableMount {
-    /// Returns whether two tasks of the service would get the same source. The engine expands templates in it for each task.
+    /// True if the two tasks would mount the same source. The engine expands templates such as `{{.Task.Slot}}` in the
+    /// source, which can give each task its own.
     pub(crate) fn is_shared_by(&self, tasks: TaskPair) -> bool {
         let has = |field: &str| self.source.split("{{").skip(1).any(|template| template.contains(field));
         let is_own = has(".Task.ID") || has(".Task.Name") || (tasks == TaskPair::Replicas && has(".Task.Slot"));
@@ -28,25 +31,26 @@ impl WritableMount {
 /// Two tasks of one service that run at the same time.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum TaskPair {
-    /// Tasks of different slots.
+    /// Two tasks in different slots.
     Replicas,
-    /// A task and the one that replaces it, which has the same slot.
+    /// A task and its replacement, in the same slot.
     OldAndNew,
 }
 
-/// The products that often serve as a cache.
+/// The database products that are often used as a cache.
 const CACHES: [&str; 3] = ["Redis", "Valkey", "KeyDB"];
 
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Database<'a> {
     service: &'a Service,
-    /// The product of its image, else of one of its mounts.
+    /// The product that the image name suggests or, failing that, the product that a mount target suggests.
     product: Option<&'static Product>,
-    /// Set if its image, its variables or its labels say so, and not only the target of a mount.
+    /// True if the image, an environment variable or a label identifies the database. False if only a mount target
+    /// suggests it.
     is_server: bool,
 }
 
-/// The role of a member of a database, from the label `pinnace.role`; in the order in which members are updated.
+/// The role of a database member, from the label `pinnace.role`. Members are updated in the order of the variants.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum MemberRole {
     Replica,
@@ -60,7 +64,7 @@ impl MemberRole {
         Self::named(service.safety_label(ROLE))
     }
 
-    /// Describes a service's label if it names no known role.
+    /// Returns a problem if the service's `pinnace.role` label has an unknown value.
     pub(crate) fn mistake(service: &Service) -> Option<Problem> {
         let role = service.safety_label(ROLE).filter(|role| Self::named(Some(role)) == Self::Unknown)?;
         Some(Problem::new(format!("`{ROLE}` is ignored: `{role}` is not a known role"), "write `primary` or `replica`"))
@@ -76,8 +80,8 @@ impl MemberRole {
 }
 
 impl<'a> Database<'a> {
-    /// Recognizes a database by the labels of pgEdge, the label `pinnace.role`, the name of its image, the variable `PGDATA`, or the folder that it
-    /// writes to.
+    /// Recognizes a database by pgEdge's labels, the label `pinnace.role`, the image name, the environment variable
+    /// `PGDATA`, or the target of a writable mount. Returns `None` for any other service.
     pub(crate) fn of(service: &'a Service) -> Option<Self> {
         let of_image = ImageRef::parse(service.image()).ok().and_then(|image| Product::of_image(&image));
         let of_image = of_image.filter(|product| product.is_database);
@@ -93,7 +97,8 @@ impl<'a> Database<'a> {
         self.product().is_some_and(|product| product.name == name)
     }
 
-    /// Returns its product. A command of its own may start another one than its image names.
+    /// Returns the database product, if known. A spec that starts `etcd` counts as etcd, whatever the image name
+    /// suggests.
     pub(crate) fn product(&self) -> Option<&'static Product> {
         match self.service.names.command.program.as_str() {
             "etcd" => Product::named("etcd"),
@@ -101,12 +106,13 @@ impl<'a> Database<'a> {
         }
     }
 
-    /// Returns whether its owner says that it is a database. Otherwise that is a guess from names.
+    /// True if pgEdge's labels identify the service as a PostgreSQL instance. Any other database is only a guess.
     pub(crate) fn is_certain(&self) -> bool {
         is_postgres(self.service)
     }
 
-    /// Describes the data that two of its tasks would both write to, as a clause about the service; `None` if each has its own.
+    /// Describes the data that two tasks of the database would both write to, as a clause such as "it keeps a database
+    /// in …". Returns `None` if each task has its own data.
     fn shared_data(&self, tasks: TaskPair) -> Option<String> {
         if self.is_certain() {
             return Some(format!("it is a PostgreSQL instance of db node {}", clean(&member_of(self.service))));
@@ -115,10 +121,10 @@ impl<'a> Database<'a> {
         Some(format!("it keeps a database in {} (`{}`)", clean(&found.target), clean(&found.source)))
     }
 
-    /// Returns the mounts that may hold its data.
+    /// Returns the writable mounts that may hold the database's data.
     pub(crate) fn data_mounts(self) -> impl Iterator<Item = &'a WritableMount> {
         let mounts = &self.service.storage;
-        // Beside a known data directory, other mounts hold backups, archives or certificates.
+        // If one mount is a known data directory, the other mounts hold backups, archives or certificates.
         let has_known = mounts.iter().any(|mount| product_in(mount).is_some());
         let settings = &self.service.names.directory_settings;
         let is_beside = move |mount: &WritableMount| {
@@ -130,18 +136,20 @@ impl<'a> Database<'a> {
             .filter(move |mount| product_in(mount).is_some() || (!has_known && self.is_server && !is_beside(mount)))
     }
 
-    /// Returns whether its tasks run a server with data. With a command of its own, the image of one may run a client.
+    /// True if the service's tasks run a database server that holds data. False for Redis Sentinel, and for a database
+    /// image whose command starts another program, such as a client.
     pub(crate) fn serves_data(&self) -> bool {
         let is_client = self.service.names.command.starts_other_program && !self.is_labelled();
         self.is_server && !is_client && !self.is_sentinel()
     }
 
-    /// Returns whether only the target of a mount suggests a database.
+    /// True if nothing but the target of a mount suggests that the service is a database.
     pub(crate) fn is_known_by_mount_only(&self) -> bool {
         !self.is_server
     }
 
-    /// Returns whether it only borrows the image of a server, as a backup loop does. A script with a folder of data may start one.
+    /// True if the service uses a database image only for its client tools, such as a backup job. A script with a data
+    /// mount does not count, because it may start the server.
     pub(crate) fn is_client(self) -> bool {
         let command = &self.service.names.command;
         let has_data = if command.dumps {
@@ -152,7 +160,8 @@ impl<'a> Database<'a> {
         command.starts_other_program && !command.starts_patroni && !has_data && !self.is_labelled()
     }
 
-    /// Like [`Self::of`], without clients.
+    /// Recognizes a database server. Unlike [`Self::of`], returns `None` for a service that only runs a database's
+    /// client tools.
     pub(crate) fn server(service: &'a Service) -> Option<Self> {
         Self::of(service).filter(|database| !database.is_client())
     }
@@ -169,11 +178,12 @@ impl<'a> Database<'a> {
         self.is_certain() || MemberRole::of(self.service) != MemberRole::Unknown
     }
 
-    /// Returns whether both are of one product, as far as that is known. Their specs say whether they form a cluster.
+    /// True if both databases are the same product, as far as that is known. This alone does not mean that they form a
+    /// cluster.
     pub(crate) fn is_same_product(&self, other: &Self) -> bool {
         match (self.product, other.product) {
             (Some(one), Some(other)) => one.name == other.name,
-            // What has no known product is a database by its labels.
+            // Without a known product, rely on the labels that mark both services as databases.
             _ => self.is_labelled() && other.is_labelled(),
         }
     }
@@ -187,7 +197,8 @@ fn product_in(mount: &WritableMount) -> Option<&'static Product> {
     Product::all_of_data_directory(&mount.target).next().filter(|product| product.is_database)
 }
 
-/// Describes the database that two tasks of a service would both write to; `None` if it is none, or each has its own data.
+/// Describes the database that two tasks of a service would both write to. Returns `None` if the service is not a
+/// database server, or if each task has its own data.
 pub fn shared_database(service: &Service, tasks: TaskPair) -> Option<String> {
     Database::server(service)?.shared_data(tasks)
 }

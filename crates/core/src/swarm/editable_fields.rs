@@ -1,42 +1,35 @@
-//! The fields of a service spec that a change edits, and their values for a new image.
+//! JSON pointers to the spec fields that pinnace edits, and the values that those fields get for a new image.
 
 use serde_json::Value;
 
 use super::{EditableFields, SpecField};
 use crate::reference::Platform;
 
-/// The JSON pointer of the image reference in a service spec.
 pub const IMAGE: &str = "/TaskTemplate/ContainerSpec/Image";
-/// The JSON pointer of the number of replicas in a service spec.
 pub const REPLICAS: &str = "/Mode/Replicated/Replicas";
-/// The JSON pointer of the counter in a service spec whose increase restarts the tasks.
+/// The JSON pointer of a service's force counter. Incrementing the counter restarts the tasks.
 pub const FORCE: &str = "/TaskTemplate/ForceUpdate";
-/// The JSON pointer of the update policy in a service spec.
 pub const UPDATE_POLICY: &str = "/UpdateConfig";
 pub const ROLLBACK_POLICY: &str = "/RollbackConfig";
 pub const MODE: &str = "/Mode";
-/// The JSON pointer of the image as the stack file names it.
+/// The JSON pointer of the label in which `docker stack deploy` records the image from the stack file.
 pub const STACK_IMAGE_LABEL: &str = "/Labels/com.docker.stack.image";
 pub const CONSTRAINTS: &str = "/TaskTemplate/Placement/Constraints";
 pub const MEMORY_LIMIT: &str = "/TaskTemplate/Resources/Limits/MemoryBytes";
 pub const CPU_LIMIT: &str = "/TaskTemplate/Resources/Limits/NanoCPUs";
-/// The JSON pointer in a node spec of the setting whether the node takes tasks.
 pub const AVAILABILITY: &str = "/Availability";
-/// The JSON pointer of the role in a node spec.
 pub(crate) const NODE_ROLE: &str = "/Role";
-/// The JSON pointer of a whole node spec, which an edit names to remove the node.
+/// The JSON pointer of a whole node spec. An edit with this pointer removes the node.
 pub const WHOLE_NODE: &str = "";
-/// The JSON pointer of the rules by which the scheduler chooses nodes.
 pub const PLACEMENT: &str = "/TaskTemplate/Placement";
-/// The JSON pointer of the platforms that the scheduler filters nodes by.
 pub const PLATFORMS: &str = "/TaskTemplate/Placement/Platforms";
 
-/// Returns the editable fields of a spec after a change to this image and its platforms. Unknown
-/// platforms remove the platform filter from the spec.
+/// Returns a copy of `now` with a new image and its platforms. If the platforms are unknown, the platform filter is
+/// removed from the spec.
 ///
-/// The platforms are written as `{Architecture, OS}` without variants, sorted and without duplicates: the `docker`
-/// client writes this form, and the scheduler compares these two values. For 32-bit ARM the client leaves the
-/// architecture out, because a node reports `armv7l` there, which never equals `arm` (moby/swarmkit#2294).
+/// The platforms are written as `{Architecture, OS}` without variants, sorted and without duplicates. The Docker CLI
+/// writes this form, and the scheduler compares these two values. For 32-bit ARM the CLI omits the architecture,
+/// because such a node reports `armv7l`, which never equals `arm` (moby/swarmkit#2294).
 pub(crate) fn with_image(now: &EditableFields, image: &str, platforms: Option<&[Platform]>) -> EditableFields {
     let mut list: Vec<&Platform> =
         platforms.unwrap_or_default().iter().filter(|platform| !platform.is_unknown()).collect();

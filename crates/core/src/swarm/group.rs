@@ -1,4 +1,8 @@
-//! Groups and members: the steps of display and of change.
+//! Sorts services into groups and members, by their labels.
+//!
+//! A *group* is a stack, a pgEdge database or a standalone service. Pins and changes belong to a group. A *member* is
+//! one service of a group, except in a pgEdge database: there, all PostgreSQL instances of one db node form one member.
+//! A *db node* is pgEdge's unit of replication, and is unrelated to a swarm node.
 
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use sha2::{Digest as _, Sha256};
@@ -14,18 +18,17 @@ pub const COMPONENT: &str = "pgedge.component";
 pub const DB_NODE: &str = "pgedge.node.name";
 /// The label on a pgEdge instance with the id of its host.
 pub const HOST: &str = "pgedge.host.id";
-/// The label on the supporting services of a database; its value is the service's id in the database's spec.
+/// The label on a supporting service of a pgEdge database. Its value is the service's id in the database's spec.
 pub(crate) const SERVICE_ID: &str = "pgedge.service.id";
 /// The label that `docker stack deploy` sets on a stack's services; its value is the stack's name.
 pub const STACK: &str = "com.docker.stack.namespace";
 /// The label in which `docker stack deploy` stores the image reference of the compose file.
 pub(crate) const STACK_IMAGE: &str = "com.docker.stack.image";
 
-/// The label with the role of a database instance, `primary` or `replica`. It is pinnace's own label, set by the
-/// operator: the engine does not know these roles.
+/// The label with the role of a database instance, `primary` or `replica`. Only pinnace reads this label, and the
+/// operator sets it.
 pub const ROLE: &str = "pinnace.role";
 
-/// The kinds of groups; a service belongs to exactly one group.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, strum::IntoStaticStr)]
 #[strum(serialize_all = "kebab-case")]
 pub enum GroupKind {
@@ -35,13 +38,13 @@ pub enum GroupKind {
     Stack,
     /// A single service that belongs to no database and no stack.
     Service,
-    /// The swarm's nodes. No service belongs to them, but their changes share one history.
+    /// A pseudo-group for the swarm's nodes. It has no services, and gives all node changes one history.
     #[strum(serialize = "swarm")]
     Nodes,
 }
 
 impl GroupKind {
-    /// Returns the kind's word, the part before the slash in a group's text.
+    /// Returns the prefix of a group's text form, such as `stack` in `stack/shop`.
     pub fn as_str(self) -> &'static str {
         self.into()
     }
@@ -57,7 +60,6 @@ pub struct GroupKey {
 }
 
 impl GroupKey {
-    /// Returns the group that a service belongs to, by its labels.
     pub fn of(service: &Service) -> Self {
         let (kind, name) = match (service.label(DATABASE), service.label(STACK)) {
             (Some(id), _) if !id.is_empty() => (GroupKind::Database, id),
@@ -67,7 +69,8 @@ impl GroupKey {
         Self { kind, name: name.to_owned() }
     }
 
-    /// Returns the group of all changes of nodes: a swarm has one, so that two such changes never run at once.
+    /// Returns the group that all node changes belong to. A swarm has only one such group, so two node changes never
+    /// run at once.
     pub fn nodes() -> Self {
         Self { kind: GroupKind::Nodes, name: "nodes".to_owned() }
     }
@@ -84,7 +87,7 @@ impl GroupKey {
         (!name.is_empty()).then(|| Self { kind, name: name.to_owned() })
     }
 
-    /// Returns the first 20 hexadecimal digits of the SHA-256 of the group's text, which name the group in the journal.
+    /// Returns the group's name in the journal: the first 20 hexadecimal digits of the SHA-256 of `kind/name`.
     pub fn hash(&self) -> String {
         hex(&Sha256::digest(self.to_string().as_bytes()))[..20].to_owned()
     }
@@ -105,10 +108,10 @@ impl<'de> Deserialize<'de> for GroupKey {
     }
 }
 
-/// Returns the member that a service belongs to: a db node, or the service itself.
+/// Returns the name of the group member that a service belongs to.
 ///
-/// Within a database, all services with component `postgres` belong to their db node. Every other service is a member
-/// on its own; in a stack its name is given without the stack's prefix.
+/// A PostgreSQL instance of a pgEdge database belongs to its db node. Every other service is a member by itself. In a
+/// stack, the name omits the stack's prefix, so `shop_api` gives `api`.
 pub fn member_of(service: &Service) -> String {
     let own = || match service.label(STACK) {
         Some(stack) if service.label(DATABASE).is_none() => {
@@ -119,7 +122,7 @@ pub fn member_of(service: &Service) -> String {
     if is_postgres(service) { service.label(DB_NODE).map_or_else(own, str::to_owned) } else { own() }
 }
 
-/// Returns whether a service is a PostgreSQL instance of a pgEdge database, which the database's pin covers.
+/// True if a service is a PostgreSQL instance of a pgEdge database. The database's pin applies to these services.
 pub fn is_postgres(service: &Service) -> bool {
     service.label(DATABASE).is_some() && service.label(COMPONENT) == Some("postgres")
 }

@@ -1,23 +1,23 @@
-//! The health check of a spec.
+//! Whether a service spec defines, disables or inherits a health check.
 
 use std::time::Duration;
 
-/// The health check that a spec gives its tasks.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum HealthCheck {
-    /// The spec says nothing, so the image's check applies, if it has one.
+    /// The spec has no health check, so the image's check applies, if there is one.
     #[default]
     Inherited,
     Disabled,
-    /// The spec has a check.
+    /// The spec defines its own health check.
     Defined {
-        /// The time that it takes to fail: its interval, once for each retry.
+        /// How long the check needs to mark a task unhealthy: the interval multiplied by the retries.
         fails_after: Duration,
     },
 }
 
 impl HealthCheck {
-    /// Returns the check as far as it can explain the end of a task: one that ended too soon for it counts as without one.
+    /// Returns `Disabled` if a task that lived for `life` ended before this check could have failed it. Otherwise
+    /// returns the check unchanged.
     pub(crate) fn after(self, life: Duration) -> Self {
         match self {
             Self::Defined { fails_after } if life < fails_after => Self::Disabled,

@@ -1,56 +1,56 @@
-//! The states that a service can be in, as screens and verbs name them.
+//! The states of a service, as the console and the commands show them.
 
-/// The state of a service; the order of the variants is by urgency, the most urgent first.
+/// The state of a service. The variants are ordered by urgency, the most urgent first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, strum::IntoStaticStr)]
 #[strum(serialize_all = "kebab-case")]
 pub enum HealthState {
-    /// Tasks are missing because the newest ones failed, or ended and used up their restarts; or a new revision has just crashed.
+    /// Tasks are missing because the newest tasks failed or used up their restarts, or a new revision has just crashed.
     Failing,
-    /// A crash loop: tasks start and fail again and again.
+    /// Tasks start and fail again and again.
     CrashLoop,
-    /// Tasks end with exit code 0, although they should run on, and are started again.
+    /// Tasks that should keep running exit with code 0, and are restarted.
     Restarting,
-    /// The service was removed, but the journal knows it.
+    /// The service was removed, but the journal still has a change to it.
     Missing,
     /// Tasks are missing because a node that runs them is down.
     NodeDown,
     /// The rollout, or the engine's rollback, is paused after a failure; some tasks run, and none is in a crash loop.
     Paused,
-    /// Its task runs, but as a member of a database it does not work: it does not stream, or there is no primary.
+    /// The task runs, but does not work as a database member. For example, it does not stream, or its cluster has no
+    /// primary.
     Degraded,
-    /// Tasks are pending: wanted, but not running yet.
+    /// Some desired tasks are not running yet.
     Pending,
-    /// A hold that needs attention: it has lasted for an hour, has spread, or belongs to no change.
+    /// A held rollout that needs attention: it has lasted for an hour, has updated more tasks than planned, or belongs
+    /// to no change.
     #[strum(serialize = "held")]
     HeldLong,
-    /// Some tasks are new, and the others wait for a decision.
+    /// The rollout is held: the canary tasks are updated, and the other tasks wait for an operator's decision.
     Held,
     /// A rollout is in progress, or the last tasks of a service are stopping.
     Updating,
-    /// Tasks that were asked for just now do not run yet.
+    /// Tasks were requested a moment ago, and are not running yet.
     Starting,
-    /// The state before anything is known.
     Unknown,
-    /// All wanted tasks run.
+    /// All desired tasks are running.
     Ok,
-    /// A job or one-shot service that ran to its end.
+    /// A job or one-off service has completed.
     Finished,
-    /// A replicated service that is scaled to 0, and of which no task runs.
+    /// A replicated service is scaled to 0, and no task is running.
     Stopped,
 }
 
 impl HealthState {
-    /// Returns the state's word, as used in JSON, filters and on screens.
+    /// Returns the state's name as JSON, filters and screens spell it, such as `crash-loop`.
     pub fn label(self) -> &'static str {
         self.into()
     }
 
-    /// Returns whether the state needs attention from an operator.
     pub fn is_trouble(self) -> bool {
         self <= Self::HeldLong
     }
 
-    /// Returns whether tasks start and end again and again.
+    /// True if tasks start and end again and again.
     pub fn is_loop(self) -> bool {
         matches!(self, Self::CrashLoop | Self::Restarting)
     }

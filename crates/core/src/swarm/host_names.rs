@@ -1,8 +1,9 @@
-//! The words in a spec or a log line that may be host names. They are kept as short hashes: a value of a variable may be secret.
+//! Finds the words in a spec or a log line that may be host names. The words are kept only as short hashes, because the
+//! value of an environment variable may be secret.
 
-/// Parts of the names of variables whose value names no host, unless it is a URL.
+/// An environment variable with one of these parts in its name is not searched for hosts, unless its value is a URL.
 const NO_HOST: [&str; 5] = ["PASS", "SECRET", "TOKEN", "_KEY", "USER"];
-/// The most words that are kept of one spec or line.
+/// The maximum number of words that are kept from one spec or log line.
 const MOST: usize = 256;
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, derive_more::Debug)]
@@ -21,11 +22,12 @@ impl HostName {
 
 pub(crate) struct HostWord<'a> {
     pub text: &'a str,
-    /// Set if a URL or a port shows that it is a host.
+    /// True if the context shows that the word is a host, for example a URL or a following port.
     pub is_address: bool,
 }
 
-/// Iterates over the words of a text, except for a shell's variables, and the schemes, logins and paths of URLs.
+/// Iterates over the words of a text that may be host names. Skips shell variables, and the schemes, credentials and
+/// paths of URLs.
 pub(crate) fn host_words(text: &str) -> impl Iterator<Item = HostWord<'_>> {
     let is_inner = |byte: &u8| byte.is_ascii_alphanumeric() || matches!(byte, b'-' | b'_' | b'.');
     let mut end = 0;
@@ -43,14 +45,14 @@ pub(crate) fn host_words(text: &str) -> impl Iterator<Item = HostWord<'_>> {
             }
             let has_port = after.strip_prefix(':').is_some_and(|port| port.starts_with(|c: char| c.is_ascii_digit()));
             let word = word.strip_prefix("tasks.").unwrap_or(word).trim_end_matches('.');
-            // `db.shop_default` names a network too; no public domain has an underscore.
+            // In `db.shop_default`, the suffix is a Docker network, because no public domain has an underscore.
             let text = word.split_once('.').filter(|(_, network)| network.contains('_')).map_or(word, |(name, _)| name);
             return Some(HostWord { text, is_address: is_authority || has_port || before.ends_with('@') });
         }
     })
 }
 
-/// Iterates over the words in the value of a variable, which is given as `NAME=value`.
+/// Iterates over the possible host names in the value of an environment variable, given as `NAME=value`.
 pub(crate) fn variable_words(entry: &str) -> impl Iterator<Item = HostWord<'_>> {
     let (name, value) = entry.split_once('=').unwrap_or_default();
     let is_host = ["HOST", "ADDR", "SERVER"].iter().any(|end| name.ends_with(end));

@@ -1,5 +1,7 @@
-//! The ids of services, nodes and changes. Each is a type of its own, so that neither a name nor another kind of id can stand in
-//! for it. They read as text, and are stored as plain strings.
+//! The ids of services, nodes and changes.
+//!
+//! Each kind has its own type, so that a name or another kind of id cannot be passed by mistake. Ids dereference to
+//! `str`, and are stored as plain strings.
 
 use std::borrow::Borrow;
 
@@ -60,11 +62,11 @@ macro_rules! id_type {
 }
 
 id_type! {
-    /// The engine's id of a service. Its clones share the text: a swarm in trouble has tens of thousands of tasks.
+    /// Docker's id of a service. Clones share one string, because a failing swarm can have tens of thousands of tasks.
     ServiceId
 }
 id_type! {
-    /// The engine's id of a node. Host names are not unique.
+    /// Docker's id of a node. Unlike a host name, the id is unique.
     NodeId
 }
 id_type! {
@@ -72,7 +74,7 @@ id_type! {
     ChangeId
 }
 
-/// Returns the name by which people know a change, `shop#3`, as one word for a shell.
+/// Returns the display name of a change, such as `shop#3`. The group is quoted where a shell would need that.
 pub fn change_name(group: &str, number: u64) -> String {
     format!("{}#{number}", crate::text::sanitize::quoted(group))
 }

@@ -1,6 +1,8 @@
-//! The labels that are meant for pinnace and cannot be used. None is ignored in silence.
+//! Finds labels that are meant for pinnace but are misspelled or have invalid values, so that no label is silently
+//! ignored.
 //!
-//! The services that pinnace labels itself, its helper jobs and the holder of the release key, are not part of the world.
+//! The services that pinnace labels itself (helper jobs and the holder of the release key) are not part of the world,
+//! so they are never checked.
 
 use strsim::osa_distance;
 
@@ -17,9 +19,10 @@ const NAMESPACE: &str = "pinnace";
 
 struct Known {
     label: &'static str,
-    /// How many letters of the label may be mistyped. Two slips in a word as short as `role` make another word.
+    /// How many typos still count as this label. Short labels allow fewer, because two typos turn `role` into another
+    /// word.
     slips: usize,
-    /// Words that people try instead. They only choose the hint.
+    /// Words that users may try in place of this label. They only select the "did you mean" hint.
     guesses: &'static [&'static str],
 }
 
@@ -63,13 +66,14 @@ const UPDATE_VALUES: &str = "`hold`, `digest`, `patch` or `minor`";
 
 pub struct LabelMistake {
     pub problem: Problem,
-    /// The label may have been meant to limit updates, so a refresh leaves the service alone.
+    /// True if the label may have been meant to limit updates, so that a refresh skips the service.
     pub holds_updates: bool,
-    /// The label was meant to guard every change of the service, as a probe does, and no other finding of a plan says so.
+    /// True if plans should warn about the label: it was meant to guard every change, as a probe does, and no other
+    /// finding reports it.
     pub warns_in_plans: bool,
 }
 
-/// True if a key is in pinnace's namespace, or is nearly one of its labels.
+/// True if a label key is in pinnace's namespace, or closely resembles one of pinnace's labels.
 pub fn is_for_pinnace(key: &str) -> bool {
     is_in_namespace(key) || resembled(key).is_some()
 }
@@ -78,15 +82,15 @@ fn words(key: &str) -> impl Iterator<Item = String> {
     key.split(|c: char| !c.is_alphanumeric()).filter(|word| !word.is_empty()).map(str::to_lowercase)
 }
 
-/// True if a key begins with `pinnace` in any case, with one slip at most, and also after a prefix such as `io.`.
+/// True if a label key begins with `pinnace`, ignoring case, one typo, and a short prefix such as `io.`.
 fn is_in_namespace(key: &str) -> bool {
     const LONGEST_PREFIX: usize = 3;
     let Some(first) = words(key).find(|word| word.len() > LONGEST_PREFIX) else { return false };
-    // Companies have that name.
+    // "Pinnacle" is a common company name, not a typo.
     first.starts_with(NAMESPACE) || (osa_distance(&first, NAMESPACE) <= 1 && first != "pinnacle")
 }
 
-/// Returns the label that a key is, or nearly is.
+/// Returns the pinnace label that a key equals or closely resembles.
 fn resembled(key: &str) -> Option<&'static str> {
     let key: String = letters(key).collect();
     let is_near = |Known { label, slips, .. }: &&Known| {
@@ -158,7 +162,8 @@ fn unreadable_limits(service: &Service) -> Vec<Problem> {
     found
 }
 
-/// A plan that needs one of these labels has a finding of its own.
+/// Reports invalid values of `pinnace.probe` and `pinnace.patroni`. A plan that needs either label has its own finding
+/// for the mistake.
 fn unreadable_addresses(service: &Service) -> Vec<Problem> {
     let probe = service.safety_label(PROBE_LABEL).and_then(|value| Probe::read(value).err());
     let patroni = service.safety_label(PATRONI_LABEL).and_then(|value| Access::read(value).err());
@@ -243,7 +248,7 @@ mod tests {
     fn no_known_label_takes_any_value_in_silence() {
         for Known { label, .. } in KNOWN {
             let mut service = sample::service("web", "r.io/web:1");
-            // Any text is a command.
+            // Any text is a valid command, so only an empty value is a mistake.
             let value = if [READY_LABEL, STEP_DOWN_LABEL, BACKUP_LABEL].contains(&label) { "" } else { "whatever" };
             service.labels.insert(label.into(), value.into());
             assert_eq!(mistakes(&service).len(), 1, "{label}");

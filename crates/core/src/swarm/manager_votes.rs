@@ -1,18 +1,18 @@
-//! The votes of a swarm's managers: a majority of them has to be reachable, or nothing can be changed any more.
+//! Counts the quorum of a swarm's managers. Unless a majority of the managers is reachable, the swarm accepts no
+//! changes.
 
 use crate::swarm::Node;
 
-/// The managers of a swarm, as the leader sees them.
+/// How many managers a swarm has, and how many of them the leader can reach.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct ManagerVotes {
-    /// All managers: each of them counts for the majority.
+    /// The number of managers, reachable or not. The quorum is a majority of this number.
     pub(crate) members: usize,
-    /// Those that the leader reaches.
+    /// The number of managers that the leader can reach.
     pub(crate) reachable: usize,
 }
 
 impl ManagerVotes {
-    /// Counts the managers among the nodes.
     pub(crate) fn new<'a>(nodes: impl Iterator<Item = &'a Node>) -> Self {
         let mut votes = Self { members: 0, reachable: 0 };
         for node in nodes.filter(|node| node.reachability.is_some()) {
@@ -22,24 +22,23 @@ impl ManagerVotes {
         votes
     }
 
-    /// Returns how many more reachable managers may be lost; `None` if the majority is lost already.
+    /// Returns how many more reachable managers the swarm can lose; `None` if the quorum is already lost.
     pub(crate) fn spare(self) -> Option<usize> {
         self.reachable.checked_sub(self.members / 2 + 1)
     }
 
-    /// Returns the votes after a node became a worker.
+    /// Returns the counts after `node` is demoted to a worker.
     pub(crate) fn without(self, node: &Node) -> Self {
         let (member, reached) = (usize::from(node.reachability.is_some()), usize::from(node.is_reachable_manager()));
         Self { members: self.members - member, reachable: self.reachable - reached }
     }
 
-    /// Returns the votes after the machine of a node was stopped: it stays a member.
+    /// Returns the counts after the machine of `node` is stopped. A stopped manager still counts towards the total.
     pub(crate) fn after_stop(self, node: &Node) -> Self {
         Self { reachable: self.reachable - usize::from(node.is_reachable_manager()), ..self }
     }
 
-    /// Describes the managers that remain, and how many more may be lost: `2 of 3 managers remain, and no further one may be
-    /// lost`.
+    /// Describes the remaining quorum, for example `2 of 3 managers remain, and the swarm cannot lose another`.
     pub(crate) fn describe(self) -> String {
         let then = match self.spare() {
             None => ": the swarm then accepts no changes",
@@ -49,7 +48,8 @@ impl ManagerVotes {
         format!("{} of {} managers remain{then}", self.reachable, self.members)
     }
 
-    /// Returns the votes after a worker became a manager. Until it is reachable, it only raises the majority.
+    /// Returns the counts after a worker is promoted and has become reachable. Until then, a new manager only raises
+    /// the required majority.
     pub(crate) fn with_one_more(self) -> Self {
         Self { members: self.members + 1, reachable: self.reachable + 1 }
     }

@@ -1,21 +1,22 @@
-//! Which services of one kind form a cluster. They count as one unless their specs show that they are apart.
+//! Decides which services of the same product form one cluster. They count as one cluster unless their specs show that
+//! they are separate.
 
 use super::Service;
 
-/// Returns whether two services may talk to each other: in a network that they share, or through their nodes.
+/// True if two services may be able to reach each other, through a shared network or through their nodes' ports.
 fn may_connect(left: &Service, right: &Service) -> bool {
     let is_on_node = |service: &Service| service.names.networks.is_empty() || !service.names.ports.is_empty();
     let shares_network = left.names.networks.iter().any(|id| right.names.networks.iter().any(|other| other == id));
     shares_network || is_on_node(left) || is_on_node(right)
 }
 
-/// Returns whether the variables or arguments of one name the other as a host.
+/// True if the environment variables or arguments of either service name the other service as a host.
 fn are_linked(left: &Service, right: &Service) -> bool {
     let names = |from: &Service, to: &Service| to.names.aliases.iter().any(|alias| from.names.hosts.contains(alias));
     left.id != right.id && (names(left, right) || names(right, left))
 }
 
-/// Returns the members of a service's cluster, among services of the same kind.
+/// Returns the services in `alike` that belong to the same cluster as `service`.
 pub(crate) fn cluster_members<'a>(service: &Service, alike: impl Iterator<Item = &'a Service>) -> Vec<&'a Service> {
     let reachable: Vec<&Service> = alike.filter(|other| may_connect(service, other)).collect();
     let mut unlinked = reachable.clone();
@@ -27,7 +28,8 @@ pub(crate) fn cluster_members<'a>(service: &Service, alike: impl Iterator<Item =
     while let Some(member) = linked.pop() {
         linked.extend(unlinked.extract_if(.., |other| are_linked(member, other)));
     }
-    // Services that name only each other are another cluster. One that names nobody may have its peers in a file.
+    // Services that name only each other form a separate cluster. A service that names no peer stays, because a file
+    // may list its peers.
     reachable.into_iter().filter(|member| !unlinked.iter().any(|other| are_linked(member, other))).collect()
 }
 

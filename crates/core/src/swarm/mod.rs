@@ -1,6 +1,17 @@
-//! Nodes, services and tasks as the Docker Engine reports them, without the other contents of their specs.
+//! Nodes, services and tasks as the Docker Engine reports them.
 //!
-//! All words are Docker's. An enum value that the engine adds later is kept as `Other`, never refused.
+//! These types keep names and hashes in place of the parts of a spec that may be secret, such as the values of
+//! environment variables. They use Docker's terms. An enum value that a later engine adds is kept as `Other`, never
+//! refused.
+//!
+//! Start at [`Service`], [`Task`] and [`Node`]. The other files cover these subjects:
+//!
+//! - `group` sorts services into stacks and databases, and `safety_labels` reads the `pinnace.*` labels.
+//! - `editable_fields`, `spec_names`, `spec_parts` and `spec_difference` edit, summarize and compare specs.
+//! - `placement`, `resources`, `ports`, `rollout_end` and `tasks_ended_by_scaling` predict what Docker will do.
+//! - `reason`, `postmortem` and `checkup` describe why a task ended.
+//! - `database` recognizes a database from its spec, and `databases` holds what databases report about themselves.
+//! - `logs` and `usage` hold log lines and resource measurements.
 
 mod api_enums;
 mod assigned_ports;
@@ -89,14 +100,13 @@ pub struct Node {
     pub leader: bool,
     /// A manager's reachability as the leader sees it (`reachable`); `None` for workers.
     pub reachability: Option<String>,
-    /// The operator's setting whether the node takes tasks.
     pub availability: Availability,
     pub state: NodeState,
     /// The engine's explanation of the state (`heartbeat failure`); may be empty.
     pub state_message: String,
-    /// The node's operating system and architecture, normalised.
+    /// The node's operating system and architecture, normalized, so that `x86_64` becomes `amd64`.
     pub platform: Platform,
-    /// The version of its Docker Engine.
+    /// The version of the node's Docker Engine.
     pub engine: String,
     /// The node's IP address; `0.0.0.0` if unknown.
     pub address: String,
@@ -104,35 +114,35 @@ pub struct Node {
     pub labels: BTreeMap<String, String>,
     /// The labels of the node's engine (`engine.labels.*` in constraints).
     pub engine_labels: BTreeMap<String, String>,
-    /// What it offers to tasks.
+    /// The architecture, resources and plugins that the node reports.
     pub offer: NodeDescription,
-    /// The hash of its spec without availability and role: its labels and its name.
+    /// The hash of the node's spec without availability and role. It covers the node's labels and name.
     pub rest: UntouchedHash,
-    /// The time at which the managers last wrote it: after an edit, and when its engine connects.
+    /// When the managers last wrote the node object. They do so after an edit, and when the node's engine connects.
     pub written: Option<Time>,
-    /// The offset with which that time was converted.
+    /// The offset that converted `written` from the managers' clock to the local clock.
     pub clock_offset: ClockOffset,
-    /// The version index.
+    /// Docker's `Version.Index`, which an update of the node has to name.
     pub index: u64,
 }
 
 impl Node {
-    /// Returns whether the scheduler may place a new task on the node now: it is ready and active.
+    /// True if the node is ready and active, so that the scheduler may place a new task on it.
     pub fn takes_tasks(&self) -> bool {
         self.state == NodeState::Ready && self.availability == Availability::Active
     }
 
-    /// Returns its state in one word: its availability while it is ready.
+    /// Returns one word for the node's condition: its availability if it is ready (`drained`), or else its state
+    /// (`down`).
     pub(crate) fn standing(&self) -> &str {
         if self.state == NodeState::Ready { self.availability.label() } else { self.state.as_str() }
     }
 
-    /// Returns whether the node is a manager that the leader reaches.
     pub fn is_reachable_manager(&self) -> bool {
         self.reachability.as_deref() == Some("reachable")
     }
 
-    /// Returns whether the node is a manager that the leader does not reach, and so has no vote.
+    /// True if the node is a manager that the leader cannot reach, so that its vote is missing.
     pub fn is_lost_manager(&self) -> bool {
         self.reachability.is_some() && !self.is_reachable_manager()
     }
@@ -142,10 +152,9 @@ pub fn nodes_by_id(nodes: Vec<Node>) -> BTreeMap<NodeId, Node> {
     nodes.into_iter().map(|node| (node.id.clone(), node)).collect()
 }
 
-/// The mode of a service, with the number of wanted tasks.
+/// The mode of a service, with the desired number of tasks where the mode has one.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum ServiceMode {
-    /// A fixed number of replicas.
     Replicated(u64),
     /// One task on each node that satisfies the constraints.
     Global,
@@ -153,18 +162,19 @@ pub enum ServiceMode {
     ReplicatedJob(u64),
     /// A job with one completion on each node that satisfies the constraints.
     GlobalJob,
-    /// A mode that this version does not know.
+    /// A mode that this version of pinnace does not know.
     Other(String),
 }
 
 impl ServiceMode {
-    /// Returns whether the service is a job, which most edits would run again.
+    /// True for both job modes. Most edits of a job run the job again.
     pub fn is_job(&self) -> bool {
         matches!(self, Self::ReplicatedJob(_) | Self::GlobalJob)
     }
 }
 
-/// The delay of an update policy that holds a rollout, in nanoseconds: the longest that the engine takes.
+/// The update delay that holds a rollout after its first batch, in nanoseconds. This is the longest delay that the
+/// engine accepts.
 pub const HOLD_DELAY: u64 = i64::MAX.unsigned_abs();
 
 /// The update policy of a service (`UpdateConfig`), with the engine's defaults filled in.
@@ -174,16 +184,16 @@ pub struct UpdatePolicy {
     pub parallelism: u64,
     /// The delay between batches.
     pub delay: Duration,
-    /// The action when a new task fails.
+    /// What Docker does when a new task fails.
     pub on_failure: FailureAction,
-    /// The period after its start in which the failure of a new task counts.
+    /// How long after a new task's start its failure counts against the update.
     pub monitor: Duration,
     /// The tolerated share of failed tasks, from 0 to 1.
     pub max_failure_ratio: f64,
-    /// Set for order `start-first`: the new task starts before the old one stops.
+    /// True for the order `start-first`: the new task starts before the old task stops.
     pub start_first: bool,
     pub rollback: RollbackPolicy,
-    /// Set when the spec has an `UpdateConfig`; otherwise all values are the engine's defaults.
+    /// True if the spec has an `UpdateConfig`. Otherwise the update settings are the engine's defaults.
     pub explicit: bool,
 }
 
@@ -210,9 +220,9 @@ pub struct RollbackPolicy {
     pub parallelism: u64,
     /// The delay between batches.
     pub delay: Duration,
-    /// The action when a restored task fails: pause or continue.
+    /// What Docker does when a restored task fails: pause or continue.
     pub on_failure: FailureAction,
-    /// The period after its start in which the failure of a restored task counts.
+    /// How long after a restored task's start its failure counts against the rollback.
     pub monitor: Duration,
     pub start_first: bool,
 }
@@ -224,7 +234,7 @@ impl Default for RollbackPolicy {
     }
 }
 
-/// Which policies of a spec have the order start-first.
+/// Whether a service's update policy and its rollback policy use the order `start-first`.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct StartFirst {
     pub on_update: bool,
@@ -232,7 +242,7 @@ pub struct StartFirst {
 }
 
 impl UpdatePolicy {
-    /// Returns whether Docker pauses or rolls back an update whose tasks all fail.
+    /// True if Docker pauses or rolls back an update when all new tasks fail.
     pub(crate) fn halts_on_failure(&self) -> bool {
         matches!(self.on_failure, FailureAction::Pause | FailureAction::Rollback) && self.max_failure_ratio < 1.0
     }
@@ -254,27 +264,27 @@ pub struct UpdateStatus {
     pub state: UpdateState,
     /// The engine's message; after a failure it names the failed task.
     pub message: String,
-    /// The start time; `None` if the engine does not report it.
+    /// When the rollout began; `None` if the engine does not report that.
     pub started: Option<Time>,
-    /// The end time; `None` while the rollout is not completed.
+    /// When the rollout completed; `None` until then.
     pub completed: Option<Time>,
 }
 
 /// One editable field of a service spec, with its current value.
 ///
-/// If a parent is absent or `null`, `path` is the highest such parent: to restore the field, exactly that is removed.
+/// If a parent of the field is absent or `null`, `path` points to the highest such parent. Restoring the field then
+/// removes exactly that parent.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct SpecField {
     /// The field's JSON pointer in the spec.
     pub path: String,
-    /// The current value; `None` if the field is absent.
     pub value: Option<serde_json::Value>,
-    /// Set when the parent has no other member, so that the parent is removed together with the field.
+    /// True if the field is the only key of its parent object, so that removing the field removes the parent too.
     #[serde(default)]
     pub alone: bool,
 }
 
-/// The editable fields of a service spec: all that a change may write.
+/// The fields of a service spec that an image update or a restart edits.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct EditableFields {
     /// The image reference, at `/TaskTemplate/ContainerSpec/Image`.
@@ -283,26 +293,27 @@ pub struct EditableFields {
     pub platforms: SpecField,
     /// The force counter, at `/TaskTemplate/ForceUpdate`; a higher value restarts the tasks.
     pub force: SpecField,
-    /// The whole update policy, at `/UpdateConfig`; only start-first edits it. `None` in a previous spec and in
-    /// a task, where it must not be restored because it is not part of what ran.
+    /// The whole update policy, at `/UpdateConfig`. It is edited only to set the order `start-first`.
+    ///
+    /// `None` in a previous spec and in a task: the policy is not part of what ran, so it must not be restored.
     pub update: Option<SpecField>,
 }
 
 impl EditableFields {
-    /// Returns the same fields with the force counter incremented, so that the tasks restart.
+    /// Returns a copy with the force counter incremented, so that the tasks restart.
     pub(crate) fn with_restart(&self) -> Self {
         let force = SpecField { value: Some((self.force_count() + 1).into()), ..self.force.clone() };
         Self { force, ..self.clone() }
     }
 
-    /// Returns the number of forced updates until then.
+    /// Returns the spec's `ForceUpdate` counter, or 0 if the spec has none.
     pub(crate) fn force_count(&self) -> u64 {
         self.force.value.as_ref().and_then(serde_json::Value::as_u64).unwrap_or(0)
     }
 }
 
-/// A SHA-256 over the key-sorted JSON of a spec without its editable fields image, platforms and force counter.
-/// It stays equal as long as nothing else in the spec is edited.
+/// A SHA-256 over the key-sorted JSON of a spec, without the image, the platforms and the force counter. The hash
+/// changes only when something else in the spec is edited.
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct UntouchedHash(pub String);
 
@@ -310,7 +321,7 @@ pub struct UntouchedHash(pub String);
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct PlacementRules {
     pub constraints: Vec<String>,
-    /// What else its tasks need of their node.
+    /// The resources, plugins, ports and volumes that each task needs on its node.
     pub needs: TaskNeeds,
 }
 
@@ -320,46 +331,49 @@ pub struct Service {
     pub id: ServiceId,
     /// The service's name, with the stack's prefix where it has one.
     pub name: String,
-    /// The version index, which every update has to name; the engine also increments it on its own.
+    /// Docker's `Version.Index`, which every update has to name. The engine also increments it without an edit.
     pub index: u64,
-    /// The time of creation, by the engine's clock.
     pub created: Option<Time>,
     /// The time at which the engine last wrote the service, for whatever reason.
     pub updated: Option<Time>,
     /// The labels of the service; container labels are not among them.
     pub labels: BTreeMap<String, String>,
     pub editable_fields: EditableFields,
-    /// The hash of the rest of the spec.
+    /// The hash of the spec without the image, the platforms and the force counter.
     pub rest: UntouchedHash,
     /// The hash of the task template without its editable fields, to compare with [`Task::rest`].
     pub template: UntouchedHash,
-    /// The editable fields of the engine's previous spec; `None` if it keeps none.
+    /// The editable fields of Docker's `PreviousSpec`; `None` if the service has no previous spec.
     pub previous: Option<EditableFields>,
-    /// All other parts in which the previous spec differs; empty without a previous spec.
+    /// How the previous spec differs from the current spec, apart from the editable fields. Empty without a previous
+    /// spec.
     pub previous_differs: Vec<SpecDifference>,
-    /// The hash of the previous spec's task template, if that differs in more than its editable fields.
+    /// The hash of the previous spec's task template; `None` unless that template differs in more than its editable
+    /// fields.
     pub previous_template: Option<UntouchedHash>,
-    /// The parts of both specs; `None` if they differ at most in the editable fields, the replicas and the policies. Most do,
-    /// and thousands are read for the first screen.
+    /// The current and the previous spec, split into parts.
+    ///
+    /// `None` if the specs differ only in the editable fields, the replicas and the policies. That is true of most
+    /// services, and saves work when thousands are read for the first screen.
     pub compared: Option<Box<ComparedSpecs>>,
-    /// The placement rules of the previous spec, if they differ.
+    /// The placement rules of the previous spec; `None` unless they differ from the current rules.
     pub previous_placement: Option<Box<PlacementRules>>,
     pub previous_orders: Option<StartFirst>,
     pub mode: ServiceMode,
-    /// The number of replicas exactly as in the spec, to edit it; `None` if it is absent, which the engine takes as 1.
+    /// The number of replicas exactly as the spec has it, for use in edits. `None` if absent, which the engine treats
+    /// as 1.
     pub replicas: Option<serde_json::Value>,
-    /// The same for the rollback policy.
+    /// The spec's `RollbackConfig` as raw JSON, for use in edits; `None` if absent.
     pub rollback_config: Option<Box<serde_json::Value>>,
     /// The placement constraints, exactly as in the spec.
     pub constraints: Vec<String>,
-    /// What else its tasks need of their node.
+    /// The resources, plugins, ports and volumes that each task needs on its node.
     pub needs: TaskNeeds,
-    /// The memory limit of each task in bytes; `None` for none.
+    /// The memory limit of each task, in bytes; `None` if unlimited.
     pub memory_limit: Option<u64>,
-    /// The same for CPU, in billionths of one.
+    /// The CPU limit of each task, in billionths of a CPU; `None` if unlimited.
     pub cpu_limit: Option<u64>,
     pub policy: UpdatePolicy,
-    /// The condition under which ended tasks are started again.
     pub restart: RestartCondition,
     /// The wait before an ended task is started again; the engine's default is 5 s.
     pub restart_delay: Duration,
@@ -368,28 +382,27 @@ pub struct Service {
     /// The start period of the health check; `None` without a health check.
     pub health_start: Option<Duration>,
     pub health_check: HealthCheck,
-    /// Set when the service uses host ports, or writable binds or volumes, so that two of its
-    /// tasks would conflict on one node.
+    /// True if two tasks of the service would conflict on one node, because it uses host ports, writable bind mounts or
+    /// writable volumes.
     pub exclusive: bool,
-    /// The bind mounts and named volumes that its tasks write to.
+    /// The bind mounts and named volumes that the service's tasks write to.
     pub storage: Vec<WritableMount>,
-    /// The names in the spec, for display.
+    /// The ports, mounts, networks, secrets, configs and environment variables that the spec names, without any values.
     pub names: Box<SpecNames>,
-    /// Set when the spec replaces the image's command or its arguments.
+    /// True if the spec overrides the image's command or arguments.
     pub own_command: bool,
-    /// The log driver, if the engine cannot read back what it writes.
+    /// The name of the log driver, if the engine cannot read logs back from that driver.
     pub unreadable_log: Option<String>,
-    /// The engine's report on the last rollout; also `None` for 60–400 ms after each update.
+    /// The engine's report on the last rollout. `None` if there was no rollout, and for 60–400 ms after each update.
     pub update: Option<UpdateStatus>,
-    /// The offset with which the times above were converted.
+    /// The offset that converted the service's times from the managers' clock to the local clock.
     pub clock_offset: ClockOffset,
     /// The number of tasks that the engine counts as running, whatever their nodes and images.
     pub running: Option<u64>,
-    /// The number of tasks that the engine wants.
+    /// The desired number of tasks, as the engine counts it.
     pub desired: Option<u64>,
-    /// The number of completed tasks of a job.
     pub completed: Option<u64>,
-    /// When the present run began, if it has a job mode.
+    /// When the job's current run began; `None` unless the service has a job mode.
     pub job_started: Option<Time>,
 }
 
@@ -398,7 +411,6 @@ impl Service {
         &self.editable_fields.image
     }
 
-    /// Returns the value of a service label; `None` if it is not set.
     pub fn label(&self, key: &str) -> Option<&str> {
         self.labels.get(key).map(String::as_str)
     }
@@ -411,28 +423,31 @@ impl Service {
         PublishedPort::claims(&self.names.ports)
     }
 
-    /// Returns whether its tasks need addresses in a network, the ingress network included.
+    /// True if the service's tasks need IP addresses in a network, which may be the ingress network.
     pub(crate) fn needs_addresses(&self) -> bool {
         !self.names.networks.is_empty() || self.uses_ingress()
     }
 
-    /// Returns whether it publishes a port through the routing mesh.
+    /// True if the service publishes a port through the routing mesh.
     pub(crate) fn uses_ingress(&self) -> bool {
         self.names.ports.iter().any(|port| port.mode == PublishMode::Ingress)
     }
 
-    /// Returns whether it has another spec than in an earlier reading. The engine also writes it on its own.
+    /// True if the spec has changed since an earlier reading of the service. A higher version index is not enough,
+    /// because the engine also writes a service on its own.
     pub(crate) fn is_edited_since(&self, earlier: &Self) -> bool {
         self.index > earlier.index && (self.rest != earlier.rest || self.editable_fields != earlier.editable_fields)
     }
 
-    /// Returns whether its update policy holds a rollout after the first batch.
+    /// True if the service's update delay is so long that a rollout stops after its first batch, as for a canary.
     pub fn is_held(&self) -> bool {
         self.policy.delay >= Duration::from_nanos(HOLD_DELAY / 2)
     }
 
-    /// Returns whether a task has the image, the force counter and the template of the spec. Until the history is read, only its age
-    /// tells the canary of another template from the tasks that wait.
+    /// True if a task has the image, the force counter and the template of the service's current spec.
+    ///
+    /// A task's template is unknown until the task history is read. Until then, during a held rollout of a new
+    /// template, only the creation time distinguishes the canary from the old tasks.
     pub fn is_up_to_date(&self, task: &Task) -> bool {
         let waits = || self.is_held() && self.previous_template.is_some() && task.created < self.last_update();
         self.is_revision_of(task)
@@ -440,41 +455,44 @@ impl Service {
             && (task.rest.is_some() || !waits())
     }
 
-    /// Returns whether a task has the image and, as far as that is known, the template of the spec.
+    /// True if a task has the service's current image and template. A task whose template is unknown is compared by
+    /// image only.
     pub fn is_revision_of(&self, task: &Task) -> bool {
         task.image == self.image() && task.rest.as_deref().is_none_or(|rest| *rest == self.template)
     }
 
-    /// Returns whether the last write gave it another image, template or port.
+    /// True if the last update changed the service's image, task template or published ports.
     pub(crate) fn has_new_revision(&self) -> bool {
         self.previous.as_ref().is_some_and(|previous| previous.image != self.image())
             || self.previous_differs.iter().any(SpecDifference::replaces_tasks)
     }
 
-    /// Returns whether the last write left the spec as it was. That write has still overwritten the previous spec.
+    /// True if the last update changed nothing in the spec. Such an update still overwrites the previous spec.
     pub(crate) fn is_untouched_by_last_write(&self) -> bool {
         self.previous.is_some() && !self.has_new_revision() && self.previous_differs.is_empty() && !self.is_forced()
     }
 
-    /// Returns whether the last write changed its labels, and nothing that replaces a task.
+    /// True if the last update changed the service's labels, and left the image, the task template and the ports alone.
     pub(crate) fn is_relabelled(&self) -> bool {
         !self.has_new_revision()
             && self.compared.as_ref().is_some_and(|specs| specs.present.outer != specs.previous.outer)
     }
 
-    /// Returns whether its rollout, or the engine's rollback, is paused: it stays half-way until another update.
+    /// True if Docker has paused the service's update or rollback. The rollout then stays half done until the next
+    /// update.
     pub fn is_rollout_paused(&self) -> bool {
         let state = self.update.as_ref().map(|update| &update.state);
         matches!(state, Some(UpdateState::Paused | UpdateState::RollbackPaused))
     }
 
-    /// Returns whether the engine rolled its last update back on its own, and has finished.
+    /// True if Docker rolled the last update back automatically, and that rollback has completed.
     pub fn is_rolled_back_by_engine(&self) -> bool {
         self.update.as_ref().is_some_and(|update| update.state == UpdateState::RollbackCompleted)
             && self.rollback() == Some(RollbackOrigin::Engine)
     }
 
-    /// Describes a rollback that a client requested as the update that it is for that client: one by the rollback policy.
+    /// Rewrites the update status and the update policy so that a rollback requested by a client looks like an update
+    /// that follows the rollback policy. Does nothing for any other rollout.
     pub fn view_rollback_as_update(&mut self) {
         let is_requested = self.rollback() == Some(RollbackOrigin::Client);
         let Some(update) = self.update.as_mut().filter(|_| is_requested) else { return };
@@ -486,13 +504,15 @@ impl Service {
         self.policy = self.policy.in_rollback();
     }
 
-    /// Returns when its last update began; without a rollout, when the engine last wrote it.
+    /// Returns when the service's last rollout began or, without a rollout, when the engine last wrote the service.
     pub(crate) fn last_update(&self) -> Option<Time> {
         self.update.as_ref().and_then(|update| update.started).or(self.updated)
     }
 
-    /// Returns the origin of the rollback that the engine reports; `None` if its last rollout is none. After a rollback of its
-    /// own, the engine keeps no previous spec.
+    /// Returns who started the rollback that the engine reports; `None` if the last rollout was not a rollback.
+    ///
+    /// After an automatic rollback, the engine keeps no previous spec. That identifies the origin of a completed or
+    /// paused rollback.
     pub fn rollback(&self) -> Option<RollbackOrigin> {
         let update = self.update.as_ref()?;
         let is_requested = match update.state {
@@ -510,26 +530,26 @@ impl SpecDifference {
     }
 }
 
-/// The origin of a rollback that the engine carries out.
+/// Who started a rollback that Docker carries out.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum RollbackOrigin {
-    /// The engine, because an update failed.
+    /// Docker rolled back automatically, because an update failed.
     Engine,
-    /// A client that requested it, as `docker service rollback` does.
+    /// A client requested the rollback, as `docker service rollback` does.
     Client,
 }
 
 /// The number of characters of a node's id that are shown beside a shared host name.
 const SHORT: usize = 6;
 
-/// The names of a swarm's nodes: the host name, followed by the start of the id where several nodes share it, as after
-/// cloning a machine.
+/// Gives nodes distinct display names. Where several nodes share a host name, as after cloning a machine, the start of
+/// the node's id is appended.
 pub(crate) struct NodeNames<'a> {
     shared: BTreeSet<&'a str>,
 }
 
 impl<'a> NodeNames<'a> {
-    /// Collects the host names that several of the nodes have.
+    /// Finds the host names that occur more than once among `nodes`.
     pub fn new(nodes: impl Iterator<Item = &'a Node>) -> Self {
         let mut seen = BTreeSet::new();
         Self { shared: nodes.map(|node| node.hostname.as_str()).filter(|name| !seen.insert(*name)).collect() }
@@ -544,21 +564,21 @@ impl<'a> NodeNames<'a> {
     }
 }
 
-// The difference between two specs of a service or node, in numbers. They are stored, so that they must stay the same.
+// Hashes that detect edits of a service or node. They are stored, so their computation must not change.
 
 impl Service {
-    /// Returns a number that is another one after each edit of the spec.
+    /// Returns a hash that changes when the service's spec is edited.
     pub(crate) fn revision(&self) -> u64 {
         hash(self.rest.0.bytes().chain(self.image().bytes()).chain(self.editable_fields.force_count().to_le_bytes()))
     }
 
-    /// Returns whether the last update replaced all tasks by force.
+    /// True if the last update changed the force counter, as `docker service update --force` does.
     pub(crate) fn is_forced(&self) -> bool {
         self.previous.as_ref().is_some_and(|previous| previous.force_count() != self.editable_fields.force_count())
     }
 
-    /// Returns whether the last update was likely made by `docker stack deploy`: it writes the image into a label too, and never
-    /// forces. If another update left that label, it shows nothing.
+    /// True if the last update was probably made by `docker stack deploy`, which also writes the image into a label and
+    /// never forces. The label counts only if that very update changed it.
     pub(crate) fn is_stack_deployed(&self) -> bool {
         let is_written =
             |part: &SpecDifference| part.path == "/Labels" && part.names.iter().any(|name| name == STACK_IMAGE);
@@ -569,14 +589,14 @@ impl Service {
 }
 
 impl Node {
-    /// Returns a number that is another one after each edit of the node's labels.
+    /// Returns a hash that changes when the node's labels are edited.
     pub(crate) fn labels_revision(&self) -> u64 {
-        // No text has the byte 0xff.
+        // The byte 0xff is a safe separator, because UTF-8 never contains it.
         hash(self.labels.iter().flat_map(|(key, value)| key.bytes().chain([0xff]).chain(value.bytes()).chain([0xff])))
     }
 }
 
-/// FNV-1a: thousands of services are compared each second.
+/// Hashes with FNV-1a, which is fast enough to compare thousands of services each second.
 fn hash(bytes: impl Iterator<Item = u8>) -> u64 {
     bytes.fold(0xcbf2_9ce4_8422_2325, |hash, byte| (hash ^ u64::from(byte)).wrapping_mul(0x0100_0000_01b3))
 }

@@ -10,14 +10,15 @@ pub(crate) type PortClaims = BTreeMap<Port, PublishMode>;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum PublishMode {
-    /// On every node, through the routing mesh.
+    /// Published on every node, through the routing mesh.
     Ingress,
-    /// On the nodes of its tasks.
+    /// Published only on the nodes that run the service's tasks.
     Host,
 }
 
 impl PublishMode {
-    /// Returns whether the engine refuses two services with one port. Two in host mode are left to the scheduler.
+    /// True if Docker refuses to let two services publish the same port in these modes. Docker accepts two services in
+    /// host mode, and leaves the conflict to the scheduler.
     pub(crate) fn excludes(self, other: Self) -> bool {
         self == Self::Ingress || other == Self::Ingress
     }
@@ -25,7 +26,7 @@ impl PublishMode {
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct PublishedPort {
-    /// `None` if the engine chooses the number.
+    /// The port number outside the container; `None` if Docker assigns the number.
     pub published: Option<u16>,
     pub target: u16,
     pub protocol: String,
@@ -56,14 +57,14 @@ impl PublishedPort {
         self.target == target && self.protocol == "tcp"
     }
 
-    /// Returns what it occupies, if it has this mode and a fixed number.
+    /// Returns the port that this entry occupies; `None` if the entry has another mode or no fixed number.
     pub fn claim(&self, mode: PublishMode) -> Option<Port> {
         let number = self.published.filter(|_| self.mode == mode)?;
         Some(Port { number: number.into(), protocol: self.protocol.clone() })
     }
 }
 
-/// The alternate form leaves out the usual protocol: `8080:80`.
+/// Formats as `8080:80/tcp`. The alternate form (`{:#}`) omits the protocol for TCP: `8080:80`.
 impl fmt::Display for PublishedPort {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let published = self.published.map_or_else(|| "auto".to_owned(), |number| number.to_string());
@@ -75,11 +76,10 @@ impl fmt::Display for PublishedPort {
     }
 }
 
-/// A port that only one service can have: on a node, or in the routing mesh.
+/// A port number with its protocol, which only one service can publish on a node or in the routing mesh.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, derive_more::Display)]
 #[display("{number}/{protocol}")]
 pub struct Port {
     pub number: u64,
-    /// The protocol, such as `tcp`.
     pub protocol: String,
 }

@@ -1,4 +1,5 @@
-//! What a task left behind, or has written so far. It is kept in memory only.
+//! The evidence about a failing task: the end of its log, its most telling error, and the state of its container. The
+//! evidence is kept only in memory.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::Ipv4Addr;
@@ -11,19 +12,20 @@ use crate::time::Time;
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Postmortem {
     pub task: String,
-    /// When the task was created.
     pub created: Option<Time>,
     pub node: Option<NodeId>,
-    /// `None` if it wrote nothing; an error says why its log cannot be read.
+    /// The most telling part of the task's log. `Ok(None)` if the task logged nothing; `Err` explains why the log
+    /// cannot be read.
     pub last_words: Result<Option<LastWords>, String>,
-    /// The first error in its log, if a health check may have stopped it.
+    /// The first error in the task's log, if a health check may have stopped the task.
     pub first_error: Option<LastWords>,
-    /// The end of its log, masked like the last words.
+    /// The last lines of the task's log, with secrets masked.
     pub output: Vec<OutputLine>,
-    /// `None` if its container cannot be read: only the engine of its node has it.
+    /// Whether the container was killed for lack of memory. `None` if the container cannot be inspected, which only its
+    /// own node's engine can do.
     pub was_out_of_memory: Option<bool>,
     pub stale_volume: Option<StaleVolume>,
-    /// The default unless the task runs Patroni.
+    /// Patroni's attempts to start PostgreSQL in the task. Has the default value unless the task runs Patroni.
     pub starts: ServerStarts,
 }
 
@@ -35,43 +37,45 @@ pub struct OutputLine {
     pub is_error: bool,
 }
 
-/// A volume that a node has with other options than the spec gives it.
+/// A volume that exists on a node with different driver options than the service's spec asks for.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct StaleVolume {
     pub name: String,
-    /// Set if the volume itself was read.
+    /// True if the volume was inspected on its node, and the task's error shows that mounting the volume failed.
     pub is_certain: bool,
 }
 
-/// The excerpt of a log, masked, and what it is about.
+/// The most telling line of a task's log, with its context and what it refers to. Secrets are masked.
 #[derive(Clone, Default, PartialEq, Eq, derive_more::Debug)]
 #[debug("..")]
 pub struct LastWords {
-    /// The line that says most.
+    /// The log line that best explains the failure.
     pub text: String,
-    /// That line without its level, its logger, and the addresses that a web server adds.
+    /// The main log line without its level, its logger, and the addresses that a web server adds.
     pub message: String,
     pub excerpt: Vec<String>,
-    /// The place of that line in the excerpt.
+    /// The index of the main line in `excerpt`.
     pub main: usize,
     pub(crate) topic: Topic,
-    /// Set if a connection got no answer at all, as opposed to a refusal or a slow response.
+    /// True if a connection got no answer at all, as opposed to a refusal or a slow response.
     pub(crate) is_unreachable: bool,
-    /// All words that may be the name of a service.
+    /// The words in the error that may be the name of a service.
     pub(crate) hosts: HostNames,
-    /// The variables whose names, values or hosts it has.
+    /// The environment variables whose name, value or host appears in the error.
     pub(crate) variables: Vec<String>,
-    /// The hosts that it could not use, each as it may be shown.
+    /// The hosts that the program failed to use, each with a name that is safe to display.
     pub(crate) addresses: Vec<(HostName, String)>,
-    /// Those of [`Self::ips`] that are in the task's networks, each with the service whose running task has it.
+    /// The addresses from [`Self::ips`] that are in the task's networks. Each maps to the service whose running task
+    /// has the address, if any.
     pub owners: BTreeMap<Ipv4Addr, Option<ServiceId>>,
-    /// The addresses that all lines of its kind could not use, each with the service and the node of the running task that has it.
+    /// The addresses that the program failed to use, collected from all log lines with this error. Each maps to the
+    /// service and node of the running task that has the address, if any.
     pub calls: Calls,
 }
 
 pub type Calls = BTreeMap<Ipv4Addr, Option<(ServiceId, NodeId)>>;
 
-/// The most addresses that are kept for one kind of line.
+/// The maximum number of IP addresses that are kept for one kind of error.
 pub(crate) const MOST_CALLS: usize = 64;
 
 impl LastWords {
@@ -80,7 +84,7 @@ impl LastWords {
         self.topic.is_about_peer()
     }
 
-    /// For a text that names no host and no variable.
+    /// Wraps a single line that mentions no host and no environment variable.
     pub(crate) fn of(text: &str, topic: Topic) -> Self {
         Self {
             text: text.to_owned(),
@@ -91,24 +95,24 @@ impl LastWords {
         }
     }
 
-    /// Adds the addresses of earlier lines.
+    /// Adds the IP addresses from earlier lines with the same error, up to [`MOST_CALLS`] in total.
     pub(crate) fn add_calls(&mut self, earlier: &Calls) {
         for (address, task) in earlier.iter().take(MOST_CALLS.saturating_sub(self.calls.len())) {
             self.calls.entry(*address).or_insert_with(|| task.clone());
         }
     }
 
-    /// Returns whether the error has addresses in the task's networks, and no running task has any of them.
+    /// True if the error names IP addresses in the task's networks, and no running task has any of those addresses.
     pub(crate) fn names_only_unused_addresses(&self) -> bool {
         !self.owners.is_empty() && self.owners.values().all(Option::is_none) && self.calls.values().all(Option::is_none)
     }
 
-    /// Returns the numeric addresses that it could not use.
+    /// Returns the IPv4 addresses that the program failed to use. Empty unless the error is about another host.
     pub fn ips(&self) -> BTreeSet<Ipv4Addr> {
         if !self.topic.is_about_peer() {
             return BTreeSet::new();
         }
-        // A proxy also names its caller, without a port. PostgreSQL's clients write `, port 5432`.
+        // A proxy also logs its caller's address, but without a port. PostgreSQL's clients write `, port 5432`.
         let words = host_words(&self.text).filter(|word| word.is_address || self.text.contains(" port "));
         words
             .filter_map(|word| word.text.parse::<Ipv4Addr>().ok())
@@ -119,23 +123,22 @@ impl LastWords {
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) enum Topic {
-    /// A host name did not resolve.
     Unresolved,
     /// Another program did not answer.
     Timeout,
-    /// Another program refused, or broke off.
+    /// Another program refused or dropped the connection.
     Connection,
-    /// Another program refused its password.
+    /// Another program rejected the password.
     Password,
-    /// A database lacks the tables or columns that it expects.
+    /// A database lacks the tables or columns that the program expects.
     Schema,
     Memory,
     Disk,
-    /// Another fault of its node.
+    /// A fault of the node, other than memory or disk space.
     Machine,
     /// A mistake in the image or the spec, which every task of that revision runs into.
     Defect,
-    /// The program's own error, which its data may bring about at any time.
+    /// An error in the program itself, which its data may trigger at any time.
     OwnError,
     OtherError,
     #[default]
@@ -147,7 +150,10 @@ impl Topic {
         matches!(self, Self::Unresolved | Self::Timeout | Self::Connection | Self::Password)
     }
 
-    /// Returns whether no other service can be the cause. Programs have too many ways to say that one is, so those cannot be listed.
+    /// True if no other service can have caused the error.
+    ///
+    /// The topics are listed this way round because programs have too many ways to report the failure of another
+    /// service.
     pub(crate) fn is_own(self) -> bool {
         matches!(self, Self::Memory | Self::Disk | Self::Machine | Self::Defect | Self::OwnError)
     }

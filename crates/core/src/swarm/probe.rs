@@ -1,4 +1,5 @@
-//! The probe that decides whether a new task works: its text, and the meaning of its answers.
+//! Probes, which check that a new task works by requesting a port. This module parses a probe's URL and judges the
+//! responses.
 
 use std::fmt;
 use std::time::Duration;
@@ -9,19 +10,19 @@ use crate::swarm::safety_labels::PROBE_LABEL;
 use crate::swarm::{PublishMode, PublishedPort, Service};
 use crate::text::sanitize::clean;
 
-/// The longest text of a probe, in bytes.
+/// The maximum length of a probe's URL, in bytes.
 const LONGEST: usize = 1000;
-/// The rounds after which the same wrong status is a failure.
+/// A probe fails after the same bad status in this many consecutive rounds.
 const CLEAR: u32 = 3;
 
-/// A request to a port of each new task.
+/// An HTTP request or TCP connection that checks each new task.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Probe {
     /// The port in the container.
     pub port: u16,
     /// The path of an HTTP request; `None` for a TCP connection.
     pub path: Option<String>,
-    /// The port at which a task's own node offers that port.
+    /// The host-mode port on the task's node that leads to the probed port; `None` if there is none.
     pub published: Option<u16>,
     /// What an HTTP request sends as `Host`, in place of the task's address.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -29,15 +30,16 @@ pub struct Probe {
 }
 
 impl Probe {
-    /// The longest time for which a task that has started may answer wrongly.
+    /// How long a task that has started may keep failing the probe before it counts as failed.
     pub const GRACE: Duration = Duration::from_secs(10);
 
-    /// Returns whether a server has failed that gave a wrong status so many times in a row, and wrong ones for so long.
+    /// True if a task has failed the probe for good: it returned a bad status in enough consecutive `rounds`, or has
+    /// returned bad statuses for [`Self::GRACE`].
     pub(crate) fn has_failed(rounds: u32, wrong_for: Duration) -> bool {
         rounds >= CLEAR || wrong_for >= Self::GRACE
     }
 
-    /// Returns the probe that a service's label asks for, if that can be read.
+    /// Returns the probe from a service's `pinnace.probe` label; `None` if the label is missing, invalid or `off`.
     pub fn of_label(service: &Service) -> Option<Self> {
         let probe = Self::read(service.safety_label(PROBE_LABEL)?).ok()??;
         Some(Self { published: probe.host_port(service).and_then(|port| port.published), ..probe })
@@ -48,10 +50,10 @@ impl Probe {
         service.names.ports.iter().find(|port| port.mode == PublishMode::Host && port.leads_to_tcp(self.port))
     }
 
-    /// Reads `http://[HOST]:PORT/PATH` or `tcp://:PORT`; `None` for `off`.
+    /// Parses `http://[HOST]:PORT/PATH` or `tcp://:PORT`. Returns `None` for `off`.
     ///
     /// # Errors
-    /// What is wrong with the text.
+    /// Returns a message that explains why the text is not a valid probe.
     pub fn read(text: &str) -> Result<Option<Self>, String> {
         let text = text.trim();
         if text.eq_ignore_ascii_case("off") {
@@ -95,7 +97,7 @@ impl fmt::Display for Probe {
     }
 }
 
-/// What one task answered.
+/// The response of one task to a probe.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, derive_more::Display)]
 pub enum ProbeAnswer {
     #[display("status {_0}")]
@@ -111,8 +113,11 @@ impl ProbeAnswer {
         matches!(self, Self::Status(200..400) | Self::Connects)
     }
 
-    /// Returns whether tasks have failed that gave this wrong answer in so many rounds in a row, and have not passed for some time. A
-    /// server that starts answers with 503 or not at all; it has `start_time` for that, unless it has passed before.
+    /// True if this bad response means that the probe has failed for good, after `rounds` consecutive rounds and
+    /// `failing_for` without a pass.
+    ///
+    /// A server that is still starting responds with 503 or not at all, which is tolerated for `start_time`. Pass
+    /// `None` if the task has passed before.
     pub fn is_final(self, rounds: u32, failing_for: Duration, start_time: Option<Duration>) -> bool {
         if matches!(self, Self::Silent | Self::Status(503)) {
             failing_for >= start_time.unwrap_or(Probe::GRACE)

@@ -1,15 +1,16 @@
-//! Why a task ended, from the engine's error. The words are those of Docker 20.10 to 29.7, with both image stores.
+//! Classifies why a task ended, from the engine's error message. The phrases cover Docker 20.10 to 29.7, with both
+//! image stores.
 
-/// What the error of an ended task means.
+/// Why a task ended, according to the engine's error message.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Reason {
-    /// The program ended with another exit code than 0.
+    /// The program exited with a non-zero code.
     Exited,
     Unhealthy,
     UnknownUser,
-    /// The container did not start, for none of the other reasons.
+    /// The container did not start, and no more specific reason applies.
     NotStarted,
-    /// The node could not get the image.
+    /// The node could not pull the image.
     Pull,
     /// A secret or a config of the spec was removed.
     MissingSecret,
@@ -17,28 +18,28 @@ pub enum Reason {
     PortTaken,
     Volume,
     LogDriver,
-    /// The node could not join it to an overlay network.
+    /// The node could not attach the task to an overlay network.
     Network,
     NoAddress,
     DiskFull,
-    /// The node no longer satisfies its constraints.
+    /// The node no longer satisfies the task's placement constraints.
     Evicted,
-    /// The engine broke off the start by a race of its own: with containerd's image store if the wanted state changes at that moment,
-    /// or on a busy node while it mounts secrets.
+    /// The engine aborted the start because of its own race condition. This happens with containerd's image store if
+    /// the desired state changes at that moment, and on a busy node while secrets are mounted.
     StartCancelled,
     /// The engine crashed, and did not find the container again.
     ContainerLost,
-    /// There is no error, or one that is not known.
+    /// The task has no error, or an error that pinnace does not recognize.
     Other,
 }
 
-/// Whose fault the end of a task is.
+/// What is to blame for the end of a task.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Fault {
-    /// That of the image, or of how the spec runs it.
+    /// The image, or the way in which the spec runs the image.
     Program,
     Registry,
-    /// The spec asks for something that is not there. Any image would fail.
+    /// The spec asks for something that is not available, so any image would fail.
     Spec,
     Node,
 }
@@ -47,7 +48,8 @@ const EXITED: &str = "task: non-zero exit";
 const NOT_STARTED: &str = "starting container failed";
 const NO_BIND_SOURCE: &str = "bind source path does not exist";
 
-/// The engine wraps errors in more general ones, so the first match counts.
+/// Phrases in the engine's errors, with their meaning. The first match counts, because the engine wraps specific errors
+/// in more general errors.
 const PHRASES: [(&str, Reason); 17] = [
     ("no longer meets constraints", Reason::Evicted),
     ("from secret store", Reason::MissingSecret),
@@ -59,7 +61,7 @@ const PHRASES: [(&str, Reason); 17] = [
     ("failed to mount local volume", Reason::Volume),
     ("port is already allocated", Reason::PortTaken),
     ("address already in use", Reason::PortTaken),
-    // With a capital letter it is about an address in an overlay network.
+    // With a capital letter, the message refers to an address in an overlay network.
     ("Address already in use", Reason::Network),
     ("ip addresses may be exhausted", Reason::NoAddress),
     ("node is missing network attachments", Reason::NoAddress),
@@ -71,7 +73,7 @@ const PHRASES: [(&str, Reason); 17] = [
 
 impl Reason {
     pub fn of(error: &str) -> Self {
-        // An outage has thousands of the first few.
+        // The most common errors come first, because an outage produces thousands of them.
         match error {
             "" => Self::Other,
             _ if reports_exit(error) && error.len() <= EXITED.len() + " (255)".len() => Self::Exited,
@@ -88,7 +90,8 @@ impl Reason {
         }
     }
 
-    /// Returns whether the engine ended the task for a reason of its own. It reports that as a failure, and replaces the task.
+    /// True if the engine ended the task through no fault of the task. Docker still reports a failure, and replaces the
+    /// task.
     pub(crate) fn is_displacement(self) -> bool {
         matches!(self, Self::Evicted | Self::StartCancelled | Self::ContainerLost)
     }
@@ -114,7 +117,7 @@ fn is_aborted_start(error: &str) -> bool {
     error.ends_with("context canceled") || (error.ends_with("resource busy") && error.contains("unable to remount dir"))
 }
 
-// What an error can say beside its reason.
+// Predicates for details that an error can contain in addition to its main reason.
 
 pub fn reports_exit(error: &str) -> bool {
     error.starts_with(EXITED)
@@ -128,7 +131,7 @@ pub fn reports_full_disk(error: &str) -> bool {
     error.contains("no space left on device")
 }
 
-/// Returns whether the image has no build that the node can run.
+/// True if the error says that the image has no build for the node's platform.
 pub(crate) fn reports_wrong_platform(error: &str) -> bool {
     ["no matching manifest", "no match for platform", "does not match the specified platform", "exec format error"]
         .iter()
@@ -147,8 +150,10 @@ pub(crate) fn missing_bind_source(error: &str) -> Option<&str> {
     error.split_once(NO_BIND_SOURCE)?.1.strip_prefix(": ")
 }
 
-/// Parts of the errors of failed pulls, in lower case. Up to Docker 29.5 a task has only the first; later engines pass on the
-/// pull's own error, whose words depend on the image store and on the registry.
+/// Phrases in the errors of failed pulls, in lower case.
+///
+/// Up to Docker 29.5, a task only ever reports the first phrase. Later engines pass on the pull's own error, whose
+/// wording depends on the image store and the registry.
 const FAILED_PULL: [&str; 31] = [
     "no such image",
     "manifest unknown",
@@ -183,7 +188,7 @@ const FAILED_PULL: [&str; 31] = [
     "failed to prepare extraction snapshot",
 ];
 
-/// Returns whether an error says that a node could not get an image, so that the registry's answer can explain it.
+/// True if the error says that a node could not pull an image, so that asking the registry may explain the failure.
 fn is_failed_pull(error: &str) -> bool {
     let lower = error.to_lowercase();
     // A request to a registry or its token service that failed: `Get "https://r.example/v2/": dial tcp …`.

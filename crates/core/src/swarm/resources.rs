@@ -1,23 +1,23 @@
-//! Resources that nodes offer and tasks reserve, and what else a task needs of its node.
+//! The resources that nodes offer and tasks reserve, and the other requirements of a task on its node.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::swarm::Port;
 use crate::text::size::memory;
 
-/// CPUs, memory and generic resources: the offer of a node, or the reservation of a task.
+/// An amount of CPU, memory and generic resources: either a node's capacity or a task's reservation.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Resources {
-    /// CPUs, in billionths of one.
+    /// In billionths of a CPU.
     pub nano_cpus: u64,
-    /// Memory in bytes.
+    /// In bytes.
     pub memory: u64,
     /// Generic resources by kind, such as `gpu`.
     pub generic: BTreeMap<String, u64>,
 }
 
 impl Resources {
-    /// Returns whether nothing is reserved: the scheduler then does not look at resources.
+    /// True if nothing is reserved. The scheduler then skips its resource check.
     pub fn is_empty(&self) -> bool {
         self.nano_cpus == 0 && self.memory == 0 && self.generic.is_empty()
     }
@@ -41,7 +41,7 @@ impl Resources {
         }
     }
 
-    /// Iterates over all resources with their amounts, CPUs and memory also if there are none.
+    /// Iterates over each resource with its amount. CPU and memory are included even if the amount is 0.
     pub(crate) fn each(&self) -> impl Iterator<Item = (ResourceKind, u64)> {
         let generic = self.generic.iter().map(|(kind, count)| (ResourceKind::Generic(kind.clone()), *count));
         [(ResourceKind::Cpu, self.nano_cpus), (ResourceKind::Memory, self.memory)].into_iter().chain(generic)
@@ -55,7 +55,8 @@ impl Resources {
         }
     }
 
-    /// Returns how often a reservation fits into what `used` leaves of these resources, and what the first one lacks.
+    /// Returns how many times `reservation` fits into these resources after subtracting `used`. If it does not fit even
+    /// once, also lists the shortages.
     pub(super) fn room(&self, used: &Self, reservation: &Self) -> (u64, Vec<Shortage>) {
         if reservation.is_empty() {
             return (u64::MAX, Vec::new());
@@ -63,7 +64,7 @@ impl Resources {
         let (mut room, mut short) = (u64::MAX, Vec::new());
         for (kind, needed) in reservation.each() {
             let (offered, used) = (self.of(&kind), used.of(&kind));
-            // A node that shrank can have less than nothing left; the engine then refuses also a reservation of zero.
+            // A node that has shrunk can be overcommitted. The engine then refuses even a reservation of zero.
             match offered.checked_sub(used) {
                 Some(free) if free >= needed => room = room.min(free.checked_div(needed).unwrap_or(u64::MAX)),
                 _ => {
@@ -76,12 +77,9 @@ impl Resources {
     }
 }
 
-/// A resource that the scheduler counts.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum ResourceKind {
-    /// CPUs, in billionths of one.
     Cpu,
-    /// Memory in bytes.
     Memory,
     Generic(String),
 }
@@ -90,7 +88,7 @@ impl ResourceKind {
     /// Formats an amount without its noun: `0.5`, `512 MiB`, `1`.
     pub(crate) fn quantity(&self, amount: u64) -> String {
         match self {
-            // In thousandths, the engine's smallest reservation, rounded up.
+            // Round up to thousandths of a CPU, the engine's smallest reservation.
             Self::Cpu => {
                 let thousandths = amount.div_ceil(1_000_000);
                 let text = format!("{}.{:03}", thousandths / 1000, thousandths % 1000);
@@ -116,7 +114,7 @@ impl ResourceKind {
 #[display("{} short", kind.describe(*by))]
 pub struct Shortage {
     pub kind: ResourceKind,
-    /// The missing amount, in the unit of its kind.
+    /// The missing amount, in the unit of `kind`.
     pub by: u64,
 }
 
@@ -128,29 +126,32 @@ pub type EnginePlugin = (String, String);
 pub struct NodeDescription {
     /// The architecture in the kernel's spelling (`x86_64`, `armv7l`).
     pub architecture: String,
-    /// All of its resources, also those in use; `None` if it reports none.
+    /// The node's total capacity, including what is in use; `None` if the node reports none.
     pub resources: Option<Resources>,
-    /// The plugins of its engine; `None` if it reports none.
+    /// The plugins of the node's engine; `None` if the node reports none.
     pub plugins: Option<BTreeSet<EnginePlugin>>,
 }
 
-/// What each task of a service needs of its node, besides constraints and platforms.
+/// What each task of a service needs on its node, besides constraints and platforms.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct TaskNeeds {
     pub reserved: Resources,
-    /// The plugins for its volumes and its log.
+    /// The volume and log plugins that the task needs.
     pub plugins: Vec<EnginePlugin>,
-    /// The ports that it publishes on its node.
+    /// The ports that the task publishes in host mode.
     pub ports: Vec<Port>,
     /// The maximum number of tasks on one node; 0 means no limit.
     pub max_per_node: u64,
-    /// The binds and local volumes that it writes to, by path or name: they stay on their node.
+    /// The bind mounts and local volumes that the task writes to, by path or name. Their data stays on the node when
+    /// the task moves.
     pub local_data: Vec<String>,
-    /// Set if one of them is known to be a folder of its node.
+    /// True if the task writes to a stack's volume that is known to be a local folder on each node, rather than a
+    /// network share.
     pub has_stack_volume: bool,
-    /// The cluster volumes (CSI) that it mounts, by name. Nothing here says which nodes can mount them.
+    /// The names of the cluster volumes (CSI) that the task mounts. Which nodes can mount them is not known here.
     pub cluster_volumes: Vec<String>,
-    /// Set if it is spread by labels, and so not evenly by node.
+    /// True if the service has placement preferences, so that its tasks are spread by label rather than evenly over the
+    /// nodes.
     pub has_preferences: bool,
 }
 

@@ -1,30 +1,31 @@
-//! The labels by which a service asks for care. `label_mistakes` reports those that cannot be used.
+//! The labels by which a service asks pinnace for probes, backups, update limits and other precautions.
+//! `label_mistakes` reports invalid labels.
 
 use std::collections::BTreeMap;
 
 use super::{Service, ServiceMode};
 
-/// The label that holds a service's probe.
+/// The label with the URL that checks each new task, such as `http://:8080/health`.
 pub(crate) const PROBE_LABEL: &str = "pinnace.probe";
-/// The label that says how Patroni is reached, or that the service is no member.
+/// The label that describes how to reach a service's Patroni, or marks the service as not a member (`off`).
 pub const PATRONI_LABEL: &str = "pinnace.patroni";
-/// The label whose command exits with 0 if a member is in its cluster and has caught up.
+/// The label with a command that exits with 0 once a member has joined its cluster and caught up.
 pub const READY_LABEL: &str = "pinnace.ready";
-/// The label whose command runs before a member stops.
+/// The label with a command that runs in a cluster member before the member is stopped.
 pub const STEP_DOWN_LABEL: &str = "pinnace.step-down";
-/// The label whose command runs before an update, and the label with its time limit.
+/// The label with a backup command that runs before an update.
 pub const BACKUP_LABEL: &str = "pinnace.backup";
 pub(crate) const BACKUP_TIMEOUT_LABEL: &str = "pinnace.backup-timeout";
-/// The label that says that a service's data may go or is on shared storage, and its values.
+/// The label that marks a service's data as `disposable`, or as `shared` between all nodes.
 pub(crate) const DATA_LABEL: &str = "pinnace.data";
 pub(crate) const DISPOSABLE: &str = "disposable";
 pub(super) const SHARED: &str = "shared";
 
-/// The label that says whether the tasks of a service are meant to end, and its values.
+/// The label that declares whether a service's tasks are meant to end: `server`, `job` or `periodic`.
 pub(crate) const WORKLOAD_LABEL: &str = "pinnace.workload";
 const WORKLOADS: [&str; 3] = ["server", "job", "periodic"];
 
-/// The labels that limit the updates which nobody has chosen.
+/// The label that limits the updates that a refresh takes by itself: `hold`, `digest`, `patch` or `minor`.
 pub(crate) const UPDATE_LABEL: &str = "pinnace.update";
 pub(crate) const MIN_AGE_LABEL: &str = "pinnace.min-age";
 pub(crate) const HOLD: &str = "hold";
@@ -44,8 +45,10 @@ pub(super) fn letters(key: &str) -> impl Iterator<Item = char> {
 
 type Labels = BTreeMap<String, String>;
 
-/// Returns the value of a safety label. It also counts on the container, and in another case or with other separators, if all of
-/// those agree.
+/// Returns the value of a safety label.
+///
+/// A service label with the exact key wins. Otherwise container labels count too, as do keys in another letter case or
+/// with other separators, provided that all of their values agree.
 pub fn value_of<'a>(label: &str, of_service: &'a Labels, of_container: &'a Labels) -> Option<&'a str> {
     of_service.get(label).map(String::as_str).or_else(|| {
         let all = of_service.iter().chain(of_container);
@@ -60,17 +63,17 @@ impl Service {
         value_of(label, &self.labels, &self.names.safety_labels)
     }
 
-    /// Returns whether its operator says that its data may go.
+    /// True if the label `pinnace.data` marks the service's data as disposable.
     pub(crate) fn is_disposable(&self) -> bool {
         self.safety_label(DATA_LABEL).is_some_and(|value| value.trim().eq_ignore_ascii_case(DISPOSABLE))
     }
 
-    /// Returns whether it has a mount for data that is meant to outlast its tasks.
+    /// True if the service has a mount for data that should outlast its tasks.
     pub(crate) fn keeps_data(&self) -> bool {
         !(self.is_disposable() || (self.storage.is_empty() && self.needs.cluster_volumes.is_empty()))
     }
 
-    /// Returns whether its operator says that all nodes see the same data in its mounts.
+    /// True if the label `pinnace.data` says that all nodes see the same data in the service's mounts.
     pub(crate) fn has_shared_data(&self) -> bool {
         self.safety_label(DATA_LABEL).is_some_and(|value| value.trim().eq_ignore_ascii_case(SHARED))
     }
@@ -92,7 +95,8 @@ impl Service {
         self.safety_label(BACKUP_LABEL).is_some_and(|command| !command.trim().is_empty())
     }
 
-    /// Returns the command in one of its labels. Only a service with one task can be asked as a member.
+    /// Returns the command in `label`, such as `pinnace.ready`. Returns `None` if the command is empty, or unless the
+    /// service is replicated with at most one task, as a cluster member has to be.
     pub(crate) fn member_command(&self, label: &str) -> Option<&str> {
         let command = self.safety_label(label)?.trim();
         (!command.is_empty() && matches!(self.mode, ServiceMode::Replicated(0 | 1))).then_some(command)

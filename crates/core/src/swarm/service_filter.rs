@@ -7,9 +7,9 @@ use super::{Service, ServiceMode};
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum ServiceFilter {
-    /// A service label with any value, or with this one.
+    /// Matches a service label by its key and, if one is given, by its value.
     Label(String, Option<String>),
-    /// The beginning of a name or an id.
+    /// Matches the beginning of the service's name.
     Name(String),
     Id(String),
     Mode(&'static str),
@@ -57,7 +57,8 @@ impl ServiceFilter {
         }
     }
 
-    /// As in Docker, a service has to match every label, and one filter of each other kind.
+    /// True if a service passes the filters. As in Docker, it has to match every label filter, and at least one filter
+    /// of each other kind.
     pub fn select(filters: &[Self], service: &Service) -> bool {
         filters.iter().all(|filter| {
             let is_alternative = |other: &&Self| {
@@ -73,12 +74,14 @@ impl ServiceFilter {
 pub struct UpdaterScope {
     filters: Vec<ServiceFilter>,
     excluded_names: Vec<String>,
-    /// Replaces Gantry's default, which is its exclusion label.
+    /// The filters from `GANTRY_SERVICES_EXCLUDED_FILTERS`. `None` means Gantry's default, which excludes services by a
+    /// label.
     excluded_filters: Option<Vec<ServiceFilter>>,
 }
 
 impl UpdaterScope {
-    /// Reads the updater's `NAME=value` variables. Returns `None` if none of them chooses services.
+    /// Reads the updater's environment variables (`NAME=value`). Returns `None` if no variable selects or excludes
+    /// services.
     pub fn read<'a>(variables: impl Iterator<Item = &'a str>) -> Option<Box<Self>> {
         let mut scope = Self::default();
         for (name, value) in variables.filter_map(|entry| entry.split_once('=')) {

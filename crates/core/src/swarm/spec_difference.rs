@@ -1,4 +1,4 @@
-//! The parts in which two specs of a service differ, without what could be secret.
+//! The differences between two specs of a service, without any value that could be secret.
 
 use std::collections::BTreeMap;
 
@@ -8,36 +8,38 @@ use serde::{Deserialize, Serialize};
 /// environment variables, labels and commands.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SpecDifference {
-    /// The JSON pointer of the part.
+    /// The JSON pointer of the changed field in the spec.
     pub path: String,
-    /// The names of the variables, labels, mounts, secrets or configs that differ, sorted; empty for other parts.
+    /// The sorted names of the environment variables, labels, mounts, secrets or configs that differ. Empty for other
+    /// fields.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub names: Vec<String>,
-    /// The number of replicas before the update; `None` for other parts.
+    /// The number of replicas before the update; `None` unless this difference is about the replicas.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub before: Option<u64>,
-    /// The number of replicas after the update; `None` for other parts.
+    /// The number of replicas after the update; `None` unless this difference is about the replicas.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub after: Option<u64>,
     /// The old and new values of limits and other plain settings.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub values: Vec<SettingChange>,
-    /// Set if the update lowered a limit on memory or CPU, or added one.
+    /// True if the update lowered or added a memory or CPU limit.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub lowers_limit: bool,
 }
 
-/// The values of a setting before and after an update, in words.
+/// The values of a setting before and after an update, formatted for display.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SettingChange {
-    /// The setting within its part, such as `memory`; empty if the part is a single setting.
+    /// The name of the setting within its spec field, such as `memory`. Empty if the field is a single setting.
     pub setting: String,
     pub before: String,
     pub after: String,
 }
 
 impl SettingChange {
-    /// Lists the settings whose values differ. Each side has the names and values of the settings that it sets.
+    /// Lists the settings whose values differ. `sides` holds the name-value pairs before and after the update. A
+    /// setting that one side lacks shows as `none`.
     pub fn between<'a>(sides: [Vec<(&'a str, &'a str)>; 2]) -> Vec<Self> {
         let mut values = BTreeMap::new();
         for (side, settings) in sides.into_iter().enumerate() {
@@ -68,7 +70,7 @@ impl SpecDifference {
         Self { path: path.to_owned(), ..Self::default() }
     }
 
-    /// True if only the label differs in which `docker stack deploy` repeats the image.
+    /// True if the only difference is the label in which `docker stack deploy` repeats the image.
     pub(crate) fn is_stack_image_label(&self) -> bool {
         self.path == "/Labels" && self.names == [super::STACK_IMAGE]
     }

@@ -1,4 +1,5 @@
-//! The names in a service spec: ports, mounts, networks, secrets, configs and environment variables, without any value.
+//! A summary of a service spec that is safe to keep: the names of its ports, mounts, networks, secrets, configs and
+//! environment variables, and hints about its command.
 
 use std::collections::BTreeMap;
 
@@ -23,70 +24,72 @@ impl NameList {
 }
 
 impl FromIterator<String> for NameList {
-    /// Collects names; a line break in a name becomes a blank, and empty names are left out.
+    /// Collects the names, replacing line breaks with spaces and dropping empty names.
     fn from_iter<I: IntoIterator<Item = String>>(names: I) -> Self {
         let names = names.into_iter().filter(|name| !name.is_empty()).map(|name| name.replace('\n', " "));
         Self(names.collect::<Vec<_>>().join("\n").into())
     }
 }
 
-/// The names that a service spec has for what its tasks reach and receive. The values of environment variables, secrets
-/// and configs are never kept.
+/// The names of what a service's tasks connect to and receive. The values of environment variables, secrets and configs
+/// are never kept.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct SpecNames {
     pub ports: Vec<PublishedPort>,
-    /// The same as the engine has set them up, if it had to choose a number.
+    /// The published ports as Docker set them up; `None` unless Docker had to assign a port number.
     pub assigned_ports: Option<Box<[PublishedPort]>>,
-    /// The mounts in Docker's notation: `pgdata:/var/lib/postgresql`, with `:ro` for one that cannot be written.
+    /// The mounts in Docker's notation, such as `pgdata:/var/lib/postgresql`. Read-only mounts end in `:ro`.
     pub mounts: NameList,
     pub networks: NameList,
     pub secrets: NameList,
     pub configs: NameList,
     /// The names of the environment variables.
     pub environment: NameList,
-    /// The secrets and configs as the engine identifies them.
+    /// The secrets and configs that the spec uses, with their ids.
     pub references: Vec<SecretReference>,
     pub command: CommandSigns,
     /// Where the mounts are in the container, and whether they keep their files.
     pub mount_points: Vec<MountPoint>,
-    /// The variables and options that move a database's data directory.
+    /// The environment variables and options that move a database's data directory.
     pub directory_settings: Vec<DirectorySetting>,
-    /// The names and addresses that it answers to in its networks.
+    /// The names and addresses under which the service can be reached in its networks.
     pub aliases: HostNames,
-    /// The hosts that its variables and arguments may name.
+    /// The possible host names in the service's environment variables and arguments.
     pub hosts: HostNames,
     /// The labels of the container that are meant for pinnace or another updater, with their values.
     pub safety_labels: BTreeMap<String, String>,
-    /// Set if its environment variables choose services for Shepherd or Gantry.
+    /// The services that this service updates, if its environment variables configure Shepherd or Gantry.
     pub updater_scope: Option<Box<super::service_filter::UpdaterScope>>,
 }
 
-/// What the command and the health check of a spec say about its program; their arguments may hold secrets.
+/// What a spec's command and health check reveal about the program. The arguments themselves are not kept, because they
+/// may hold secrets.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 #[expect(clippy::struct_excessive_bools, reason = "independent signs")]
 pub struct CommandSigns {
-    /// The file name of the first word; empty without a command.
+    /// The file name of the program that the command starts; empty if the spec has no command.
     pub program: String,
     pub starts_patroni: bool,
-    /// The local port at which the health check asks a path of Patroni's. Other programs have such paths too.
+    /// The local port on which the health check requests one of Patroni's paths. This is only a hint, because other
+    /// programs have such paths too.
     pub health_port: Option<u16>,
-    /// Set if the command starts something else than a known database server, such as a client or a script.
+    /// True if the command starts something other than a known database server, such as a client or a script.
     pub starts_other_program: bool,
-    /// Set if the command starts a known web server, application server or queue worker.
+    /// True if the command starts a known web server, application server or queue worker.
     pub starts_app_server: bool,
-    /// Set if the command has a program that dumps a database.
+    /// True if the command runs a program that dumps a database.
     pub dumps: bool,
     pub clustering: Option<Clustering>,
 }
 
-/// The part in a cluster that a command gives its server.
+/// The role in a cluster that a service's command gives its database server.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Clustering {
-    /// A Redis that copies another one, or is a node of a Redis Cluster.
+    /// A Redis that replicates another Redis, or is a node of a Redis Cluster.
     Replicates,
     /// Redis Sentinel, which votes and keeps no data.
     Sentinel,
-    /// A member of the MongoDB replica set of this name.
+    /// A member of the MongoDB replica set with this name.
     ReplicaSet(String),
 }
 

@@ -1,6 +1,8 @@
-//! A service's spec as a list of parts without their values: what two specs are compared by, and what a rollback restores.
+//! A service spec split into parts, with a hash in place of each value.
 //!
-//! Specs are compared part by part, because clients reorder variables and write empty values differently.
+//! A *part* is a field of the spec, or one named entry of a field, such as an environment variable. pinnace compares
+//! specs and restores them part by part, because clients reorder environment variables and write empty values
+//! differently.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -14,36 +16,37 @@ use crate::swarm::secret_reference::SecretKind;
 use crate::text::hash::hex;
 use crate::text::passwords::{may_be_secret, password_of_connection, suggests_secret};
 
-/// The JSON pointer of the task template in a service spec.
 pub const TEMPLATE: &str = "/TaskTemplate";
-/// The JSON pointer of the mounts.
 pub const MOUNTS: &str = "/TaskTemplate/ContainerSpec/Mounts";
 /// The JSON pointer of the published ports.
 pub const PORTS: &str = "/EndpointSpec";
 
-/// Returns whether tools write a label for their own use. Such a label is no part of a revision.
+/// True if tools such as Docker or Portainer write this label for their own use. Such a label is not part of a
+/// revision.
 pub fn is_bookkeeping(label: &str) -> bool {
     ["com.docker.", "io.portainer.", "pgedge.", "pinnace."].iter().any(|prefix| label.starts_with(prefix))
 }
 
-/// The name of a part: a field of the spec, or one named entry of it, such as a variable.
+/// Identifies a part of a spec: either a whole field, or one named entry of a field, such as an environment variable.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct PartKey {
-    /// The JSON pointer of the field.
+    /// The JSON pointer of the field in the spec.
     pub path: String,
-    /// The name of the variable or label, or the path of the file or mount in the container; empty for a whole field.
+    /// The name of the environment variable or label, or the container path of the file or mount. Empty for a whole
+    /// field.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub name: String,
 }
 
 impl PartKey {
-    /// Returns whether the part is in the task template, of which tasks keep a copy.
+    /// True if the part is in the task template, of which each task keeps a copy.
     pub fn is_in_template(&self) -> bool {
         self.path.starts_with(TEMPLATE)
     }
 }
 
-/// The hash of one value. It is never stored or logged: a short password could be guessed from it.
+/// The hash of one value in a spec. Never store or log a fingerprint, because a short password could be guessed from
+/// it.
 #[derive(Clone, Copy, PartialEq, Eq, derive_more::Debug)]
 #[debug("..")]
 pub struct Fingerprint([u8; 16]);
@@ -60,18 +63,20 @@ impl Fingerprint {
 pub struct SpecPart {
     pub key: PartKey,
     pub fingerprint: Fingerprint,
-    /// What it refers to. These names are no secret.
+    /// The secrets, configs, networks, volumes and plain settings that the part refers to. None of these is
+    /// confidential.
     pub references: Vec<PartReference>,
     pub secrecy: Secrecy,
 }
 
-/// What the value of a variable says about a password in it. Its name is judged only when needed, because that takes longer.
+/// Whether the value of an environment variable may contain a password. The variable's name is checked only when
+/// needed, because that is slower.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Secrecy {
     None,
-    /// It is a password if its name suggests one.
+    /// The value is a password if the variable's name suggests so.
     ByName,
-    /// It is an address or a connection string with this password.
+    /// The value is a URL or connection string that contains the password with this fingerprint.
     Login(Fingerprint),
 }
 
@@ -85,21 +90,22 @@ impl Secrecy {
     }
 }
 
-/// Something that a part names.
+/// An object or a plain setting that a part of a spec refers to.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum PartReference {
-    /// A secret or a config. The id decides: a new one with the name of a removed one does not take its place.
+    /// A secret or a config. Docker resolves it by id, so a new object with the name of a removed one does not replace
+    /// it.
     File { kind: SecretKind, id: String, name: String },
     /// A network, by its id.
     Network(String),
     /// The volume or the path on the host that is mounted.
     Source(String),
-    /// The value of a limit or another setting that cannot be secret, in words.
+    /// A limit or another setting that cannot be secret: `of` is its name, and `text` is its formatted value.
     Setting { of: String, text: String },
 }
 
 impl SpecPart {
-    /// Returns what tells its password or its secret from others, if it has one.
+    /// Returns a fingerprint that identifies the password or secret in this part; `None` if the part has neither.
     pub(crate) fn password(&self) -> Option<Fingerprint> {
         match (self.secrecy, self.references.first()) {
             (Secrecy::Login(password), _) => Some(password),
@@ -118,12 +124,13 @@ impl SpecPart {
     }
 }
 
-/// The hash of all parts of a template, or of all beside it. It is stored, so that it must stay the same.
+/// The hash of all parts inside a task template, or of all parts outside it. The hash is stored, so its computation
+/// must not change.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PartsHash(String);
 
 impl PartsHash {
-    /// Hashes parts that are sorted by their keys.
+    /// Hashes `parts`, which must be sorted by key.
     pub fn of<'a>(parts: impl IntoIterator<Item = &'a SpecPart>) -> Self {
         let mut hasher = Sha256::new();
         for SpecPart { key, fingerprint, .. } in parts {
@@ -139,34 +146,34 @@ impl PartsHash {
     }
 }
 
-/// What the journal knows a spec by: hashes of the whole, and no value.
+/// Identifies a spec in the journal by hashes alone, without any of its values.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SpecCopy {
-    /// The hash of the template's parts.
     pub template: PartsHash,
-    /// The hash of the ports and labels; `None` if they do not matter.
+    /// The hash of the published ports and the labels; `None` if they should not be compared.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub outer: Option<PartsHash>,
-    /// The hash of the template's exact text. Only tasks with that text are not restarted.
+    /// The hash of the template's exact JSON text. Docker leaves a task running only if its template has exactly this
+    /// text.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub text: Option<UntouchedHash>,
 }
 
-/// A task template besides image, platforms and force counter.
+/// A task template split into parts, without the image, the platforms and the force counter.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct TemplateParts {
-    /// Sorted by their keys. Two templates that mean the same have equal parts.
+    /// Sorted by key. Two templates with the same meaning have equal parts.
     pub parts: Vec<SpecPart>,
-    /// What its tasks need of a node, without ports.
+    /// The template's placement constraints and node requirements, without ports.
     pub rules: PlacementRules,
-    /// The bind mounts and named volumes that its tasks write to.
+    /// The bind mounts and named volumes that the template's tasks write to.
     pub storage: Vec<WritableMount>,
 }
 
-/// The parts of a spec of which tasks keep no copy: ports and labels.
+/// The parts of a spec outside the task template: published ports and labels. Tasks keep no copy of these parts.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct OuterParts {
-    /// Sorted by their keys.
+    /// Sorted by key.
     pub parts: Vec<SpecPart>,
     pub host_ports: Vec<Port>,
 }
@@ -174,21 +181,21 @@ pub struct OuterParts {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct SpecContent {
     pub template: Arc<TemplateParts>,
-    /// The hash of the template's text.
+    /// The hash of the task template's exact JSON text.
     pub text: UntouchedHash,
     pub outer: OuterParts,
 }
 
-/// A service's spec beside the engine's previous one.
+/// A service's current spec and Docker's previous spec, both split into parts.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ComparedSpecs {
     pub present: SpecContent,
     pub previous: SpecContent,
-    /// The hash of the previous spec without its editable fields, as the journal has those of specs.
+    /// The hash of the previous spec without its editable fields, for comparison with the hashes in the journal.
     pub previous_rest: UntouchedHash,
 }
 
-/// A part in which two specs differ; each side is `None` if that spec lacks it.
+/// A part in which two specs differ. `from` or `to` is `None` if that spec lacks the part.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct PartDifference<'a> {
     pub key: &'a PartKey,
@@ -209,7 +216,7 @@ pub(crate) fn part_differences<'a>(from: &'a [SpecPart], to: &'a [SpecPart]) -> 
 }
 
 impl PartDifference<'_> {
-    /// Lists the settings in this part whose values differ and can be shown.
+    /// Lists the settings in this part that have changed and are safe to display.
     pub(crate) fn settings(&self) -> Vec<SettingChange> {
         SettingChange::between([self.from, self.to].map(|part| {
             let references = part.into_iter().flat_map(|part| &part.references);
@@ -223,7 +230,7 @@ impl PartDifference<'_> {
 }
 
 impl TemplateParts {
-    /// Lists the fields that differ in another, later template.
+    /// Lists the fields in which the later template `other` differs from this template.
     pub(crate) fn differences(&self, other: &Self) -> Vec<SpecDifference> {
         let mut found: BTreeMap<&str, SpecDifference> = BTreeMap::new();
         for difference in part_differences(&self.parts, &other.parts) {

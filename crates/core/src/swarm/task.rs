@@ -13,56 +13,54 @@ use super::{
 };
 use crate::time::Time;
 
-/// The limit of the replacements of a task that ends or is stopped with its node.
+/// How often Docker replaces a task that ends or is stopped with its node, according to the restart policy.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct RestartLimit {
-    /// The most replacements in one slot; 0 for the restart condition `none`.
+    /// The maximum number of replacements in one slot; 0 for the restart condition `none`.
     pub attempts: u64,
-    /// The period in which they are counted; zero for all of them.
+    /// The period in which restart attempts are counted. Zero means that all attempts count.
     pub window: Duration,
 }
 
-/// One task of a service, from `/tasks`. A swarm in trouble has tens of thousands, so they share what they have in common.
+/// One task of a service, from `/tasks`. A failing swarm can have tens of thousands of tasks, so equal values are
+/// shared between them.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Task {
     pub id: String,
     pub service: ServiceId,
     /// The slot number among the service's replicas; `None` for global services.
     pub slot: Option<u64>,
-    /// The id of its node; `None` until it is assigned to one.
+    /// `None` until the scheduler assigns the task to a node.
     pub node: Option<NodeId>,
-    /// The image reference in the task's spec.
     pub image: ArcStr,
     /// The editable fields in the task's spec, shared by the tasks of one template; `update` is `None`.
     pub editable_fields: Arc<EditableFields>,
-    /// The resources that it reserves on its node; `None` for none.
+    /// The resources that the task reserves on its node; `None` if it reserves nothing.
     pub reserved: Option<Arc<Resources>>,
-    /// The limit of its replacements; `None` if it is always replaced.
+    /// `None` if the restart policy always replaces the task.
     pub restart_limit: Option<Arc<RestartLimit>>,
-    /// The hash of the rest of its template; `None` unless the service's task history was read.
+    /// The hash of the task's template without the editable fields; `None` until the service's task history is read.
     pub rest: Option<Arc<UntouchedHash>>,
-    /// The parts of that rest; known whenever its hash is.
+    /// The task's template split into parts, without the editable fields. Known whenever `rest` is known.
     pub parts: Option<Arc<TemplateParts>>,
     pub state: TaskState,
-    /// The state that the swarm wants the task to be in.
     pub desired: TaskState,
-    /// The engine's message about the state.
     pub message: ArcStr,
     /// The engine's error; empty if there is none.
     pub error: ArcStr,
-    /// The exit code of the container, once it ended.
+    /// The container's exit code; `None` until the container has ended.
     pub exit_code: Option<i64>,
-    /// The short id of its container, once it has one.
+    /// The short id of the task's container; `None` until the container is created.
     pub container: Option<ArcStr>,
-    /// The ports that its node publishes for it alone; `None` for none.
+    /// The host-mode ports that the node publishes for this task; `None` if there are none.
     pub host_ports: Option<Arc<[PublishedPort]>>,
-    /// The version index of its last write. The managers count all their writes in one series.
+    /// The version index of the task's last write. The managers number all their writes in one sequence.
     pub index: u64,
-    /// The time of creation, by the engine's clock.
     pub created: Option<Time>,
-    /// The time at which the task entered its state.
+    /// When the task entered its current state.
     pub since: Option<Time>,
-    /// Set if it completed, perhaps long before `since`: an engine that restarts gives its completed tasks a new time.
+    /// True if the task may have completed long before `since`. An engine that restarts gives its completed tasks a new
+    /// timestamp.
     pub is_end_doubtful: bool,
 }
 
@@ -71,16 +69,18 @@ impl Task {
         Reason::of(&self.error)
     }
 
-    /// Returns whether the engine rejected it because its node stopped satisfying its constraints.
+    /// True if the engine rejected the task because its node no longer satisfies the constraints.
     pub fn was_evicted(&self) -> bool {
         self.state == TaskState::Rejected && self.reason() == Reason::Evicted
     }
 
-    /// How long the engine waits for the stop of a task before it starts the next one (61 s on 28.5). Its rollback waits that long
-    /// for a task that has no node; an update ends such a task at once, because it raises the version of the spec.
+    /// How long Docker waits for a task to stop before it starts the next task (61 s on 28.5).
+    ///
+    /// A rollback waits this long even for a task that has no node. An update ends such a task at once, because it
+    /// raises the version of the spec.
     pub(crate) const AWAITED_STOP: Duration = Duration::from_secs(60);
 
-    /// Returns whether the task was refused by every node.
+    /// True if the task is pending because no node accepts it.
     pub(crate) fn is_unplaced(&self) -> bool {
         self.state == TaskState::Pending && !self.error.is_empty()
     }
@@ -89,33 +89,36 @@ impl Task {
         self.is_unplaced() && self.desired <= TaskState::Running
     }
 
-    /// Returns the time from its creation to its present state; for an ended task that includes the wait for its start.
+    /// Returns the time from the task's creation until it entered its current state. For an ended task, this includes
+    /// the wait before its start.
     pub(crate) fn lifetime(&self) -> Duration {
         self.since.zip(self.created).map(|(since, created)| since.since(created)).unwrap_or_default()
     }
 
-    /// Returns whether it was told to stop, and has not ended yet.
+    /// True if the task was told to stop, and has not ended yet.
     pub fn is_stopping(&self) -> bool {
         !self.state.is_over() && self.desired > TaskState::Complete
     }
 
-    /// Returns whether it was told to stop, and its container still runs.
+    /// True if the task was told to stop, but its container is still running.
     pub fn lingers(&self) -> bool {
         self.is_stopping() && self.state == TaskState::Running
     }
 
-    /// Returns the time at which it entered its state. A task that is told to stop reports `running` once more, with a new time.
+    /// Returns when the task entered its state. Returns `None` for a task that is stopping, because Docker then reports
+    /// `running` again with a new timestamp.
     pub fn state_since(&self) -> Option<Time> {
         self.since.or(self.created).filter(|_| !self.is_stopping())
     }
 
-    /// Returns what tasks have in common that replace each other: a service, and a slot or, without one, a node.
+    /// Returns a key that is equal for tasks that replace each other: the service and the slot or, without a slot, the
+    /// node.
     pub fn series(&self) -> (&str, Option<u64>, Option<&str>) {
         (&self.service, self.slot, self.node.as_deref().filter(|_| self.slot.is_none()))
     }
 
-    /// Returns what the engine adds to the state of an ended task: its message, unless it repeats the state, and the exit
-    /// code.
+    /// Returns the details to show beside the state of an ended task: Docker's message, unless it only repeats the
+    /// state, and the exit code.
     pub fn end_note(&self) -> String {
         let message = if self.message == self.state.as_str() { "" } else { &self.message };
         match self.exit_code {
@@ -125,17 +128,18 @@ impl Task {
         }
     }
 
-    /// Returns whether the task ended with an error that says something about its image, spec or node.
+    /// True if the task ended with an error that reflects on its image, spec or node. False if the engine only evicted
+    /// or lost the task, or aborted its start.
     pub fn failed(&self) -> bool {
         self.state.is_failure() && !self.reason().is_displacement()
     }
 
-    /// Returns whether it ended without being told to, so that its successor waits for the restart delay.
+    /// True if the task ended without being told to stop, so that its successor waits for the restart delay.
     pub(crate) fn ended_by_itself(&self) -> bool {
         self.state.is_failure() || self.state == TaskState::Complete
     }
 
-    /// Returns whether it runs, and should keep running.
+    /// True if the task is running, and its desired state is `running` too.
     pub fn is_up(&self) -> bool {
         self.state == TaskState::Running && self.desired == TaskState::Running
     }
@@ -144,7 +148,7 @@ impl Task {
         self.state == TaskState::Running
     }
 
-    /// Returns whether two tasks have the same template, as far as that is known.
+    /// True if two tasks have the same template, or if either template is unknown.
     pub(crate) fn shares_template(&self, other: &Self) -> bool {
         let parts = self.parts.as_ref().zip(other.parts.as_ref());
         self.rest == other.rest || parts.is_none_or(|(own, others)| own.parts == others.parts)
@@ -154,30 +158,31 @@ impl Task {
         self.reason() == Reason::Unhealthy
     }
 
-    /// Returns whether its error says that the program ended with another exit code than 0.
+    /// True if the task's error reports a non-zero exit code.
     pub fn exited_with_error(&self) -> bool {
         reports_exit(&self.error)
     }
 
-    /// Returns whether its node could not get its image: it may be missing, or its registry may not have answered. That says
-    /// nothing about how the image runs.
+    /// True if the task's node could not pull the image, because the image is missing or the registry did not respond.
+    /// Such a failure says nothing about how the image runs.
     pub(crate) fn lacked_its_image(&self) -> bool {
         self.state == TaskState::Rejected && self.reason() == Reason::Pull
     }
 
-    /// Returns whether the task has reached its node and has not ended. One that waits for room may name its node already.
+    /// True if the task has reached its node and has not ended. A pending task does not count, even if it already names
+    /// a node.
     pub(crate) fn is_on_its_node(&self) -> bool {
         self.state > TaskState::Pending && !self.state.is_over()
     }
 
-    /// Returns whether the task's node is known to have had its image: a container was created from it. That does not prove
-    /// that the container ran.
+    /// True if a container was created for the task, which proves that the node had the image. It does not prove that
+    /// the container ran.
     pub(crate) fn had_its_image(&self) -> bool {
         matches!(self.state, TaskState::Ready | TaskState::Starting | TaskState::Running) || self.exit_code.is_some()
     }
 }
 
-/// Returns whether the state and the error of a task show that its program has started.
+/// True if a task's state and error show that its program has started.
 pub(crate) fn has_started(state: &TaskState, error: &str) -> bool {
     match state {
         TaskState::Starting | TaskState::Running | TaskState::Complete => true,
@@ -186,18 +191,20 @@ pub(crate) fn has_started(state: &TaskState, error: &str) -> bool {
     }
 }
 
-// The series of tasks that replace each other: the slots of a replicated service, the nodes of a global one.
+// A series is a sequence of tasks that replace each other: a slot of a replicated service, or a node of a global
+// service.
 
-/// The key of a series of tasks: a slot number, or a node id for global services.
+/// Identifies a series of tasks that replace each other: by slot number, or by node id for a global service.
 pub(crate) type TaskSlotKey<'a> = (Option<u64>, Option<&'a str>);
 
-/// Returns the key of a task's series. The engine leaves out the number 0, which the first slot of a job has.
+/// Returns the key that a task shares with the tasks that it replaces. Docker omits the slot number 0, which the first
+/// slot of a job has.
 pub(crate) fn slot_key<'t>(service: &Service, task: &'t Task) -> TaskSlotKey<'t> {
     let is_by_node = task.slot.is_none() && !matches!(service.mode, ServiceMode::ReplicatedJob(_));
     (task.slot, task.node.as_deref().filter(|_| is_by_node))
 }
 
-/// Returns whether one of two tasks of a service replaced the other, directly or not.
+/// True if one of two tasks of a service replaced the other, directly or indirectly.
 pub fn share_slot(service: &Service, one: &Task, other: &Task) -> bool {
     slot_key(service, one) == slot_key(service, other)
 }

@@ -1,24 +1,24 @@
-//! The engine's choice of the tasks that end when a service is scaled down.
+//! Predicts which tasks Docker stops when a service is scaled down.
 //!
-//! The rule is that of swarmkit's replicated orchestrator: it balances the nodes first, and then keeps the low slot
-//! numbers. Docker Engine 28.5.2 kept to it in every case tried.
+//! The rule comes from swarmkit's replicated orchestrator: it balances the nodes first, and then keeps the lowest slot
+//! numbers. Docker Engine 28.5.2 followed the rule in every case tested.
 
 use std::collections::BTreeMap;
 
 use super::{Task, TaskState};
 
-/// The largest number of slots that the engine sorts by a stable algorithm. Above it, equal slots may come in any order.
+/// The largest number of slots that Docker sorts with a stable algorithm. With more slots, ties may come in any order.
 const MOST: usize = 12;
 
-/// The tasks that end and that stay when a service is scaled down, by slot.
+/// The tasks that stop and the tasks that stay when a service is scaled down, each sorted by slot.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct ScaleDown<'a> {
     pub ends: Vec<&'a Task>,
     pub stays: Vec<&'a Task>,
 }
 
-/// Returns which tasks of a service end when its number of replicas is set from `from` to `to`; `None` if that cannot be
-/// known. `tasks` is the service's whole task history.
+/// Predicts which tasks stop when a service is scaled from `from` to `to` replicas; `None` if that cannot be predicted.
+/// `tasks` is the service's whole task history.
 pub(crate) fn scale_down(tasks: &[Task], from: u64, to: u64) -> Option<ScaleDown<'_>> {
     let mut by_number: BTreeMap<u64, Vec<&Task>> = BTreeMap::new();
     for task in tasks.iter().filter(|task| task.desired <= TaskState::Running) {
@@ -30,7 +30,7 @@ pub(crate) fn scale_down(tasks: &[Task], from: u64, to: u64) -> Option<ScaleDown
     }
     let mut slots: Vec<Vec<&Task>> = by_number.into_values().collect();
     slots.sort_by_key(|tasks| !tasks.iter().any(|task| task.state == TaskState::Running));
-    // What has no node, or an old and a new task, ends first.
+    // Slots without a node, and slots with both an old and a new task, are removed first.
     let mut on_node: BTreeMap<&str, usize> = BTreeMap::new();
     let mut ranked: Vec<(usize, Vec<&Task>)> = Vec::new();
     for tasks in slots {
@@ -59,7 +59,7 @@ mod tests {
     use super::*;
     use crate::sample;
 
-    /// Returns the slots that stay, for tasks on these nodes; `!` marks one that does not run.
+    /// Returns the slots that stay, for tasks on these nodes. `!` marks a task that is not running.
     fn stays(nodes: &[&str], to: u64) -> Option<Vec<u64>> {
         let service = sample::service("web", "r/web:1");
         let task = |(at, node): (usize, &&str)| {
@@ -75,7 +75,7 @@ mod tests {
 
     #[test]
     fn as_the_engine_chose() {
-        // The first was observed on Docker Engine 28.5.2.
+        // The first case was observed on Docker Engine 28.5.2.
         assert_eq!(stays(&["3", "2", "2", "1", "3", "1", "3"], 3), Some(vec![1, 2, 4]));
         assert_eq!(stays(&["a", "a", "a", "b"], 2), Some(vec![1, 4]), "balance comes before low numbers");
         assert_eq!(stays(&["!a", "b", "c"], 2), Some(vec![2, 3]), "what runs stays");

@@ -1,4 +1,7 @@
-//! What tasks and nodes use of CPU, memory and disk. It is measured on request, and kept only in memory.
+//! The CPU, memory and disk usage of tasks and nodes. Usage is measured on request, and kept only in memory.
+//!
+//! Measurements come from the engines that pinnace can reach, and from the *sampler*, a temporary helper service that
+//! measures the other nodes.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -8,67 +11,68 @@ use serde::{Deserialize, Serialize};
 use super::id::{NodeId, ServiceId};
 use crate::text::size::memory;
 
-/// The folder of a node that the sampler mounts, read-only.
+/// The host folder that the usage sampler mounts read-only on each node.
 pub const SAMPLER_MOUNT: &str = "/sys/fs/cgroup";
-/// For how long the sampler of a console runs.
+/// How long a usage sampler that the console starts keeps running.
 pub const SAMPLER_LIFE: Duration = Duration::from_secs(540);
 
 const CPU: u64 = 1_000_000_000;
-/// A task is at its CPU limit if it uses this percentage of it, and is throttled.
+/// A throttled task counts as at its CPU limit once it uses this percentage of the limit.
 const CPU_AT_LIMIT: u64 = 80;
-/// A task counts as throttled from this percentage of its scheduling periods on.
+/// A task counts as throttled once it is throttled in this percentage of its scheduling periods.
 const THROTTLED: u64 = 25;
-/// Memory is almost full from this percentage on, without what only caches files.
+/// Memory counts as almost full from this percentage on, not counting the file cache.
 const MEMORY_FULL: u64 = 90;
 const DISK_FULL: u64 = 95;
 
-/// The tasks to measure through the engines of their nodes. A sampler that runs adds all others.
+/// The tasks to measure through the engines of their nodes. A running sampler adds measurements of all other tasks.
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct UsageQuery {
-    /// The short ids of their containers.
+    /// The short ids of the containers to measure, by node.
     pub containers: BTreeMap<NodeId, Vec<String>>,
-    /// The services that it is asked for.
+    /// The services whose usage is requested.
     pub services: Vec<ServiceId>,
-    /// The node of the connected engine.
+    /// The node of the engine that pinnace is connected to.
     pub connected: NodeId,
-    /// The time between the two readings that CPU needs.
+    /// The time between the two readings from which CPU usage is computed.
     pub window: Duration,
-    /// The number of earlier answers, which makes a renewal another query.
+    /// The number of earlier measurements. It makes a repeated query differ from the previous query.
     pub round: u64,
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct UsageReport {
-    /// Those of the query.
+    /// The services whose usage was requested.
     pub services: Vec<ServiceId>,
-    /// By the short id of the container.
+    /// The usage of each task, by the short id of its container.
     pub tasks: BTreeMap<String, TaskUsage>,
     pub nodes: BTreeMap<NodeId, NodeUsage>,
-    /// Why a node, or its tasks, could not be measured.
+    /// Why a node or its tasks could not be measured.
     pub failures: BTreeMap<NodeId, String>,
     pub is_sampling: bool,
 }
 
-/// What a task uses; `None` where its node has no such counter.
+/// The CPU and memory usage of a task. A value is `None` if the task's node has no such counter.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct TaskUsage {
     /// In billionths of a CPU, as Docker's limits are.
     pub nano_cpus: Option<u64>,
-    /// The share of its scheduling periods in which it had to wait for its limit.
+    /// The percentage of scheduling periods in which the CPU limit throttled the task.
     pub throttled_percent: u64,
-    /// Without the inactive cache of files, as in `docker stats`.
+    /// Memory in use without the inactive file cache, as in `docker stats`.
     pub memory_bytes: Option<u64>,
-    /// The part of that memory which caches files, and which the kernel can free.
+    /// The part of `memory_bytes` that is file cache, which the kernel can free.
     pub cache_bytes: u64,
 }
 
-/// What is used of a machine, also by programs outside Docker.
+/// The usage of a whole machine, including programs outside Docker.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct NodeUsage {
-    /// Of all its CPUs.
+    /// The CPU usage as a percentage of all of the node's CPUs together.
     pub cpu_percent: Option<u64>,
     pub memory_bytes: Option<Share>,
-    /// Of the fuller one of the filesystems with Docker's images and with its other data.
+    /// The usage of the filesystem with Docker's images or of the filesystem with Docker's other data, whichever is
+    /// fuller.
     pub disk_bytes: Option<Share>,
     pub inodes: Option<Share>,
 }
@@ -80,13 +84,13 @@ pub struct Share {
 }
 
 impl Share {
-    /// 0 if there is no total.
+    /// Returns `used` as a percentage of `total`, or 0 if `total` is 0.
     pub fn percent(self) -> u64 {
         self.used.saturating_mul(100).checked_div(self.total).unwrap_or(0)
     }
 }
 
-/// A measured amount in words.
+/// A measurement formatted for display, and whether it is close to its limit.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Gauge {
     pub text: String,
@@ -104,7 +108,7 @@ fn cpus(nano_cpus: u64) -> String {
     format!("{}.{:02}", hundredths / 100, hundredths % 100)
 }
 
-/// Names a unit that both amounts have only once: `212 of 512 MiB`.
+/// Formats used and total bytes, with the unit only once if both have the same unit: `212 of 512 MiB`.
 fn bytes_of(share: Share) -> String {
     let used = memory(share.used);
     let total = memory(share.total);
@@ -133,7 +137,8 @@ impl TaskUsage {
         Gauge { text: bytes_of(Share { used, total }), is_at_limit: needed.percent() >= MEMORY_FULL }
     }
 
-    /// Returns the higher CPU and the higher memory of two tasks. Limits hold for each task, so a sum would hide one that is at its own.
+    /// Combines the higher CPU usage and the higher memory usage of two tasks. Limits apply to each task, so a sum
+    /// would hide a task that is at its limit.
     pub(crate) fn busier(self, other: Self) -> Self {
         let by_cpu = std::cmp::max_by_key(self, other, |usage| usage.nano_cpus);
         let by_memory = std::cmp::max_by_key(self, other, |usage| usage.memory_bytes);
@@ -152,7 +157,7 @@ impl NodeUsage {
         Gauge { text: bytes_of(memory), is_at_limit: memory.percent() >= MEMORY_FULL }
     }
 
-    /// Returns the higher share of bytes and inodes.
+    /// Returns the percentage of disk space or of inodes in use, whichever is higher.
     pub fn disk_percent(self) -> Option<u64> {
         self.disk_bytes.map(Share::percent).max(self.inodes.map(Share::percent))
     }

@@ -1,61 +1,62 @@
-//! What the calls to a cluster show about it while it answers: writes that fail, and answers that take long.
+//! Tracks failed writes and slow responses of a cluster that is otherwise reachable.
 
 use std::time::Duration;
 
 use crate::time::Time;
 
-/// The least time of a slow answer.
+/// A response that takes at least this long counts as slow.
 const SLOW: Duration = Duration::from_secs(2);
-/// The least time of an answer that is not fast.
+/// A response that takes less than this counts as fast.
 const FAST: Duration = Duration::from_secs(1);
-/// The slow answers in a row that make a cluster slow: a single one may be chance.
+/// A cluster counts as slow after this many consecutive slow responses. A single slow response may be chance.
 const SLOW_ANSWERS: u32 = 2;
-/// The fast answers in a row that end it.
+/// A cluster stops counting as slow after this many consecutive fast responses.
 const FAST_ANSWERS: u32 = 3;
 
-/// What the latest calls showed.
+/// Whether the latest API calls to a cluster were slow, or failed to write.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct CallHealth {
-    /// The first write that the managers did not accept, as long as no later one is known to be accepted.
+    /// The first write that the managers did not accept; `None` again once a later write is accepted.
     pub failed_write: Option<FailedWrite>,
-    /// Set while answers take long.
+    /// `None` unless responses are currently slow.
     pub slow: Option<SlowAnswers>,
 }
 
-/// A write that the managers did not accept: they did not answer in time, or lost their leader.
+/// A write that the managers did not accept, because they did not respond in time or lost their leader.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct FailedWrite {
-    /// The time at which it was sent.
+    /// When the failed write was sent.
     pub since: Time,
-    /// The engine's answer, or that there was none.
+    /// The engine's error, or a note that the engine did not respond.
     pub why: String,
 }
 
-/// Answers that take long.
+/// A period in which the engine responds slowly.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct SlowAnswers {
     /// The time at which the first slow call was sent.
     pub since: Time,
-    /// The longest time that one took, in whole seconds.
+    /// The duration of the slowest call, rounded to whole seconds.
     pub seconds: u64,
 }
 
-/// The times that answers take, and whether they are slow. It changes only after several answers, so nothing flickers.
+/// Decides from response times whether a cluster is slow. The verdict changes only after several responses, so that the
+/// display does not flicker.
 #[derive(Clone, Debug, Default)]
 pub struct AnswerTimes {
     slow: Option<SlowAnswers>,
-    /// The slow answers in a row, with the first of them and the longest time; `None` after another one.
+    /// The current streak of slow responses, with its length; `None` after a response that was not slow.
     row: Option<(u32, SlowAnswers)>,
     fast: u32,
-    /// The time of the newest answer that was counted.
+    /// When the last counted response arrived.
     counted: Option<Time>,
 }
 
 impl AnswerTimes {
-    /// Takes in an answer, and returns whether answers are slow now.
+    /// Records a response, and returns the current slow period, if any.
     ///
-    /// Calls at the same time have one cause, so the first answer counts for them all. One large list beside small ones is then
-    /// not taken for a slow engine either.
+    /// Concurrent calls are slow for the same reason, so only the first response among them counts. This also keeps one
+    /// large list among small ones from making the engine look slow.
     pub fn record(&mut self, sent: Time, answered: Time) -> Option<SlowAnswers> {
         if self.counted.is_some_and(|counted| sent < counted) {
             return self.slow;
@@ -86,7 +87,8 @@ impl AnswerTimes {
 mod tests {
     use super::*;
 
-    /// When a call is sent, how long it takes, and what is then said: since when answers are slow, and how many seconds they take.
+    /// When a call is sent, how long it takes, and the expected verdict: since when responses are slow, and how many
+    /// seconds they take.
     type RecordedCall = (i64, i64, Option<(i64, u64)>);
 
     #[test]

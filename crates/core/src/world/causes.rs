@@ -1,4 +1,5 @@
-//! What the search for causes needs beyond one service: who answers to which name, what tasks left behind, and its last result.
+//! The data that the search for root causes needs about the whole swarm: which service answers to which host name,
+//! which services use each other, and the postmortems of failed tasks. The search's last result is cached here too.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::sync::{Arc, OnceLock};
@@ -12,37 +13,38 @@ use crate::text::join_names;
 use crate::time::Time;
 use crate::timeline::Workload;
 
-/// The number of services in trouble from which the causes are kept for [`KEPT`], whatever is observed: no key waits for them.
+/// With at least this many failing services, the root causes are cached for [`KEPT`] despite new observations, so that
+/// key presses do not wait for the search.
 const MANY: usize = 50;
 const KEPT: Duration = Duration::from_secs(3);
 
-/// The services and nodes that others fail for.
+/// The services and nodes that cause other services to fail.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Causes {
     pub roots: BTreeMap<ServiceId, Root>,
-    /// The nodes that failures have in common, with the services that fail there.
+    /// The nodes that several failures have in common, each with the services that fail there.
     pub nodes: BTreeMap<NodeId, Vec<ServiceId>>,
 }
 
 impl Causes {
-    /// Iterates over all roots and victims.
+    /// Iterates over every service that causes a failure, or is affected by another service or a node.
     pub fn services(&self) -> impl Iterator<Item = &ServiceId> {
         let of_roots = self.roots.iter().flat_map(|(id, root)| root.victims.iter().chain(&root.erring).chain([id]));
         of_roots.chain(self.nodes.values().flatten())
     }
 }
 
-/// A service at the end of a chain of services that use each other.
+/// The effects of a root cause, which is the failing service at the end of a chain of dependencies.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Root {
-    /// The services that are in trouble because of it.
+    /// The services that are failing because of the root cause.
     pub victims: Vec<ServiceId>,
-    /// Those that keep running, and log errors because of it.
+    /// The services that keep running, but log errors because of the root cause.
     pub erring: Vec<ServiceId>,
     pub undo: Option<Undo>,
 }
 
-/// What can be undone about a service that others fail for.
+/// The action on a service that made other services fail, and that can be undone.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Undo {
     Deploy,
@@ -52,11 +54,11 @@ pub enum Undo {
 
 #[derive(Clone, Debug, Default)]
 pub(super) struct CauseTable {
-    /// The services by network and name.
+    /// The services by network and alias, as Docker's DNS would resolve them.
     directory: OnceLock<HashMap<(HostName, HostName), Vec<ServiceId>>>,
-    /// The services by the names in their specs.
+    /// For each host name, the services whose specs mention that name.
     clients: OnceLock<HashMap<HostName, Vec<ServiceId>>>,
-    /// The newest of each service, with the time at which it was read.
+    /// The newest postmortem of each service, with the time at which it was read.
     pub postmortems: HashMap<ServiceId, (Box<Postmortem>, Time)>,
 
     causes: OnceLock<Arc<Causes>>,
@@ -72,7 +74,7 @@ impl CauseTable {
 
 pub(crate) enum UnknownHost<'a> {
     Outside(&'a str),
-    /// A name without a domain is meant to be that of a service.
+    /// A host name without a domain, which is presumably meant to be a service that does not exist.
     Missing(&'a str),
 }
 
@@ -91,21 +93,21 @@ impl World {
         self.causes.postmortems.get(service).map(|(found, read)| (&**found, *read))
     }
 
-    /// Returns whether a server is up, and has outlived any crashes.
+    /// True if a long-running service is healthy, and has run long enough since any earlier crashes.
     pub fn is_serving(&self, service: &ServiceId) -> bool {
         self.health(service).is_some_and(|health| {
             health.state == HealthState::Ok && health.workload == Workload::Server && !health.is_up_again()
         })
     }
 
-    /// Names the nodes of some tasks.
+    /// Lists the host names of the tasks' nodes for a message, or returns "the node" if none is known.
     pub(crate) fn host_names(&self, tasks: &[&Task]) -> String {
         let nodes = tasks.iter().filter_map(|task| self.nodes.get(task.node.as_ref()?));
         let names: BTreeSet<&str> = nodes.map(|node| node.hostname.as_str()).collect();
         if names.is_empty() { "the node".to_owned() } else { join_names(&Vec::from_iter(names), 3) }
     }
 
-    /// Iterates over the services whose specs have a name.
+    /// Iterates over the services whose environment variables or arguments mention the host `name`.
     pub(crate) fn naming(&self, name: HostName) -> impl Iterator<Item = &Service> {
         let clients = self.causes.clients.get_or_init(|| {
             let mut all: HashMap<_, Vec<ServiceId>> = HashMap::new();
@@ -119,13 +121,13 @@ impl World {
         clients.get(&name).into_iter().flatten().filter_map(|id| self.services.get(id))
     }
 
-    /// Iterates over the services whose specs name this one.
+    /// Iterates over the services whose specs mention `server` as a host, and that share a network with it.
     pub(crate) fn clients_of<'a>(&'a self, server: &'a Service) -> impl Iterator<Item = &'a Service> {
         let naming = server.names.aliases.iter().flat_map(|name| self.naming(name));
         naming.filter(|client| self.used_by(client).any(|used| used.id == server.id))
     }
 
-    /// Iterates over the services that answer to a name in the networks of a client.
+    /// Iterates over the services that `name` resolves to in the networks of `client`.
     pub(crate) fn answering<'a>(&'a self, client: &'a Service, name: HostName) -> impl Iterator<Item = &'a Service> {
         let found = client
             .names
@@ -135,13 +137,13 @@ impl World {
         found.flatten().filter_map(|id| self.services.get(id))
     }
 
-    /// Lists the services that have a network in common with one.
+    /// Lists the services that share a network with `service`.
     pub(crate) fn in_networks_of(&self, service: &Service) -> Vec<&Service> {
         let is_shared = |network: &str| service.names.networks.iter().any(|own| own == network);
         self.services.values().filter(|other| other.names.networks.iter().any(is_shared)).collect()
     }
 
-    /// Lists the hosts in the error of a client that no service answers to.
+    /// Lists the hosts in a client's error that do not resolve to any service.
     pub(crate) fn unknown_hosts<'a>(&self, client: &Service, words: &'a LastWords) -> Vec<UnknownHost<'a>> {
         let unknown = words.addresses.iter().filter(|(host, _)| self.answering(client, *host).next().is_none());
         unknown
@@ -149,7 +151,8 @@ impl World {
             .collect()
     }
 
-    /// Returns the services that the error of a client names. Unless that is about a peer, `worker` may be just a word.
+    /// Returns the services that a client's error refers to. Empty unless the error is about another host, because a
+    /// name such as `worker` may otherwise be just a word.
     pub(crate) fn named_in<'a>(&'a self, client: &'a Service, words: &LastWords) -> Vec<&'a Service> {
         let names = words.hosts.iter().chain(words.addresses.iter().map(|(host, _)| *host));
         let mut found: Vec<&Service> = names.flat_map(|name| self.answering(client, name)).collect();
@@ -160,7 +163,7 @@ impl World {
         found
     }
 
-    /// Iterates over the services that the spec of a client names.
+    /// Iterates over the services that the spec of `client` mentions as hosts.
     pub(crate) fn used_by<'a>(&'a self, client: &'a Service) -> impl Iterator<Item = &'a Service> {
         client.names.hosts.iter().flat_map(|name| self.answering(client, name)).filter(|other| other.id != client.id)
     }

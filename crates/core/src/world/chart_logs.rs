@@ -1,5 +1,6 @@
-//! What the tasks of a stack have logged in the time of its activity chart. No verdict depends on these readings, so a diagnosis is
-//! the same whether or not anyone looks at the chart.
+//! The log readings behind a stack's activity chart.
+//!
+//! No verdict depends on these readings, so a diagnosis is the same whether or not anyone looks at the chart.
 
 use std::collections::{BTreeMap, HashMap};
 use std::time::Duration;
@@ -9,7 +10,7 @@ use crate::swarm::{GroupKey, ServiceId};
 use crate::time::Time;
 use crate::timeline::activity::{Activity, ChartReading, LoggedError, Period, Tally, chart_start, slices};
 
-/// The most stacks whose readings are kept. The one that was read longest ago is dropped.
+/// The maximum number of stacks whose chart readings are kept. The least recently read stack is dropped first.
 const KEPT_STACKS: usize = 4;
 
 #[derive(Clone, Debug, Default)]
@@ -21,15 +22,16 @@ pub(crate) struct StackLogs {
     pub services: HashMap<ServiceId, ChartedLog>,
 }
 
-/// The logs of one service. They are summed up when a reading arrives, so that a frame only has to draw them.
+/// The chart data from one service's logs. The totals are computed when a reading arrives, so that a frame only has to
+/// draw them.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct ChartedLog {
     pub tasks: BTreeMap<String, Activity>,
-    /// For each slice of the chart, what was logged, and how much of the slice was read.
+    /// For each time slice of the chart, the counts of what was logged, and how much of the slice the readings cover.
     pub slices: Vec<(Tally, Duration)>,
-    /// The latest series of each error.
+    /// For each kind of error, its latest series of occurrences.
     pub errors: Vec<LoggedError>,
-    /// Set if the logs were too large to be read back to the start of the chart.
+    /// True if the logs were too large to be read back to the start of the chart.
     pub is_cut: bool,
 }
 
@@ -38,7 +40,8 @@ impl ChartedLog {
         let from = chart_start(now);
         self.tasks.retain(|_, task| task.end() >= Some(from));
         for task in self.tasks.values_mut() {
-            // What came just before the chart shows whether an error began within it. The last line is where the next reading starts.
+            // Keep the time just before the chart, which shows whether an error began within the chart. Also keep the
+            // last line, where the next reading starts.
             let oldest = chart_start(from).min(task.cursor().unwrap_or(from));
             task.forget(Period::ending(Time(oldest.0 - 1), Duration::MAX));
         }

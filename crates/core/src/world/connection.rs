@@ -1,18 +1,16 @@
-//! The engine that a cluster is observed through, and the connection to it.
+//! The engine through which a cluster is observed, and the state of the connection to that engine.
 
 #[cfg(doc)]
 use super::World;
 use crate::swarm::NodeId;
 
-/// Facts about the connected engine and its swarm.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct EngineInfo {
     /// The swarm's id, as `/info` reports it.
     pub swarm: String,
     pub node: NodeId,
-    /// The host name of this engine.
     pub host: String,
-    /// The API version in use, which is the engine's own.
+    /// The Docker API version in use, which is the version that the engine reports.
     pub api: String,
     /// The engine's version (`20.10.24`).
     pub version: String,
@@ -21,22 +19,19 @@ pub struct EngineInfo {
     pub insecure: Vec<String>,
 }
 
-/// The state of the connection to the cluster.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub enum ConnectionState {
-    /// The state before the first answer.
     #[default]
     Connecting,
     /// Nobody has opened the cluster yet, so it is not connected.
     Closed,
-    /// The cluster answers, and its events arrive.
+    /// The cluster responds, and its event stream is connected.
     Live,
-    /// The cluster does not answer, or not as a swarm manager. The data on the screen
-    /// is as old as [`World::heard`] says.
+    /// The cluster does not respond, or not as a swarm manager. [`World::heard`] says how old the known data is.
     Lost {
-        /// The reason, in plain words.
+        /// Why the connection is lost, as a message for the user.
         why: String,
-        /// The hint for the operator.
+        /// What the operator can do to restore the connection.
         hint: String,
     },
 }

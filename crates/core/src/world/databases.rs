@@ -1,4 +1,4 @@
-//! What databases said about themselves, and which of them can be asked.
+//! Stores the reports from Patroni and pgEdge's control plane, and builds the queries for new reports.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -12,27 +12,28 @@ use crate::swarm::databases::{DatabaseQuery, DatabaseReport, Effort, Respondent}
 use crate::swarm::{GroupKey, GroupKind, Service, ServiceId};
 use crate::time::Time;
 
-/// The time for which an answer that was asked for is worth more than logs that agree with it.
+/// For this long, a survey from an exec or a job is preferred to a newer survey from logs that agrees with it.
 const KEPT: Duration = Duration::from_secs(300);
-/// The interval at which a database is looked at.
+/// How often a watched database is queried.
 const WATCH: Duration = Duration::from_secs(60);
-/// The same while an operator is at the keys, unless there are more than [`FEW`] databases.
+/// How often a watched database is queried while an operator is using the console, unless there are more than [`FEW`]
+/// databases.
 const WATCH_CLOSELY: Duration = Duration::from_secs(10);
 const FEW: usize = 8;
 
 #[derive(Clone, Debug, Default)]
 pub(super) struct Databases {
-    /// The services that may run Patroni, for each group that has any, and for each of pgEdge's databases.
+    /// The services that may run Patroni, by group. Every pgEdge database has an entry, even without such services.
     members: BTreeMap<GroupKey, Vec<MemberService>>,
-    /// The services of the control plane.
+    /// The services that run pgEdge's control plane.
     control_planes: BTreeSet<ServiceId>,
-    /// What Patroni said last, and what the control plane did.
+    /// The latest report from Patroni for each group.
     surveys: BTreeMap<GroupKey, Arc<DatabaseReport>>,
     managed: BTreeMap<GroupKey, Arc<DatabaseReport>>,
 }
 
 impl World {
-    /// Finds out anew who can be asked about these groups.
+    /// Recomputes which services of these groups may be Patroni members.
     pub(super) fn find_databases(&mut self, groups: &BTreeSet<GroupKey>) {
         for group in groups {
             let members = patroni::members(self.members(group));
@@ -47,7 +48,8 @@ impl World {
         }
     }
 
-    /// Notes what services that were read anew, and their groups, change about that.
+    /// Updates the known control planes and Patroni members after `services` were read again. `groups` are the groups
+    /// that the reading affected.
     pub(super) fn note_databases(&mut self, services: &[ServiceId], groups: &BTreeSet<GroupKey>) {
         let mut open: BTreeSet<GroupKey> =
             self.database_groups().filter(|group| groups.contains(group)).cloned().collect();
@@ -61,12 +63,12 @@ impl World {
         self.find_databases(&open);
     }
 
-    /// Returns the groups about which somebody could be asked until now.
+    /// Iterates over the groups that are known to be pgEdge databases or to have possible Patroni members.
     pub(super) fn database_groups(&self) -> impl Iterator<Item = &GroupKey> {
         self.databases.members.keys()
     }
 
-    /// Stores a report; returns the services whose health it may change.
+    /// Stores a database report, and returns the services whose health it may change.
     pub(super) fn take_report(&mut self, group: GroupKey, report: Arc<DatabaseReport>) -> Vec<ServiceId> {
         let is_worth_more = |(known, new): (&Survey, &Survey)| {
             new.source == Source::Log
@@ -89,14 +91,15 @@ impl World {
         self.databases.members.get(group).map_or(&[], Vec::as_slice)
     }
 
-    /// Returns the query for the Patroni of a group; `None` if it has none.
+    /// Returns the query for a group's Patroni; `None` if the group has no possible Patroni members.
     pub fn patroni_query(&self, group: &GroupKey, effort: Effort) -> Option<DatabaseQuery> {
         self.member_ids(group).first()?;
         let members = Some(self.patroni_members(group)).filter(|members| !members.is_empty())?;
         Some(DatabaseQuery { group: group.clone(), effort, to: Respondent::Patroni(members.to_vec()) })
     }
 
-    /// Returns the query for the control plane of a group; `None` if none is known.
+    /// Returns the query for a group's control plane; `None` unless the group is a pgEdge database with a known control
+    /// plane.
     pub(crate) fn control_plane_query(&self, group: &GroupKey, effort: Effort, facts: &Facts) -> Option<DatabaseQuery> {
         self.member_ids(group).first().filter(|_| group.kind == GroupKind::Database)?;
         self.databases.members.get(group)?;
@@ -108,7 +111,7 @@ impl World {
         is_known.then(|| DatabaseQuery { group: group.clone(), effort, to })
     }
 
-    /// Returns the queries about all databases. Where a control plane answers, that is enough for watching.
+    /// Returns the queries for all databases. For watching, Patroni is skipped where a control plane responds.
     pub fn database_queries(&self, effort: Effort, facts: &Facts) -> Vec<DatabaseQuery> {
         let mut queries = Vec::new();
         for group in self.database_groups() {
@@ -121,14 +124,15 @@ impl World {
         queries
     }
 
-    /// Returns the queries that keep what is known of the databases fresh, without any side effect.
+    /// Returns the queries that keep the database reports fresh, without side effects. `is_close` selects the shorter
+    /// interval for an active operator.
     pub fn watch_databases(&self, facts: &mut Facts, is_close: bool, now: Time) -> BTreeSet<FactQuery> {
         let queries = self.database_queries(Effort::Watch, facts);
         let interval = if is_close && queries.len() <= FEW { WATCH_CLOSELY } else { WATCH };
         queries.into_iter().map(|query| facts.renew_database(query, interval, now)).collect()
     }
 
-    /// Returns what the respondent of a query said last.
+    /// Returns the latest report from the Patroni or control plane that a query addresses.
     pub fn database_report(&self, query: &DatabaseQuery) -> Option<&DatabaseReport> {
         let reports = match query.to {
             Respondent::Patroni(_) => &self.databases.surveys,
@@ -137,22 +141,22 @@ impl World {
         reports.get(&query.group).map(|report| &**report)
     }
 
-    /// Returns what Patroni last said of a group.
+    /// Returns the latest state of a group's Patroni clusters.
     pub fn survey(&self, group: &GroupKey) -> Option<&Survey> {
         self.databases.surveys.get(group)?.survey()
     }
 
-    /// Returns what the control plane last said of a group.
+    /// Returns the control plane's latest description of a group's database.
     pub fn managed(&self, group: &GroupKey) -> Option<&ManagedDatabase> {
         self.databases.managed.get(group)?.managed()
     }
 
-    /// Returns whether a control plane was asked about a group, with or without an answer.
+    /// True if a control plane was queried about a group, whether or not it responded.
     pub fn has_control_plane(&self, group: &GroupKey) -> bool {
         self.databases.managed.contains_key(group)
     }
 
-    /// Returns whether any database has been heard of.
+    /// True if a report from Patroni or a control plane is stored for any group.
     pub(super) fn has_database_reports(&self) -> bool {
         !self.databases.surveys.is_empty() || !self.databases.managed.is_empty()
     }

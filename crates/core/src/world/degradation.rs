@@ -1,25 +1,25 @@
-//! What a cluster cannot do although it answers. Each state is known from the cluster's own answers.
+//! Detects a cluster that responds but is impaired: it has lost its quorum, does not confirm writes, or is slow. Each
+//! state is derived from the cluster's own responses.
 
 use super::{CallHealth, ConnectionState, FailedWrite, SlowAnswers, World};
 use crate::swarm::{ManagerVotes, Node};
 use crate::text::join_names;
 
-/// The most managers that a text names.
+/// The maximum number of managers that a message lists.
 const NAMED: usize = 3;
 
-/// A limit of a cluster that answers, the most important first.
+/// How a cluster that still responds is impaired. The most serious variant is first.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Degradation {
-    /// The leader does not reach a majority of the managers.
+    /// The leader cannot reach a majority of the managers.
     CutOff(CutOff),
-    /// Lists are answered, but a change was not confirmed. Nobody knows whether the next one is, until it is sent.
+    /// Reads work, but a write was not confirmed. Only sending another write can show whether writes work again.
     WriteFailed(FailedWrite),
-    /// Answers take long.
     Slow(SlowAnswers),
 }
 
 impl Degradation {
-    /// Returns the state in one or two words, as beside a cluster's name.
+    /// Returns one or two words to show beside the cluster's name.
     pub fn label(&self) -> &'static str {
         match self {
             Self::CutOff(_) => "cut off",
@@ -28,22 +28,22 @@ impl Degradation {
         }
     }
 
-    /// Returns whether no change can be made until it ends.
+    /// True if no change can be made while the cluster is in this state.
     pub fn blocks_changes(&self) -> bool {
         !matches!(self, Self::Slow(_))
     }
 
-    /// Returns the reason why no change can be made until it ends; `None` if one can.
+    /// Returns why no change can be made in this state; `None` if changes are still possible.
     pub fn obstacle(&self, offset: i32) -> Option<String> {
         match self {
             Self::CutOff(_) => Some(self.describe(offset)),
-            // Without a try nobody can know that it is over.
+            // Only another attempt can show that writes work again.
             Self::WriteFailed(_) => Some(format!("{}; reload to try again", self.describe(offset))),
             Self::Slow(_) => None,
         }
     }
 
-    /// Describes the state; `offset` is that of the local time zone, in seconds east of UTC.
+    /// Describes the state for the user. `offset` is the local time zone, in seconds east of UTC.
     pub fn describe(&self, offset: i32) -> String {
         let clock = |at: crate::time::Time| at.clock(offset)[..5].to_owned();
         match self {
@@ -55,7 +55,6 @@ impl Degradation {
         }
     }
 
-    /// Returns the advice for the operator.
     pub fn hint(&self) -> String {
         match self {
             Self::CutOff(cut_off) => cut_off.hint(),
@@ -66,23 +65,24 @@ impl Degradation {
         }
     }
 
-    /// Returns the full cause; empty if the description has it.
+    /// Returns the engine's error for a failed write. Empty for the other states, whose description is complete.
     pub fn cause(&self) -> &str {
         if let Self::WriteFailed(write) = self { &write.why } else { "" }
     }
 }
 
-/// A leader that does not reach a majority of the managers. It serves lists for some seconds more, and accepts no change.
-/// Whether the others go on without it is not known there.
+/// A leader that cannot reach a majority of the managers. It serves reads for a few more seconds, and accepts no
+/// changes. That leader cannot know whether the other managers continue without it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct CutOff {
     leader: String,
-    /// The managers that it does not reach, sorted by name, each with its address.
+    /// The host names and addresses of the managers that the leader cannot reach, sorted by name.
     others: Vec<(String, String)>,
 }
 
 impl CutOff {
-    /// Decides by the nodes as the leader lists them. While the managers elect one there is no leader, and nothing is known.
+    /// Detects a lost quorum from the leader's list of nodes. Returns `None` during an election, when there is no
+    /// leader and nothing is known.
     pub fn of<'a>(nodes: impl Iterator<Item = &'a Node> + Clone) -> Option<Self> {
         let leader = nodes.clone().find(|node| node.leader)?;
         if ManagerVotes::new(nodes.clone()).spare().is_some() {
@@ -99,17 +99,17 @@ impl CutOff {
         join_names(&names, NAMED)
     }
 
-    /// Describes the state while the leader still serves lists.
+    /// Describes the lost quorum while the leader still serves reads.
     pub fn describe(&self) -> String {
         format!("{} cannot reach the managers {}, and accepts no changes", self.leader, self.names())
     }
 
-    /// Describes the state once it has given up its office.
+    /// Describes the lost quorum after the leader has stepped down.
     pub fn describe_without_leader(&self) -> String {
         format!("{} cannot reach the managers {}, and has no leader", self.leader, self.names())
     }
 
-    /// Returns the advice for the operator: nobody but the others knows whether they go on.
+    /// Advises connecting to another manager, because only the other managers know whether they still have a quorum.
     pub fn hint(&self) -> String {
         let others: Vec<String> = self.others.iter().map(with_address).collect();
         format!("connect to another manager, as the others may still have a quorum: {}", join_names(&others, NAMED))
@@ -122,7 +122,7 @@ fn with_address((name, address): &(String, String)) -> String {
 }
 
 impl World {
-    /// Returns what the cluster cannot do although it answers; `None` if it does not answer.
+    /// Returns how the cluster is impaired; `None` if the cluster is fine, or does not respond at all.
     pub fn degradation(&self) -> Option<Degradation> {
         if self.link != ConnectionState::Live {
             return None;
@@ -166,7 +166,7 @@ mod tests {
             ("a* -b -c", &fine, &live, "cut off", "a cannot reach the managers b, c, and accepts no changes"),
             ("a* -b", &fine, &live, "cut off", "a cannot reach the managers b, and accepts no changes"),
             ("a* b -c -d", &fine, &live, "cut off", "a cannot reach the managers c, d, and accepts no changes"),
-            // During an election no node leads, and the reach of the others is not known.
+            // During an election no node leads, and the reachability of the other managers is unknown.
             ("a -b -c", &fine, &live, "", ""),
             ("a*", &fine, &live, "", ""),
             (

@@ -1,4 +1,5 @@
-//! Services as they were before another edit or their removal: their present state does not show what happened before.
+//! Remembers services as they were before a recent edit or removal, and the recent edits of nodes. Docker's current
+//! state does not show either.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
@@ -7,52 +8,51 @@ use super::World;
 use crate::swarm::{Node, NodeId, REPLICAS, Role, Service, ServiceId, ServiceMode, SpecDifference};
 use crate::time::Time;
 
-/// The longest time between two complete lists while the swarm is observed without a gap. An edit or removal that is seen
-/// within it is as old as the engine's last write, or new.
+/// The longest interval between two complete service lists that still counts as continuous observation. An edit seen
+/// within this interval is dated by the engine's last write, and a removal counts as having just happened.
 const LISTED: Duration = Duration::from_secs(120);
-/// How long a former service is kept: what happened to it is looked for within seconds.
+/// How long a former service is kept. A short time is enough, because events are detected within seconds.
 const KEPT: Duration = Duration::from_secs(120);
-/// The most former services that are kept; the oldest go first.
+/// The maximum number of former services that are kept. The oldest are dropped first.
 const MOST: usize = 1000;
-/// The tolerance for the clocks of engine and machine.
+/// The tolerated difference between the engine's clock and the local clock.
 const TOLERANCE: Duration = Duration::from_secs(5);
 
-/// A service as it was read last before it was edited or removed.
+/// A service as it was last read before it was edited or removed.
 #[derive(Clone, Debug)]
 pub(crate) struct FormerService {
-    /// Its state then.
     pub(crate) service: Service,
-    /// The time at which it was seen to be so no more.
+    /// When pinnace noticed that the service had been edited or removed.
     pub(crate) until: Time,
-    /// The time of the edit that it came from, if that was seen to happen.
+    /// The time of the edit that produced this state of the service; `None` unless that edit was observed.
     pub(crate) edited: Option<Time>,
-    /// Set if it was removed.
+    /// How the service's removal was noticed; `None` if the service was only edited.
     pub(crate) removal: Option<Removal>,
-    /// Set if it was never read: only the engine's previous spec shows that it was so in between.
+    /// True if this state was never read, but was reconstructed from Docker's previous spec after several updates
+    /// between two readings.
     pub(crate) is_between: bool,
 }
 
-/// How the removal of a service was noticed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Removal {
-    /// At once.
+    /// The removal was observed when it happened.
     Seen,
-    /// By a later list without it.
+    /// The service was missing from a later list, so the time of the removal is unknown.
     Found,
 }
 
-/// The former services, and the times of the edits that were seen to happen.
+/// The earlier states of recently edited or removed services, and the times of the observed edits.
 #[derive(Clone, Debug, Default)]
 pub(super) struct FormerServices {
     all: VecDeque<FormerService>,
-    /// The last edits that were seen to happen, each with the version index that it led to, by the id of the service.
+    /// For each service, the version index and the time of its last observed edit.
     edits: BTreeMap<ServiceId, (u64, Time)>,
     /// The time of the last complete list of services.
     listed: Option<Time>,
 }
 
 impl FormerServices {
-    /// Notes the time of a complete list.
+    /// Records that a complete list of services arrived at `now`, and drops expired entries.
     pub(super) fn note_list(&mut self, now: Time) {
         self.listed = Some(now);
         self.forget_old(now);
@@ -64,13 +64,14 @@ impl FormerServices {
         }
     }
 
-    /// Returns whether a list that arrives now must have a service: it was asked for after the last one had arrived.
+    /// True if a service is old enough that a list arriving now must contain it, unless it was removed. That list was
+    /// requested after the previous list had arrived.
     pub(super) fn is_missed(&self, service: &Service) -> bool {
         let created = service.created.zip(self.listed);
         created.is_some_and(|(created, listed)| listed.since(created) > TOLERANCE)
     }
 
-    /// Takes in a service whose spec was edited since.
+    /// Records that the service `former` was edited and has become `next`.
     pub(super) fn note_edit(&mut self, former: Service, next: &Service, now: Time) {
         let edited = self.edits.remove(&former.id).map(|(_, at)| at);
         if let Some(at) = next.updated.filter(|at| self.listed.is_some_and(|listed| at.since(listed) <= LISTED)) {
@@ -83,7 +84,8 @@ impl FormerServices {
         }
     }
 
-    /// Takes in a service that is gone; `removal` is set if it is known to be removed.
+    /// Records that a service is gone from the world. `removal` is `None` unless the service is known to have been
+    /// removed.
     pub(super) fn note_end(&mut self, former: Service, removal: Option<Removal>, now: Time) {
         let edited = self.edits.remove(&former.id).map(|(_, at)| at);
         let Some(removal) = removal else { return };
@@ -93,7 +95,7 @@ impl FormerServices {
     }
 
     fn add(&mut self, former: FormerService) {
-        // A list that was asked for before an edit may arrive after it.
+        // A list that was requested before an edit may arrive after it, which would record the same edit twice.
         let is_same = |known: &FormerService| {
             let key = |former: &FormerService| (former.service.index, former.removal, former.is_between);
             known.service.id == former.service.id && key(known) == key(&former)
@@ -106,8 +108,8 @@ impl FormerServices {
     }
 }
 
-/// Returns a service as it was between two readings, if the engine's previous spec has another image or number of replicas than
-/// the first: it was updated more than once.
+/// Reconstructs the state of a service between two readings, if it was updated more than once. That shows when Docker's
+/// previous spec has a different image or number of replicas than the first reading.
 fn between(former: &Service, next: &Service) -> Option<Service> {
     let editable_fields = next.previous.clone()?;
     let replicas =
@@ -122,7 +124,7 @@ fn between(former: &Service, next: &Service) -> Option<Service> {
     let edit = SpecDifference { before, after, ..SpecDifference::of(REPLICAS) };
     Some(Service {
         index: next.index,
-        // The engine's last write is later.
+        // Date this state just before the engine's last write, which replaced it.
         updated: next.updated.map(|at| Time(at.0 - 1)),
         previous: Some(former.editable_fields.clone()),
         previous_differs: if is_scaled { vec![edit] } else { Vec::new() },
@@ -133,45 +135,44 @@ fn between(former: &Service, next: &Service) -> Option<Service> {
 }
 
 impl World {
-    /// Returns the services as they were before the edits and removals of the last minutes.
+    /// Returns the services as they were before the edits and removals of the last two minutes.
     pub(crate) fn former_services(&self) -> &VecDeque<FormerService> {
         &self.former.all
     }
 
-    /// Returns the time of the last edit of a service, if it was seen to happen.
+    /// Returns the time of a service's last edit; `None` unless pinnace was watching when the edit happened.
     pub(crate) fn seen_edit(&self, service: &Service) -> Option<Time> {
-        // A list that was asked for before an edit may arrive after it, and has the service without the edit.
+        // A list that was requested before an edit may arrive after it, and then has the service without the edit.
         self.former.edits.get(&service.id).filter(|(index, _)| service.index >= *index).map(|(_, at)| *at)
     }
 }
 
-// Edits of nodes that were seen to happen: the present state of a node does not show what it was before.
+// Observed edits of nodes. A node's current state does not show what it was before.
 
-/// How long an edit is kept: events are looked for within seconds.
+/// How long a node edit is kept. A short time is enough, because events are detected within seconds.
 const NODE_EDITS_KEPT: Duration = Duration::from_secs(120);
 
-/// An edit of a node's role or labels.
+/// An observed edit of a node's role or labels.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct NodeEdit {
     pub(crate) node: NodeId,
-    /// Its host name.
     pub(crate) name: String,
     /// What was done: `promoted`, `demoted` or `labelled`.
     pub(crate) action: &'static str,
-    /// A number for the labels that it led to; `None` if it left them.
+    /// A hash of the node's new labels; `None` unless the edit changed the labels.
     pub(crate) revision: Option<u64>,
-    /// The time of the managers' last write, or that at which it was seen.
+    /// When the managers last wrote the node or, if that is unknown, when the edit was observed.
     pub(crate) at: Time,
     seen: Time,
 }
 
 impl World {
-    /// Returns the edits of nodes in the last minutes.
+    /// Returns the node edits that were observed in about the last two minutes.
     pub(crate) fn node_edits(&self) -> &[NodeEdit] {
         &self.node_edits
     }
 
-    /// Compares the nodes with those of the last list.
+    /// Records changes of role and labels by comparing `nodes` with the previous list.
     pub(super) fn note_node_edits(&mut self, nodes: &[Node], now: Time) {
         self.node_edits.retain(|edit| now.since(edit.seen) < NODE_EDITS_KEPT);
         for node in nodes {

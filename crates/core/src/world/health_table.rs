@@ -1,4 +1,4 @@
-//! The health of all services, with the totals that a console asks for with each frame.
+//! Assesses the health of each service, and maintains the totals that the console needs for every frame.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::ops::{Bound, RangeInclusive};
@@ -11,23 +11,24 @@ use crate::timeline::Health;
 use crate::timeline::Workload;
 use crate::timeline::limits::{DEFAULT_WAIT, SETTLED};
 
-/// The health of each service, by its id.
+/// The health of each service, with counts and indexes that are updated on every insert.
 #[derive(Clone, Debug, Default)]
 pub(super) struct HealthTable {
     by_service: HashMap<ServiceId, Health>,
-    /// The number of services in each state; a state without any may be left out.
+    /// The number of services in each state. A state without services may have no entry.
     counts: BTreeMap<HealthState, usize>,
-    /// The number of services that run again after crashes, but not yet for long enough.
+    /// The number of services that are running again after crashes, but not for long enough to count as recovered.
     up_again: usize,
-    /// The images that tasks cannot get, each with the number of services that have this error.
+    /// The images that tasks cannot pull, each with the number of affected services.
     failed_images: BTreeMap<String, u64>,
-    /// The ids of the services whose tasks fail or keep ending, or whose rollout is paused for that.
+    /// The services whose tasks fail or keep exiting, or whose rollout is paused after a failure.
     crashing: BTreeSet<ServiceId>,
-    /// The ids of the services in trouble, and after them of those whose tasks failed lately.
+    /// The services that need attention (`false`, sorted first), and the other services whose tasks failed recently
+    /// (`true`).
     failing: BTreeSet<(bool, ServiceId)>,
-    /// The number of missing services of each group; one without any is left out.
+    /// The number of missing services in each group. Groups without missing services have no entry.
     missing: BTreeMap<GroupKey, usize>,
-    /// The time after which a wait needs attention; `None` for the default.
+    /// How long a service may wait before it needs attention; `None` for the default.
     pub(super) stuck: Option<Duration>,
 }
 
@@ -79,40 +80,43 @@ impl HealthTable {
 }
 
 impl World {
-    /// Counts the services in a state; with [`HealthState::Missing`], those that no longer exist.
+    /// Counts the services in a state. For [`HealthState::Missing`], these are services that no longer exist.
     pub fn count(&self, state: HealthState) -> usize {
         self.health.counts.get(&state).copied().unwrap_or(0)
     }
 
-    /// Counts the services that are `ok`, but whose repair it is too early to judge.
+    /// Counts the services that are `ok` again after crashes, but not for long enough to count as recovered.
     pub fn up_again(&self) -> usize {
         self.health.up_again
     }
 
-    /// Returns the states that services are in, the worst first, each with their number.
+    /// Iterates over the states that at least one service is in, worst first, each with its number of services.
     pub fn states(&self) -> impl DoubleEndedIterator<Item = (HealthState, usize)> {
         self.health.counts.iter().map(|(state, count)| (*state, *count)).filter(|(_, count)| *count > 0)
     }
 
-    /// Returns whether Docker has paused an update of a server. To continue that of a job would run it again.
+    /// True if Docker has paused an update of a long-running service. Jobs are excluded, because continuing their
+    /// update would run them again.
     pub fn can_finish_update(&self, service: &Service) -> bool {
         service.is_rollout_paused() && self.timeline(service).workload == Workload::Server
     }
 
-    /// Returns whether Docker has paused an update whose new tasks have worked since.
+    /// True if Docker has paused an update, but the new tasks have worked since then.
     pub(crate) fn has_recovered_in_pause(&self, service: &Service) -> bool {
         self.can_finish_update(service)
             && self.timeline(service).has_recovered()
             && !self.errs_since_deploy(&service.id)
     }
 
-    /// Returns whether the update of a service goes on only if an operator continues it, though its new tasks work.
+    /// True if a service's update continues only on an operator's order, although its new tasks work. The update is
+    /// either held or paused.
     pub fn is_halted(&self, service: &Service) -> bool {
         matches!(self.state(&service.id), HealthState::Held | HealthState::HeldLong)
             || self.has_recovered_in_pause(service)
     }
 
-    /// Returns whether a service has the delay of a hold that no change will end. Docker's rollback can bring it back.
+    /// True if a service still has the endless update delay of a canary hold, and no unfinished change will remove that
+    /// delay. Docker's rollback can bring the delay back.
     pub fn has_leftover_hold(&self, service: &Service) -> bool {
         if !service.is_held() || !self.knows_journal() {
             return false;
@@ -121,7 +125,8 @@ impl World {
         open.is_none_or(|entry| entry.ticket.labels.policies().iter().all(|policy| policy.service != service.id))
     }
 
-    /// Returns whether the present revision of a service has completed, or has served without trouble since then.
+    /// True if the service's current revision has completed, or has been running without trouble since the time
+    /// `since`.
     pub fn works_since(&self, service: &Service, since: Time) -> bool {
         self.health(&service.id).filter(|_| !self.is_checking).is_some_and(|health| match health.state {
             HealthState::Finished => self.timeline(service).good_tasks().any(|task| service.is_revision_of(task)),
@@ -136,36 +141,36 @@ impl World {
         })
     }
 
-    /// Counts the services whose state needs attention, missing ones included.
+    /// Counts the services whose state needs attention, including missing services.
     pub fn troubled(&self) -> usize {
         self.states().filter(|(state, _)| state.is_trouble()).map(|(_, count)| count).sum()
     }
 
-    /// Iterates over the images that tasks cannot get at present, each once.
+    /// Iterates over the distinct images that tasks currently cannot pull.
     pub fn failed_images(&self) -> impl Iterator<Item = &String> {
         self.health.failed_images.keys()
     }
 
-    /// Iterates over the services in trouble, and then over those whose tasks failed lately.
+    /// Iterates over the services that need attention, and then over the other services whose tasks failed recently.
     pub fn failing(&self) -> impl Iterator<Item = &Service> {
         self.health.failing.iter().filter_map(|(_, id)| self.services.get(id))
     }
 
-    /// Returns the services whose tasks fail or keep ending, or whose rollout is paused for that.
+    /// Iterates over the services whose tasks fail or keep exiting, or whose rollout is paused after a failure.
     pub(crate) fn crashing(&self) -> impl Iterator<Item = &Service> {
         self.health.crashing.iter().filter_map(|id| self.services.get(id))
     }
 }
 
-// When the health of a service is assessed anew: once it was read, and as time passes.
+// A service's health is reassessed whenever the service is read, and also periodically.
 
-/// The number of services that are assessed in a second only because it passes.
+/// How many services per second the periodic reassessment visits.
 const PER_SECOND: usize = 500;
-/// The least and the greatest number of them that are assessed with one observation.
+/// The minimum and maximum number of services that the periodic reassessment visits in one observation.
 const AT_ONCE: RangeInclusive<usize> = 50..=150;
 
 impl World {
-    /// Returns the world with another time after which a service that waits needs attention.
+    /// Sets how long a service may wait before it needs attention, and reassesses all services.
     #[must_use]
     pub fn with_stuck_time(mut self, stuck: Duration) -> Self {
         self.health.stuck = Some(stuck);
@@ -176,8 +181,8 @@ impl World {
         self
     }
 
-    /// Assesses services that were read anew, and those whose health changes as time passes; returns the groups of the former, and
-    /// of the latter where it did.
+    /// Reassesses the `touched` services, and the services that are due for periodic reassessment. Returns the groups
+    /// of all touched services, and of the other services whose health changed.
     pub(super) fn judge_all(&mut self, touched: &[ServiceId], now: Time) -> BTreeSet<GroupKey> {
         for id in touched {
             self.judge(id, now);
@@ -191,7 +196,7 @@ impl World {
         groups
     }
 
-    /// Assesses a service anew; returns its group if the assessment differs from the last one.
+    /// Reassesses a service's health, and returns its group if the health changed.
     fn judge(&mut self, id: &ServiceId, now: Time) -> Option<GroupKey> {
         let service = self.services.get(id)?;
         let log = self.task_log(id);
@@ -205,7 +210,7 @@ impl World {
             crashes.is_out_of_memory |=
                 is_current && found.was_out_of_memory == Some(true) && crashes.exits == [137].into();
         }
-        // A console may read a new hold before the ticket that names it.
+        // The console may read a new hold before it reads the ticket that explains the hold.
         let is_old = || service.updated.is_none_or(|at| now.since(at) >= SETTLED);
         if (health.state == HealthState::HeldLong || (health.state == HealthState::Held && is_old()))
             && self.has_leftover_hold(service)
@@ -216,7 +221,7 @@ impl World {
         let last = self.health.get(id);
         let member = self.membership(service).filter(|_| health.state == HealthState::Ok);
         if member.as_ref().is_some_and(|member| member.trouble.is_some()) {
-            // Nothing shows when it began.
+            // The database does not report when the trouble began.
             let since = last.filter(|last| last.state == HealthState::Degraded).map_or(Some(now), |last| last.since);
             health = Health { state: HealthState::Degraded, since, since_or_earlier: true, ..health };
         } else if member.is_some_and(|member| member.is_starting) {
@@ -224,7 +229,7 @@ impl World {
         }
         let began = last.filter(|last| last.state.is_trouble() && health.state.is_trouble() && health.since_or_earlier);
         if let Some(last) = began.filter(|last| last.since.is_some() && last.since <= health.since) {
-            // The engine has forgotten what began the trouble.
+            // Docker has forgotten the task with which the trouble began, so keep the earlier time.
             (health.since, health.since_or_earlier) = (last.since, last.since_or_earlier);
         }
         if last == Some(&health) {
@@ -234,9 +239,11 @@ impl World {
         Some(GroupKey::of(service))
     }
 
-    /// Returns the services whose health changes as time passes, [`PER_SECOND`] at a time: with thousands, no key waits for all
-    /// of them. A crash loop can end without an event, when its newest task has outlived those before it, a rollout can last too
-    /// long, and an error or a restart is news for a while only.
+    /// Returns the next batch of services whose health can change merely because time passes. Only [`PER_SECOND`]
+    /// services are visited each second, so that key presses never wait for thousands of services.
+    ///
+    /// For example, a crash loop ends without an event once its newest task outlives the earlier tasks. A rollout can
+    /// also last too long, and an error or a restart is shown for a limited time.
     fn due_for_time(&mut self, now: Time) -> Vec<ServiceId> {
         let Some((since, last)) = &self.assessed_for_time else {
             self.assessed_for_time = Some((now, ServiceId::default()));
@@ -294,8 +301,10 @@ mod tests {
         assert_eq!((world.states().count(), world.count(HealthState::Ok)), (0, 0));
     }
 
-    /// Returns since when a service is in trouble after the histories at these crashes were read, in seconds, and whether that
-    /// is only the latest time. It ran well until second 0, and crashes each 30 s since; the engine knows five tasks.
+    /// Reads the task history at each of these crashes. Returns since which second the service counts as failing, and
+    /// whether it may have failed earlier.
+    ///
+    /// The service ran well until second 0, and has crashed every 30 s since. The engine keeps five tasks.
     fn since(read: &[i64]) -> (i64, bool) {
         let service = sample::service("web", "r/web:1");
         let mut world = World::default();

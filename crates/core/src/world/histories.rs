@@ -1,14 +1,15 @@
-//! The change logs of all groups, with an index of the few that every key and frame looks at.
+//! The change histories of all groups, with an index of the few histories that the console checks on every key press
+//! and frame.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::journal::GroupHistory;
 
-/// The change logs by the hashes of their groups.
+/// The change history of each group, by the group's hash.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Histories {
     all: BTreeMap<String, GroupHistory>,
-    /// Those with an unfinished change or an unread record.
+    /// The hashes of the groups that have an unfinished change or an unread record.
     open: BTreeSet<String>,
 }
 
@@ -25,7 +26,7 @@ impl Histories {
         self.open.iter().filter_map(|hash| self.all.get(hash))
     }
 
-    /// Edits the log of a group, which is made if there is none.
+    /// Edits a group's history, creating it if needed, and keeps the index of open histories up to date.
     pub(super) fn edit(&mut self, hash: String, edit: impl FnOnce(&mut GroupHistory)) {
         let history = self.all.entry(hash.clone()).or_default();
         edit(history);
@@ -36,7 +37,6 @@ impl Histories {
         }
     }
 
-    /// Edits the logs that are `chosen`.
     pub(super) fn edit_each(&mut self, chosen: impl Fn(&GroupHistory) -> bool, edit: impl Fn(&mut GroupHistory)) {
         let hashes: Vec<_> = self.iter().filter(|(_, history)| chosen(history)).map(|(hash, _)| hash.clone()).collect();
         for hash in hashes {

@@ -1,4 +1,6 @@
-//! What is known of a service as a member of a database, from Patroni and from pgEdge's control plane.
+//! Combines what Patroni and pgEdge's control plane report about a service as a database member.
+//!
+//! A pgEdge database has both reports, because each of its db nodes is a Patroni cluster.
 
 use std::time::Duration;
 
@@ -8,41 +10,44 @@ use crate::swarm::databases::patroni::{MemberState, Source, Survey};
 use crate::swarm::{GroupKey, Service, is_postgres, member_of};
 use crate::time::Time;
 
-/// The time in which the control plane gets to see that a restarted db node works: PostgreSQL starts, Spock connects, and it asks
-/// every 5 s. Two answers within this time are about the same state.
+/// How long the control plane may need to see that a restarted db node works: PostgreSQL starts, Spock connects, and
+/// the control plane polls every 5 s. Two reports within this time count as describing the same state.
 const CATCHES_UP: Duration = Duration::from_secs(30);
 
-/// What is known of a service as a member of a database.
+/// A service's role and replication state within its database.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Membership {
     /// `primary`, `replica` or `unknown`.
     pub role: String,
     pub streams: Option<bool>,
-    /// The bytes by which it is behind.
+    /// How many bytes of WAL the member is behind the primary.
     pub lag: Option<u64>,
-    /// All of that in words.
+    /// The role, state and lag, formatted for display.
     pub text: String,
-    /// Why it needs attention.
+    /// Why the member needs attention; `None` if it is fine.
     pub trouble: Option<String>,
-    /// Set if that is a subscription, which another service may have broken.
+    /// True if the trouble is a Spock subscription, which another service may have broken.
     pub(crate) is_about_replication: bool,
-    /// Set if its own PostgreSQL is down. Other trouble may be that of its cluster.
+    /// True if the member's own PostgreSQL is down. Any other trouble may be caused by the rest of its cluster.
     pub(crate) is_down: bool,
-    /// Set if it would be in trouble, but its db node has only just restarted.
+    /// True if trouble is not reported yet, because the member's db node has only just restarted.
     pub(crate) is_starting: bool,
     pub source: &'static str,
     pub at: Time,
 }
 
 impl Membership {
-    /// Returns false if there is only a log, and that shows neither a role nor trouble.
+    /// True if the membership is worth showing. False if it comes only from a log that shows neither a role nor
+    /// trouble.
     pub fn has_news(&self) -> bool {
         self.role != "unknown" || self.trouble.is_some() || self.source != Source::Log.label()
     }
 }
 
 impl World {
-    /// Returns what is known of a service as a member of a database. Patroni knows more, but the control plane is asked more often.
+    /// Returns a service's role and replication state; `None` if no database report covers the service.
+    ///
+    /// Both sources are combined, because Patroni knows more but the control plane is queried more often.
     pub fn membership(&self, service: &Service) -> Option<Membership> {
         if !self.has_database_reports() {
             return None;
@@ -111,7 +116,8 @@ impl World {
         })
     }
 
-    /// Returns a survey with what the control plane says of the members whose Patroni has not answered.
+    /// Fills in the members' states from the control plane's report, for the clusters in `survey` whose Patroni did not
+    /// respond.
     pub(crate) fn with_instances(&self, group: &GroupKey, mut survey: Survey) -> Survey {
         let managed = self.managed(group).filter(|managed| survey.at.since(managed.at) < CATCHES_UP);
         let silent = survey.clusters.iter_mut().filter(|cluster| !cluster.has_answered);
@@ -127,7 +133,8 @@ impl World {
         survey
     }
 
-    /// Returns whether another member of a service's Patroni cluster is in trouble too. Their order then decides about rows.
+    /// True if another member of a service's Patroni cluster needs attention. The order in which the members recover
+    /// then decides whether rows are lost.
     pub(crate) fn has_troubled_peer(&self, service: &Service) -> bool {
         let members = self.patroni_members(&GroupKey::of(service));
         let Some(own) = members.iter().find(|member| member.id == service.id && member.is_certain) else {

@@ -1,4 +1,19 @@
-//! The state of one cluster as last observed.
+//! The *world*: everything that is known about one swarm, including its nodes, services, tasks and journal.
+//!
+//! Start at [`World::apply`]. Only that method changes a world. It takes one [`Observation`] at a time, and returns the
+//! groups that are affected. A *group* is a stack, a database or a standalone service; pins and changes belong to a
+//! group. Data that has not been read yet is unknown, and is never treated as absent.
+//!
+//! Most other files add methods to [`World`] for one subject:
+//!
+//! - `services` stores services and their tasks. It keeps the evidence from tasks that Docker has already forgotten.
+//! - `health_table` assesses services, and `causes` indexes which service uses which.
+//! - `former_services`, `service_events`, `node_uses`, `other_edits` and `rejections` describe the recent past.
+//! - `histories`, `releases` and `vanished_groups` cover the journal.
+//! - `running_logs`, `chart_logs` and `usage` collect log readings and measurements.
+//! - `databases` and `membership` hold what databases report, and `exposure` decides what stopping a task risks.
+//! - `connection`, `call_health` and `degradation` describe the connection to the swarm.
+//! - `selector` resolves the names that a user types.
 
 mod call_health;
 mod causes;
@@ -54,32 +69,31 @@ use crate::text::{Problem, plural};
 use crate::time::Time;
 use crate::timeline::{Health, NodeReturn, TaskLog};
 
-/// The state of one cluster as last observed. Its only writer is [`World::apply`].
+/// Everything that is known about one swarm, as last observed. Only [`World::apply`] changes it.
 #[derive(Clone, Debug, Default)]
 #[expect(clippy::struct_excessive_bools, reason = "the lists are read independently")]
 pub struct World {
     pub link: ConnectionState,
-    /// What the calls show while it answers.
+    /// Whether recent API calls were slow, or failed to write.
     calls: CallHealth,
-    /// Facts about the connected engine.
     pub engine: EngineInfo,
-    /// The ids of other swarms that addresses of the cluster were found to lead to.
+    /// The ids of other swarms that one of the cluster's configured addresses turned out to lead to.
     pub refused_swarms: BTreeSet<String>,
     /// The time of the newest observation of nodes, services or tasks; `None` before the first.
     pub heard: Option<Time>,
     pub nodes: BTreeMap<NodeId, Node>,
     pub services: BTreeMap<ServiceId, Service>,
     tasks: BTreeMap<ServiceId, TaskLog>,
-    /// The node whose tasks were read last, with all of them and the time.
+    /// The node whose tasks were read most recently, with those tasks and the time of the reading.
     on_node: Option<(NodeId, Vec<Task>, Time)>,
     pub(crate) node_uses: node_uses::NodeUses,
-    /// As far as the manager remembers them, or they were seen.
+    /// The times at which nodes became ready again, from the manager's events or from observation.
     pub(crate) node_returns: Vec<NodeReturn>,
-    /// Since when the events of the engine are known.
+    /// The time of the oldest event that the engine remembers. Nothing is known about earlier events.
     pub(crate) oldest_event: Option<Time>,
-    /// Set while services are listed whose tasks have not been read. Until then, a crash loop can look healthy.
+    /// True while services are listed whose tasks have not been read yet. Until then, a crash loop can look healthy.
     pub is_checking: bool,
-    /// What the present state does not show any more.
+    /// Services as they were before a recent edit or removal.
     former: FormerServices,
     node_edits: Vec<NodeEdit>,
     health: HealthTable,
@@ -91,23 +105,24 @@ pub struct World {
     groups: BTreeMap<GroupKey, Vec<ServiceId>>,
     histories: Histories,
     releases: releases::ReleaseTable,
-    /// What happened without pinnace, the oldest first; `None` until this machine's log was read.
+    /// The events that pinnace did not cause, oldest first; `None` until this machine's event log is read.
     events: Option<Vec<ExternalEvent>>,
-    /// The times of which events may be missing, the oldest first.
+    /// The periods in which this machine did not watch the cluster, oldest first. Events from these periods may be
+    /// missing.
     unwatched: Vec<UnwatchedTime>,
     /// The hashes that name the groups in the journal, cached because they are needed for every lookup.
     hashes: BTreeMap<GroupKey, String>,
     tickets_read: bool,
-    /// The entries that could not be understood, by list.
+    /// For each of the engine's lists, the number of entries that could not be parsed.
     unreadable: BTreeMap<ApiList, usize>,
     journal_fault: Option<Problem>,
     services_read: bool,
-    /// The names of networks by id, as far as they were asked for; `None` for one that is gone.
+    /// The names of the networks that were looked up, by id. The name is `None` if the network no longer exists.
     networks: BTreeMap<String, Option<String>>,
     service_events: service_events::ServiceEvents,
-    /// Set while a service came, went or moved to another group since the groups were made.
+    /// True if a service was added, removed or moved to another group since `groups` was last built.
     groups_are_old: bool,
-    /// The time up to which services were assessed only because it passes, and the last of them.
+    /// Where the periodic reassessment of services stands: when it last ran, and the last service that it visited.
     assessed_for_time: Option<(Time, ServiceId)>,
 }
 
@@ -122,7 +137,7 @@ impl World {
         self.usage.expire(now);
         let has_specs = matches!(seen, Observation::Services(_) | Observation::SomeServices(_));
         let mut groups = BTreeSet::new();
-        // The services to assess anew. With an empty list, those that are due by time still are.
+        // The services to reassess. Even an empty list triggers the periodic reassessment, which `None` skips.
         let mut touched = None;
         match seen {
             Observation::Database(group, report) => touched = Some(self.take_report(group, report)),
@@ -214,7 +229,8 @@ impl World {
                 self.note_databases(&touched, &groups);
             }
         }
-        // The first answers arrive in any order, so the tickets may have been read before their dates could be trusted.
+        // The first responses arrive in any order, so the tickets may have been read before their timestamps could be
+        // trusted.
         if !knew_manager && self.is_at_leader() {
             let tickets = self.histories.open().filter_map(GroupHistory::unfinished).map(|entry| &entry.ticket);
             let overdue: Vec<ChangeTicket> = tickets.filter(|ticket| ticket.is_overdue(now)).cloned().collect();
@@ -225,7 +241,8 @@ impl World {
         groups
     }
 
-    /// Our clock is corrected by that of the manager that answers, but it is the leader that dates heartbeats.
+    /// True if pinnace is connected to the leader. Only then can the age of a heartbeat be trusted: the leader dates
+    /// heartbeats, but the local clock is corrected against the connected manager.
     fn is_at_leader(&self) -> bool {
         self.nodes.get(&self.engine.node).is_some_and(|node| node.leader)
     }
@@ -247,7 +264,7 @@ impl World {
                 for (hash, tickets) in by_group {
                     self.histories.edit(hash, |history| history.learn_all(tickets, leader_now));
                 }
-                // Also of groups whose changes are all gone.
+                // Recount all groups, including those whose changes are all gone.
                 self.count_all_missing();
                 return touched;
             }
@@ -313,17 +330,17 @@ impl World {
         self.count_all_missing();
     }
 
-    /// Returns whether nodes and services have been read, which is enough to draw the first screen.
+    /// True once nodes and services have been read, which is enough to draw the first screen.
     pub fn is_painted(&self) -> bool {
         !self.nodes.is_empty() && self.services_read
     }
 
-    /// Returns whether the journal's tickets have been read.
+    /// True once the journal's tickets have been read.
     pub fn knows_journal(&self) -> bool {
         self.tickets_read
     }
 
-    /// Iterates over the groups with the ids of their services, sorted by member and name.
+    /// Iterates over the groups, each with the ids of its services sorted by member and name.
     pub fn groups(&self) -> impl Iterator<Item = (&GroupKey, &[ServiceId])> {
         self.groups.iter().map(|(key, ids)| (key, ids.as_slice()))
     }
@@ -333,12 +350,12 @@ impl World {
         self.member_ids(group).iter().filter_map(|id| self.services.get(id))
     }
 
-    /// Iterates over the services of a group that have this name, as a service or as a member.
+    /// Iterates over the services of a group whose full name or member name is `name`.
     pub(crate) fn members_named(&self, group: &GroupKey, name: &str) -> impl Iterator<Item = &Service> + use<'_> {
         let ids = self.member_ids(group);
         let mut found: Vec<&Service> = Vec::new();
         if group.kind == GroupKind::Stack {
-            // A stack can have thousands of services, and each pin looks for its own.
+            // Use a binary search: a stack can have thousands of services, and each pin looks up its service.
             let short = name.strip_prefix(&group.name).and_then(|rest| rest.strip_prefix('_'));
             for member in short.into_iter().chain([name]).collect::<BTreeSet<_>>() {
                 let first = ids.partition_point(|id| self.services.get(id).is_some_and(|it| *member_of(it) < *member));
@@ -357,27 +374,27 @@ impl World {
         self.groups.get(group).map_or(&[], Vec::as_slice)
     }
 
-    /// Returns the health of a service, by its id; `None` for an unknown service.
     pub fn health(&self, service: &ServiceId) -> Option<&Health> {
         self.health.get(service)
     }
 
-    /// Returns the state of a service, by its id; `Unknown` for an unknown service.
+    /// Returns the health state of a service, or `Unknown` if the service is unknown or not yet assessed.
     pub fn state(&self, service: &ServiceId) -> HealthState {
         self.health(service).map_or(HealthState::Unknown, |health| health.state)
     }
 
-    /// Returns the known tasks of a service, by its id: the running ones, or all once its history was read.
+    /// Returns the known tasks of a service: only the tasks that should run at first, and all tasks once its task
+    /// history is read.
     pub fn tasks(&self, service: &ServiceId) -> &[Task] {
         self.tasks.get(service).map_or(&[], |known| &known.tasks)
     }
 
-    /// Returns whether the task history of a service was read.
+    /// True once the service's task history has been read, so that its ended tasks are known too.
     pub fn knows_history(&self, service: &ServiceId) -> bool {
         self.tasks.get(service).is_some_and(|known| known.history_at.is_some())
     }
 
-    /// Returns the changes of a group; empty if there are none, or the journal was not read.
+    /// Returns the journal's changes to a group. The history is empty if the journal has not been read.
     pub fn history(&self, group: &GroupKey) -> &GroupHistory {
         static NONE: std::sync::OnceLock<GroupHistory> = std::sync::OnceLock::new();
         let found = match self.hashes.get(group) {
@@ -387,12 +404,13 @@ impl World {
         found.unwrap_or_else(|| NONE.get_or_init(GroupHistory::default))
     }
 
-    /// Iterates over the changes of all groups, also of groups whose services were removed.
+    /// Iterates over the change histories of all groups, including groups whose services were removed.
     pub fn histories(&self) -> impl Iterator<Item = &GroupHistory> {
         self.histories.iter().map(|(_, history)| history)
     }
 
-    /// Returns whether a group is known to have no service left. A service that could not be read may belong to any group.
+    /// True if a group is known to have no services left. Always false while a service is unreadable, because that
+    /// service may belong to any group.
     pub fn has_vanished(&self, group: &GroupKey) -> bool {
         let knows_all = self.services_read && self.unreadable.get(&ApiList::Services).is_none_or(|count| *count == 0);
         knows_all && *group != GroupKey::nodes() && self.members(group).next().is_none()
@@ -404,14 +422,15 @@ impl World {
         open.filter(|entry| !entry.ticket.group().is_some_and(|group| self.has_vanished(&group)))
     }
 
-    /// Iterates over the changes whose records the rows of existing groups still need.
+    /// Iterates over the changes whose journal records have not been read yet, but are needed to display an existing
+    /// group.
     pub fn unread_records(&self) -> impl Iterator<Item = &ChangeId> {
         let exists =
             |entry: &&ChangeEntry| entry.ticket.group().is_some_and(|group| self.members(&group).next().is_some());
         self.histories.open().filter_map(GroupHistory::unread_record).filter(exists).map(|entry| &entry.ticket.change)
     }
 
-    /// Returns the name of a task's service; its id if the service is gone.
+    /// Returns the name of a task's service, or the service's id if the service is gone.
     pub fn service_name<'a>(&'a self, task: &'a Task) -> &'a str {
         self.services.get(task.service.as_str()).map_or(&task.service, |service| &service.name)
     }
@@ -438,28 +457,30 @@ impl World {
             .unwrap_or(HealthState::Unknown)
     }
 
-    /// Returns the name of a network, by its id; `None` until it was read, and an inner `None` if the network is gone.
+    /// Returns the name of a network. Returns `None` until the network is looked up, and `Some(None)` if it no longer
+    /// exists.
     pub fn network_name(&self, id: &str) -> Option<Option<&str>> {
         self.networks.get(id).map(Option::as_deref)
     }
 
-    /// Returns what happened without pinnace as far as it was seen, the oldest first.
+    /// Returns the observed events that pinnace did not cause, oldest first.
     pub fn events(&self) -> &[ExternalEvent] {
         self.events.as_deref().unwrap_or_default()
     }
 
-    /// Returns whether the events that this machine saw earlier were read.
+    /// True once this machine's log of earlier events has been read.
     pub fn knows_events(&self) -> bool {
         self.events.is_some()
     }
 
-    /// Returns the times at which nobody watched the cluster from this machine, the oldest first: events may be missing.
+    /// Returns the periods in which this machine did not watch the cluster, oldest first. Events from these periods may
+    /// be missing.
     pub fn unwatched(&self) -> &[UnwatchedTime] {
         &self.unwatched
     }
 
-    /// Returns the steps of the newest change with a known record whose services no longer exist; empty for a group without
-    /// services.
+    /// Finds the services that a group has lost, as the steps of its newest readable change whose service no longer
+    /// exists. Empty if the group has no services at all.
     pub fn missing(&self, group: &GroupKey) -> Vec<(&ChangeEntry, &Step)> {
         let newest = self.history(group).newest_first().find_map(|entry| Some((entry, entry.record.as_ref()?)));
         let Some((entry, record)) = newest else { return Vec::new() };
@@ -469,8 +490,11 @@ impl World {
         gone.map(|step| (entry, step)).collect()
     }
 
-    /// Returns the pin document in force; `Err` holds the id of a change whose record must be read first. The journal outlives a
-    /// stack, but its pins do not: they end once no service is left from the time of their change.
+    /// Returns the pin document that is in force for a group. `Err` holds the id of a change whose record must be read
+    /// first.
+    ///
+    /// The journal outlives a stack, but the pins do not. They expire once no service is left from the time when they
+    /// were set.
     pub fn pins(&self, group: &GroupKey) -> Result<Option<&str>, &ChangeId> {
         let history = self.history(group);
         let set = history.in_force().and_then(|entry| entry.ticket.written).filter(|_| self.services_read);
@@ -478,7 +502,6 @@ impl World {
         if group.kind == GroupKind::Stack && set.is_some_and(is_removed) { Ok(None) } else { history.pins() }
     }
 
-    /// Counts the missing services of these groups again.
     fn count_missing<'a>(&mut self, groups: impl IntoIterator<Item = &'a GroupKey>) {
         for group in groups {
             let count = self.missing(group).len();
@@ -486,7 +509,6 @@ impl World {
         }
     }
 
-    /// Counts the missing services of all groups again.
     fn count_all_missing(&mut self) {
         self.health.clear_missing();
         let groups: Vec<GroupKey> = self.groups.keys().cloned().collect();
@@ -494,19 +516,18 @@ impl World {
     }
 }
 
-// What is missing in a world because it could not be read. It is unknown, which is not the same as absent.
+// Data that could not be read. Such data is unknown, which is not the same as absent.
 
-/// A list of the engine.
+/// One of the lists that pinnace reads from the Docker Engine API.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum ApiList {
     Nodes,
     Services,
-    /// That of the tasks that should run.
+    /// The list of tasks whose desired state is `running`.
     Tasks,
 }
 
 impl ApiList {
-    /// Returns the noun for one entry.
     fn noun(self) -> &'static str {
         match self {
             Self::Nodes => "node",
@@ -515,25 +536,26 @@ impl ApiList {
         }
     }
 
-    /// Describes a number of entries that could not be understood: `2 services could not be read`.
+    /// Describes a number of entries that could not be parsed, such as `2 services could not be read`.
     fn describe(self, count: usize) -> String {
         format!("{count} {} could not be read", plural(count, self.noun()))
     }
 }
 
 impl World {
-    /// Returns the reason why the journal is not known, if it could not be read.
+    /// Returns why the journal could not be read; `None` once it has been read successfully.
     pub fn journal_fault(&self) -> Option<&Problem> {
         self.journal_fault.as_ref().filter(|_| !self.tickets_read)
     }
 
-    /// Describes the entries of the engine's lists that could not be understood, and are therefore missing here.
+    /// Returns one message for each of the engine's lists with entries that could not be parsed. The world lacks those
+    /// entries.
     pub fn unreadable(&self) -> impl Iterator<Item = String> {
         self.unreadable.iter().filter(|(_, count)| **count > 0).map(|(list, count)| list.describe(*count))
     }
 }
 
-// The nodes of services: where they run, and where they may.
+// Where services run, and where they may run.
 
 impl World {
     /// Returns the candidate nodes of a service: all nodes that satisfy its constraints, ready or not.
@@ -541,24 +563,24 @@ impl World {
         candidates(service, self.nodes.values())
     }
 
-    /// Returns what the known tasks take of each node.
+    /// Returns the resources and ports that the known tasks occupy on each node.
     pub fn loads(&self) -> NodeLoads<'_> {
         NodeLoads::new(self.services.values().map(|service| (service, self.tasks(&service.id))))
     }
 
-    /// Returns whether the running tasks of all services have been read.
+    /// True once the running tasks of all services have been read.
     pub fn knows_running(&self) -> bool {
         self.services.keys().all(|id| self.tasks.contains_key(id))
     }
 
-    /// Returns all tasks that the swarm keeps of a node, if they were read at this time or later.
+    /// Returns all tasks that the swarm keeps for a node; `None` unless they were read at `from` or later.
     pub fn tasks_on_node(&self, node: &NodeId, from: Time) -> Option<&[Task]> {
         let (_, tasks, _) = self.on_node.as_ref().filter(|(id, _, at)| id == node && *at >= from)?;
         Some(tasks)
     }
 
-    /// Returns the host names that a service runs on, sorted. If it runs nowhere and has placement constraints,
-    /// these are the hosts that satisfy them.
+    /// Returns the sorted host names of the nodes that a service runs on. For a service that runs nowhere and has
+    /// placement constraints, returns the hosts that satisfy the constraints.
     pub fn hosts(&self, service: &Service) -> Vec<String> {
         let mut hosts: Vec<String> = self
             .tasks(&service.id)
@@ -575,14 +597,14 @@ impl World {
         hosts
     }
 
-    /// Returns the host names of the nodes that a service had tasks on, as far as they are known, and that take none now.
+    /// Returns the host names of the nodes that have had tasks of a service, and currently accept no tasks.
     pub fn hosts_left(&self, service: &Service) -> BTreeSet<&str> {
         let nodes = self.tasks(&service.id).iter().filter_map(|task| self.nodes.get(task.node.as_ref()?));
         nodes.filter(|node| !node.takes_tasks()).map(|node| node.hostname.as_str()).collect()
     }
 
-    /// Returns the host names of a service as [`World::hosts`] does, but none while some of its tasks have no node: the
-    /// known part would read as the whole.
+    /// Returns a service's host names like [`World::hosts`], but an empty list while only some replicas have a node. A
+    /// partial list would look complete.
     pub(crate) fn all_hosts(&self, service: &Service) -> Vec<String> {
         let placed = |task: &&Task| task.desired == TaskState::Running && task.node.is_some();
         let placed = self.tasks(&service.id).iter().filter(placed).count() as u64;
@@ -592,7 +614,7 @@ impl World {
         }
     }
 
-    /// Returns the platforms of a service's candidate nodes.
+    /// Returns the platforms of the nodes that satisfy a service's constraints.
     pub fn platforms(&self, service: &Service) -> BTreeSet<Platform> {
         self.candidates(service).into_iter().map(|node| node.platform.clone()).collect()
     }

@@ -1,4 +1,4 @@
-//! What nodes were seen to run. That outlasts the tasks, and their services.
+//! Remembers which images each node was seen to run, even after the tasks and their services are gone.
 
 use std::collections::BTreeMap;
 
@@ -10,15 +10,15 @@ pub(crate) struct NodeUses(BTreeMap<NodeId, NodeUse>);
 
 #[derive(Clone, Debug, Default)]
 struct NodeUse {
-    /// When the newest task that came there was created.
+    /// The creation time of the newest task that was seen on the node.
     newest_task: Option<Time>,
-    /// By digest.
+    /// The images from which the node created containers, by digest.
     images: BTreeMap<String, ImageUse>,
 }
 
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct ImageUse {
-    /// When a container of it was seen last.
+    /// When a container of the image was last seen on the node.
     pub last: Time,
     pub has_run: bool,
 }

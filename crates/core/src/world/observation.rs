@@ -1,4 +1,4 @@
-//! The observations of a cluster.
+//! Observations: the pieces of news about a cluster from which its world is built.
 
 use std::collections::BTreeSet;
 
@@ -13,79 +13,72 @@ use crate::timeline::NodeReturn;
 #[derive(Clone, Debug, PartialEq)]
 pub enum Observation {
     Link(ConnectionState),
-    /// What the calls to the cluster show while it answers.
+    /// Whether recent API calls were slow, or failed to write.
     Calls(CallHealth),
-    /// An order of the operator to read everything again: records that were missing or unreadable may exist by now.
+    /// The operator asked to reload everything. Records that were missing or unreadable may exist by now.
     Refreshed,
-    /// Facts about the engine.
     Engine(EngineInfo),
-    /// The id of another swarm than the expected one, which an address of the cluster leads to.
+    /// One of the cluster's addresses leads to an unexpected swarm, which has this id.
     RefusedSwarm(String),
-    /// The name of a network.
     Network {
-        /// The network's id.
         id: String,
-        /// Its name; `None` if the network no longer exists.
+        /// `None` if the network no longer exists.
         name: Option<String>,
     },
-    /// The events of services that the engine remembers, the oldest first; none if it does not tell.
+    /// The service events that the engine remembers, oldest first. Empty if the engine does not report them.
     ServiceEvents(Vec<ServiceEvent>),
-    /// The time of the oldest event that the engine remembers.
     OldestEvent(Option<crate::time::Time>),
-    /// The returns of nodes that the engine remembers.
+    /// The times at which nodes became ready again, according to the events that the engine remembers.
     NodeReturns(Vec<NodeReturn>),
-    /// Whether the tasks of the first list of services are still being read.
+    /// True while the tasks for the first list of services are still being read.
     Checking(bool),
-    /// What the database of a group said about itself.
+    /// A report from the Patroni or the control plane of a group.
     Database(GroupKey, std::sync::Arc<crate::swarm::databases::DatabaseReport>),
-    /// The complete list of nodes.
     Nodes(Vec<Node>),
-    /// The number of entries of a list that could not be understood; 0 if all were.
+    /// How many entries of one of the engine's lists could not be parsed. May be 0.
     Unreadable(ApiList, usize),
     /// The complete list of services.
     Services(Vec<Service>),
-    /// The ids of all services, after a list of them in parts.
+    /// The ids of all services, sent after the services themselves arrived in several batches.
     ServiceIds(BTreeSet<ServiceId>),
     /// The current state of some services.
     SomeServices(Vec<Service>),
-    /// Ids of services that were removed.
     GoneServices(Vec<ServiceId>),
     /// The tasks with desired state `running`, of some or of all services.
     Running {
-        /// The ids of the services; `None` for all.
+        /// The services whose tasks were read; `None` for all services.
         of: Option<Vec<ServiceId>>,
-        /// The tasks of these services; a service without tasks in the list has none running.
+        /// The tasks that should run. A service that was read and has no task in this list has none running.
         tasks: Vec<Task>,
     },
-    /// The whole task history that the swarm keeps of a service.
+    /// The whole task history that the swarm keeps for a service, including ended tasks.
     Tasks {
         service: ServiceId,
-        /// All tasks, running and ended.
         tasks: Vec<Task>,
     },
-    /// What a task of a service left behind.
+    /// The last log lines and the container state of one of a service's tasks.
     Postmortem(ServiceId, Box<crate::swarm::postmortem::Postmortem>),
     /// What the running tasks of a service have logged.
     Logs(Box<crate::timeline::activity::LogReading>),
-    /// What the tasks of a stack have logged in the time of its activity chart.
+    /// What a stack's tasks have logged during the period of its activity chart.
     ChartLogs(Box<crate::timeline::activity::ChartReading>),
     Usage(Box<crate::swarm::usage::UsageReport>),
-    /// All tasks that the swarm keeps of a node, also those that are stopping and those of jobs.
+    /// All tasks that the swarm keeps for a node, including ended tasks, stopping tasks and the tasks of jobs.
     OnNode {
         node: NodeId,
-        /// Its tasks, running and ended.
         tasks: Vec<Task>,
     },
-    /// Events that no change explains: those of this machine's log first, and later new ones.
+    /// Events that no change by pinnace explains. The events from this machine's log arrive first, and new events
+    /// follow.
     Events(Vec<ExternalEvent>),
-    /// All times at which nobody watched the cluster from this machine, the oldest first.
+    /// All periods in which this machine did not watch the cluster, oldest first.
     Unwatched(Vec<UnwatchedTime>),
-    /// Whether the swarm has the key of its releases.
+    /// Whether the swarm has a release key, and so stores releases.
     KeepsReleases(bool),
     /// The releases of the group with this hash may have changed.
     ReleasesChanged(String),
     ReleaseLoss(Option<crate::journal::ReleaseLoss>),
-    /// The answer to the query with this epoch.
+    /// The releases of a group, in response to the query with this `epoch`. They are ignored if the epoch is outdated.
     Releases {
         group: GroupKey,
         epoch: u64,
@@ -93,45 +86,42 @@ pub enum Observation {
     },
     /// The complete list of the journal's tickets.
     Tickets(Vec<ChangeTicket>),
-    /// A failed attempt to list the journal's tickets.
     UnreadableJournal(Problem),
-    /// The current state of one ticket.
     ChangeTicket(Box<ChangeTicket>),
     /// The current state of one ticket whose owner shows no sign of life.
     Silent(Box<ChangeTicket>),
-    /// A ticket whose last heartbeat is dated long ago, and whose owner was seen to miss the next one.
+    /// A ticket whose last heartbeat is old, and whose owner was seen to miss the next heartbeat.
     Overdue(Box<ChangeTicket>),
-    /// The result of a lookup of a change's record.
     Record {
         change: ChangeId,
-        /// The record; `None` if it does not exist.
+        /// `None` if the change has no record.
         record: Option<Box<ChangeRecord>>,
     },
-    /// A change's record that exists and cannot be read.
     UnreadableRecord {
         change: ChangeId,
-        /// The record's config, and why it cannot be read.
+        /// The Docker config that holds the record, and why it cannot be read.
         record: UnreadableRecord,
     },
-    /// All recorded observations of images in a group that other tools deployed.
+    /// All recorded deploys that other tools made in a group.
     Sightings {
-        /// The group that the observations belong to.
         group: GroupKey,
-        /// The observations, in any order.
+        /// The deploys by other tools, in any order.
         sightings: Vec<ExternalDeploy>,
-        /// The images that this machine's own log knows, each with the id of its service.
+        /// The images that this machine's own log has recorded, each with the id of its service.
         known_here: BTreeSet<(ServiceId, String)>,
     },
 }
 
 impl Observation {
-    /// Returns what an answer also says about the swarm.
+    /// Converts a newly learned fact into an observation. Only database reports are both, so any other fact gives
+    /// `None`.
     pub fn of_fact(learned: &crate::image::registry::FactUpdate) -> Option<Self> {
         let crate::image::registry::FactUpdate::Database(query, report, _) = learned else { return None };
         Some(Self::Database(query.group.clone(), std::sync::Arc::clone(report)))
     }
 
-    /// Returns whether it makes the picture of the swarm younger. A manager without a leader still answers other calls.
+    /// True if the observation has fresh data about nodes, services or tasks. Other responses do not count, because a
+    /// manager without a leader still answers other calls.
     pub(super) fn renews_picture(&self) -> bool {
         matches!(
             self,
@@ -148,8 +138,8 @@ impl Observation {
 }
 
 impl World {
-    /// Returns whether an observation of the whole swarm is the same as the last one: most polls bring nothing new, and work that
-    /// would follow for thousands of services can be left out.
+    /// True if applying the observation would change nothing. Most polls bring no news, so this saves reassessing
+    /// thousands of services.
     pub fn knows(&self, seen: &Observation) -> bool {
         match seen {
             Observation::Nodes(nodes) => {

@@ -1,5 +1,5 @@
-//! Failures that came with an edit of more than the image, such as a wrong variable. No image is to blame for them, and no
-//! other image ends them.
+//! Detects failures that began with an edit of something other than the image, such as a wrong environment variable.
+//! The image is not to blame for such a failure, and another image will not fix it.
 
 use std::sync::Arc;
 
@@ -9,15 +9,15 @@ use crate::plan::StepState;
 use crate::reference::same;
 use crate::swarm::{GroupKey, HealthState, PartsHash, Service, SpecCopy, SpecDifference, Task, TemplateParts};
 
-/// An edit of a service's task template, besides its image.
+/// An edit of a service's task template, apart from the image.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct OtherEdit {
-    /// The edited parts; empty if the engine has forgotten the template before.
+    /// The edited parts of the spec; empty if Docker has forgotten the template from before the edit.
     pub(crate) parts: Vec<SpecDifference>,
 }
 
 impl World {
-    /// Returns whether a service should have running tasks, and not all of them are known to stay up.
+    /// True if a service should have running tasks, but not all of them are known to stay up.
     pub(crate) fn is_unsettled(&self, service: &Service) -> bool {
         self.health(&service.id).is_some_and(|health| match health.state {
             HealthState::Ok => health.restarted.is_some(),
@@ -26,7 +26,8 @@ impl World {
         })
     }
 
-    /// Returns the parts of a service's template; `None` unless its last update edited them, or one of its tasks has them.
+    /// Returns the parts of a service's current template. Returns `None` unless they are known from the service's last
+    /// update or from one of its tasks.
     pub(crate) fn template<'a>(&'a self, service: &'a Service) -> Option<&'a Arc<TemplateParts>> {
         let mut tasks = self.tasks(&service.id).iter().filter(|task| task.rest.as_deref() == Some(&service.template));
         service
@@ -36,7 +37,8 @@ impl World {
             .or_else(|| tasks.find_map(|task| task.parts.as_ref()))
     }
 
-    /// Returns whether a service is known to have this template now, and these ports and labels as far as they matter.
+    /// True if a service is known to have the template in `copy`. Ports and labels have to match too, if they are known
+    /// on both sides.
     pub fn has_parts(&self, service: &Service, copy: &SpecCopy) -> bool {
         let outer = service.compared.as_ref().map(|specs| PartsHash::of(&specs.present.outer.parts));
         let has_template = copy.text.as_ref() == Some(&service.template)
@@ -44,20 +46,21 @@ impl World {
         has_template && (copy.outer.is_none() || outer.is_none() || copy.outer == outer)
     }
 
-    /// Returns the edit, besides that of the image, after which a service has not run well; `None` for a service that is well.
+    /// Returns the edit, other than of the image, since which a service has not run well; `None` if the service is
+    /// healthy or has no such edit.
     pub fn other_edit(&self, service: &Service) -> Option<OtherEdit> {
         if !self.is_unsettled(service) {
             return None;
         }
         let since_good = self.edits_since(service, self.timeline(service).good_tasks());
         let is_forgotten = since_good.is_none() && self.has_warned_of_edit(service);
-        // The engine keeps five tasks a slot: a crash loop soon leaves only the previous spec.
+        // Docker keeps five tasks per slot, so a crash loop soon leaves only the previous spec to compare with.
         let parts = since_good.unwrap_or_else(|| previous_edits(service));
         (is_forgotten || !parts.is_empty()).then_some(OtherEdit { parts })
     }
 
-    /// Returns the edits of the template since the newest of some tasks, and none if any of them has the present one. `None` if the
-    /// templates are not known.
+    /// Returns how the service's template differs from that of the newest of `tasks`. The list is empty if any of the
+    /// tasks has the current template. Returns `None` if the templates are unknown.
     fn edits_since<'a>(&self, service: &Service, tasks: impl Iterator<Item = &'a Task>) -> Option<Vec<SpecDifference>> {
         let present = self.template(service)?;
         let templates = tasks.filter_map(|task| Some((task.parts.as_ref()?, task.created)));
@@ -65,8 +68,8 @@ impl World {
         Some(nearest.differences(present))
     }
 
-    /// Returns the edit of a service's template since an earlier image ran; `None` if that image has run with the present
-    /// template too, or if the engine does not show which one it had.
+    /// Returns how a service's template was edited since an earlier image ran. Returns `None` if that image has also
+    /// run with the current template, or if Docker does not show which template it had.
     pub(crate) fn edit_since(&self, service: &Service, image: &str) -> Option<OtherEdit> {
         let has_run = |task: &&Task| same(image, &task.image) && !task.failed() && task.had_its_image();
         let is_previous = service.previous.as_ref().is_some_and(|previous| same(&previous.image, image));
@@ -75,13 +78,13 @@ impl World {
         (!parts.is_empty()).then_some(OtherEdit { parts })
     }
 
-    /// Counts the tasks that run well with the present image and template of a service.
+    /// Counts the tasks that run well with a service's current image and template.
     pub(crate) fn runs_well_in(&self, service: &Service) -> usize {
         self.timeline(service).survivors().count()
     }
 
-    /// Returns whether the last change of a service's image was applied despite such an edit and did not succeed, and the spec
-    /// still has the edit. That change made the engine forget the spec from before the edit.
+    /// True if the service's last image change was applied despite a warning about another edit, did not succeed, and
+    /// left that edit in the spec. That change made Docker forget the spec from before the edit.
     pub(crate) fn has_warned_of_edit(&self, service: &Service) -> bool {
         let Some(last) = self.history(&GroupKey::of(service)).updates_of(&service.id).next() else { return false };
         let has_image = same(&last.image.from.image, service.image()) || same(&last.image.to.image, service.image());

@@ -1,7 +1,7 @@
-//! The nodes that have rejected tasks of a service, and would do so again.
+//! Finds the nodes that have rejected a service's tasks, and would do so again.
 //!
-//! Docker's scheduler knows nothing about images and bind paths, so it keeps choosing such a node. Only the service's earlier tasks
-//! show that the node is no place for it.
+//! Docker's scheduler knows nothing about images and bind paths, so it keeps choosing such a node. Only the service's
+//! earlier tasks show that the node is unsuitable.
 
 use std::collections::BTreeMap;
 
@@ -16,7 +16,7 @@ use crate::time::Time;
 /// What a node lacks to start a task.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Lack<'a> {
-    /// The pull failed. Most engines do not say why.
+    /// The node could not pull the image. Most engines do not say why.
     Image,
     Platform,
     BindSource(&'a str),
@@ -37,7 +37,7 @@ impl<'a> Lack<'a> {
         }
     }
 
-    /// Returns the words that follow the names of the nodes.
+    /// Returns the phrase that follows the node names in a message, such as "could not pull the image".
     fn describe(self) -> String {
         match self {
             Self::Image => "could not pull the image".to_owned(),
@@ -57,17 +57,19 @@ pub(crate) struct Rejection<'a> {
     pub lack: Lack<'a>,
 }
 
-/// The rejections that still count, at most one for each node, sorted by host name.
+/// The nodes that would reject a service's tasks again, with one entry for each node, sorted by host name.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Rejections<'a>(pub Vec<Rejection<'a>>);
 
 impl<'a> Rejections<'a> {
-    /// Finds the rejections that new tasks of a service would meet. They are known only once its task history was read.
+    /// Finds the nodes that would reject new tasks of a service. The result is empty until the service's task history
+    /// is read.
     pub(crate) fn of(world: &'a World, service: &Service) -> Self {
         Self::of_target(world, service, service.image())
     }
 
-    /// Finds the rejections that tasks would meet with the spec that a plan gives the service, and with this image.
+    /// Finds the nodes that would reject tasks with this image and with `target`, the spec that a plan gives the
+    /// service.
     pub(crate) fn of_target(world: &'a World, target: &Service, image: &str) -> Self {
         let mut newest: BTreeMap<&NodeId, Rejection<'a>> = BTreeMap::new();
         for task in world.tasks(&target.id) {
@@ -87,13 +89,13 @@ impl<'a> Rejections<'a> {
         self.0.iter().any(|rejection| rejection.node.id == node.id)
     }
 
-    /// Keeps the rejections by nodes that the scheduler can choose for a service now.
+    /// Keeps only the rejections by nodes that the scheduler can currently choose for the service.
     pub(crate) fn on_nodes_for(mut self, service: &Service) -> Self {
         self.0.retain(|rejection| rejection.node.takes_tasks() && satisfies(rejection.node, service));
         self
     }
 
-    /// Names the nodes that have a lack: `node-2, node-3`.
+    /// Lists the host names of the nodes that lack the same thing, such as `node-2, node-3`.
     pub(crate) fn hosts(&self, lack: Lack<'_>) -> String {
         let alike = self.0.iter().filter(|rejection| rejection.lack == lack);
         clean(&join_names(&alike.map(|rejection| &rejection.node.hostname).collect::<Vec<_>>(), 3))
@@ -108,7 +110,7 @@ impl<'a> Rejections<'a> {
 }
 
 impl Rejection<'_> {
-    /// Returns whether a spec still asks for what the node lacked.
+    /// True if the spec `target` with this `image` still needs what the node lacked.
     fn applies_to(&self, target: &Service, image: &str) -> bool {
         match self.lack {
             Lack::Image | Lack::Platform => same(&self.task.image, image),
@@ -121,7 +123,7 @@ impl Rejection<'_> {
         }
     }
 
-    /// Returns whether the node has got what it lacked since, or the service has new registry credentials.
+    /// True if the node has since obtained what it lacked, or the service has new registry credentials.
     fn is_outdated(&self, world: &World) -> bool {
         let is_later_there = |task: &&Task| task.node == self.task.node && task.created > self.task.created;
         let mut own_tasks = world.tasks(&self.task.service).iter().filter(is_later_there);
@@ -143,7 +145,8 @@ impl Rejection<'_> {
     }
 }
 
-/// Returns when the service of a task last got registry credentials. No client can read them, so this is inferred.
+/// Returns when a task's service last got registry credentials. The time is inferred, because no client can read the
+/// credentials.
 fn credentials_renewed(world: &World, task: &Task) -> Option<Time> {
     let service = world.services.get(&task.service)?;
     let steps = world.history(&GroupKey::of(service)).steps();

@@ -1,4 +1,5 @@
-//! The releases of the groups that needed them. They are read together with the group's specs, and again once those change.
+//! Caches the releases of the groups that needed them. A group's releases are read together with its specs, and again
+//! after those specs change.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, LazyLock};
@@ -12,9 +13,10 @@ use crate::swarm::GroupKey;
 pub(super) struct ReleaseTable {
     pub is_enabled: bool,
     pub loss: Option<ReleaseLoss>,
-    /// How often a release was written or removed.
+    /// How many times a release was seen to be written or removed.
     pub config_events: u64,
-    /// How often all groups were outdated, and each one by itself. The sum is a group's epoch.
+    /// How many times all groups were invalidated at once. Adding a group's own count from `groups` gives the group's
+    /// epoch.
     outdated: u64,
     groups: BTreeMap<GroupKey, u64>,
     read: BTreeMap<GroupKey, (u64, Arc<GroupReleases>)>,
@@ -59,23 +61,23 @@ impl World {
         self.releases.loss.as_ref()
     }
 
-    /// Returns a number that grows whenever the key or a release may have been removed.
+    /// Returns a counter that grows whenever the release key or a release may have been removed.
     pub(crate) fn loss_epoch(&self) -> u64 {
         self.releases.outdated + self.releases.config_events
     }
 
-    /// Returns the releases of a group as they were last read; none until then.
+    /// Returns a group's releases as last read; empty until they are read.
     pub fn releases(&self, group: &GroupKey) -> &GroupReleases {
         static NONE: LazyLock<GroupReleases> = LazyLock::new(GroupReleases::default);
         self.releases.read.get(group).map_or(&NONE, |(_, releases)| releases)
     }
 
-    /// Returns a number that grows whenever the specs or the releases of a group may have changed.
+    /// Returns a counter that grows whenever a group's specs or releases may have changed.
     pub(crate) fn release_epoch(&self, group: &GroupKey) -> u64 {
         self.releases.epoch(group)
     }
 
-    /// Returns the query for the releases of a group, unless they are known or the swarm keeps none.
+    /// Returns the query for a group's releases; `None` if they are up to date, or if the swarm stores no releases.
     pub fn release_query(&self, group: &GroupKey) -> Option<FactQuery> {
         let epoch = self.releases.epoch(group);
         let is_known = self.releases.read.get(group).is_some_and(|(read, _)| *read == epoch);

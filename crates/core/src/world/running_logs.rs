@@ -1,4 +1,10 @@
-//! What the logs of each running service have shown so far. Readings add up.
+//! Collects what the logs of each running service have shown so far.
+//!
+//! Each reading adds to the earlier readings, and the errors are then judged again. The world also records what has to
+//! be read next ([`Lacks`]), such as the logs of the tasks that a deploy replaced.
+//!
+//! An error is *firm* (`Weight::Firm`) if it counts against its service, unlike warnings and rare or old background
+//! errors. Start at [`World::recurring_error`].
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::time::Duration;
@@ -16,11 +22,12 @@ use crate::timeline::limits::{NEW_REVISION, RECENT, SLACK, UNATTENDED};
 #[derive(Clone, Debug, Default)]
 pub(super) struct RunningLogs {
     by_service: HashMap<ServiceId, RunningLog>,
-    /// The services whose last reading calls for another one.
+    /// The services whose logs need a further reading before they can be judged.
     incomplete: BTreeSet<ServiceId>,
-    /// The nodes from which lines have come, so that an empty log there is taken to be one.
+    /// The nodes from which log lines have arrived. An empty log from such a node is really empty, rather than
+    /// unreadable.
     readable_nodes: BTreeSet<NodeId>,
-    /// When the watch of a change last saw that the errors of a service had stopped, by the name of that service.
+    /// When a change last confirmed that a service's errors had stopped, by service name.
     quiet_at: HashMap<String, Time>,
 }
 
@@ -31,35 +38,35 @@ impl RunningLogs {
     }
 }
 
-/// The logs of the tasks of one revision.
+/// What the running tasks of one revision of a service have logged.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct RunningLog {
     pub tasks: BTreeMap<String, Activity>,
     pub read: Time,
-    /// When the service was last updated, as of the reading.
+    /// When the service was last updated, as of the latest log reading.
     pub updated: Option<Time>,
     pub baseline: Option<Box<Baseline>>,
-    /// When the start of the revision, and the time an hour before, were read.
+    /// When older log lines were searched: those from the start of the revision, and those from an hour earlier.
     searched: Option<Time>,
-    /// Set if samples have left out lines that can still be read.
+    /// True if sampling has skipped lines that can still be read.
     pub has_gaps: bool,
-    /// Why some of it is not known.
+    /// Why part of the log could not be read.
     unread: Option<Unread>,
-    /// The one that matters most comes first.
+    /// The errors in the log, the most important first.
     pub errors: Vec<LoggedError>,
     pub stopped_work: Option<StoppedWork>,
-    /// The requests of the last span, and how much of that was read.
+    /// The requests that were logged in the last `SPAN`, and how much of that period the readings cover.
     pub visits: (Requests, Duration),
     pub is_of_proxy: bool,
-    /// The error that went on at an earlier reading, also in another revision.
+    /// The error that was ongoing at an earlier reading, possibly in another revision.
     earlier: Option<Box<LoggedError>>,
     pub lacks: Lacks,
 }
 
-/// What has to be read next.
+/// Which further log readings a service needs before its errors can be judged.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Lacks {
-    /// A sample had an error, so all lines and tasks count.
+    /// True if a sample contained an error, so that all lines of all tasks have to be read.
     pub whole: bool,
     pub baseline: bool,
     pub search: bool,
@@ -92,7 +99,8 @@ impl RunningLog {
                 Ok(activity) => known.add(activity),
                 Err(why) => fault = Some(why),
             }
-            // Without a search, the last minutes are all that is judged. With one, the last hour is, and what it has found.
+            // Without a search, only the last minutes are judged. After a search, the last hour and the search's
+            // findings are kept too.
             let last = known.last_record().unwrap_or_default();
             known.forget(match self.searched {
                 Some(searched) => Period { from: searched, to: last.before(UNATTENDED + SPAN) },
@@ -136,7 +144,8 @@ impl RunningLog {
                 error.quiet = error.quiet.max(known.quiet + sum.covered(Period { from: self.read, to: now }));
             }
         }
-        // A rare path has no good requests to show that the revision worked at first. Paths that began to fail with it may have.
+        // A rarely used path has no successful requests to show that the revision worked at first. Other paths that
+        // began to fail at the same time may have them.
         let later: Vec<LoggedError> =
             errors.iter().filter(|error| ErrorOnset::of(error) == ErrorOnset::Unknown).cloned().collect();
         errors.retain(|error| {
@@ -160,7 +169,8 @@ impl RunningLog {
         self.stopped_work = sum.stopped_work(self.baseline.as_deref(), now);
     }
 
-    /// Ends the errors that have not occurred since a time at which the service was known to be quiet.
+    /// Marks as ended the errors that have not occurred since `quiet_at`, a time at which the service was known to be
+    /// free of errors.
     fn end_errors(&mut self, quiet_at: Time) {
         for error in self.errors.iter_mut().filter(|error| error.last < quiet_at) {
             error.quiet = error.quiet.max(error.telling_pause() + SLACK);
@@ -168,7 +178,8 @@ impl RunningLog {
         self.errors.sort_by_key(|error| !error.goes_on());
     }
 
-    /// Returns what an error that goes on proves about earlier revisions. One that worked is the end of a row of failures.
+    /// Returns what an ongoing error proves about earlier revisions. The list of failing revisions ends with the last
+    /// revision that worked.
     fn earlier_runs(&self) -> &[EarlierRun] {
         let runs = self.baseline.as_ref().map_or(&[][..], |baseline| &baseline.earlier_runs);
         match self.ongoing().map(ErrorOnset::of) {
@@ -183,10 +194,10 @@ impl RunningLog {
     }
 }
 
-/// An error that has not come for a time.
+/// An error that a service logged repeatedly, and has recently stopped logging.
 pub(crate) struct StoppedError<'a> {
     pub error: &'a LoggedError,
-    /// For how long no error has come at all.
+    /// How long the service has logged no error at all.
     pub quiet: Duration,
 }
 
@@ -215,7 +226,8 @@ impl World {
         self.running_logs.by_service.insert(id, log);
     }
 
-    /// Takes over from a ticket which errors its change saw end, and returns the groups of those services.
+    /// Reads from a change's ticket which services were seen to stop logging errors, and ends those errors. Returns the
+    /// groups of those services.
     pub(super) fn note_quiet_services(&mut self, ticket: &ChangeTicket) -> Vec<GroupKey> {
         let mut groups = Vec::new();
         for (name, at) in ticket.labels.quiet_services().into_iter().filter_map(|name| Some((name, ticket.written?))) {
@@ -233,18 +245,19 @@ impl World {
         groups
     }
 
-    /// `None` also if none of the tasks that were read still runs.
+    /// Returns what a service's running tasks have logged; `None` if no log was read, or if none of the tasks that were
+    /// read is still running.
     pub(crate) fn running_log(&self, service: &ServiceId) -> Option<&RunningLog> {
         let log = self.running_logs.by_service.get(service)?;
         self.running_tasks(service).any(|task| log.tasks.contains_key(&task.id)).then_some(log)
     }
 
-    /// Iterates over the services whose last reading calls for another one.
+    /// Iterates over the services whose logs need a further reading before they can be judged.
     pub(crate) fn incomplete_logs(&self) -> impl Iterator<Item = &Service> {
         self.running_logs.incomplete.iter().filter_map(|id| self.services.get(id))
     }
 
-    /// Returns why it is not known whether the running tasks of a service log errors; `None` if that is known.
+    /// Returns why it is unknown whether a service's running tasks log errors; `None` if the answer is known.
     pub(crate) fn why_unread(&self, service: &Service) -> Option<Unread> {
         if let Some(driver) = &service.unreadable_log {
             return Some(Unread::Driver(driver.clone()));
@@ -271,17 +284,18 @@ impl World {
         self.postmortem(service).map(|(_, read)| read).max(running)
     }
 
-    /// Returns the error that marks a service: its tasks kept writing it until their logs were read.
+    /// Returns the error that counts against a service, if its tasks were still logging that error at the last reading.
     pub fn recurring_error(&self, service: &ServiceId) -> Option<&LoggedError> {
         self.running_log(service)?.ongoing()
     }
 
-    /// Returns an error that a service keeps logging, even one that does not mark it, for example because its requests succeed.
+    /// Returns an error that a service keeps logging, even if the error does not count against the service, for example
+    /// because its requests succeed.
     pub(crate) fn ongoing_error(&self, service: &ServiceId) -> Option<&LoggedError> {
         self.running_log(service)?.errors.first().filter(|error| error.goes_on() && error.weight != Weight::Warning)
     }
 
-    /// Lists the services that an error marks, by name.
+    /// Lists the services that keep logging an error that counts against them, sorted by name.
     pub(crate) fn erring(&self) -> Vec<&Service> {
         let marked = self.running_logs.by_service.iter().filter(|(_, log)| log.ongoing().is_some());
         let mut all: Vec<&Service> = marked.filter_map(|(id, _)| self.services.get(id)).collect();
@@ -289,7 +303,8 @@ impl World {
         all
     }
 
-    /// Returns whether its tasks keep logging an error that came with their revision, or with one that this failed to fix.
+    /// True if a service keeps logging an error that began with its current revision, or with an earlier revision that
+    /// the current one failed to fix.
     pub(crate) fn errs_since_deploy(&self, service: &ServiceId) -> bool {
         let Some(log) = self.running_log(service) else { return false };
         match log.ongoing().map(ErrorOnset::of) {
@@ -299,7 +314,8 @@ impl World {
         }
     }
 
-    /// Lists a task of each earlier revision that kept logging errors, the newest first, back to the last one that worked.
+    /// Lists one task of each earlier revision that kept logging errors, newest first, back to the last revision that
+    /// worked.
     pub(crate) fn earlier_erring_tasks(&self, service: &ServiceId) -> Vec<&Task> {
         let runs = self.running_log(service).map_or(&[][..], RunningLog::earlier_runs);
         let ids =
@@ -307,7 +323,8 @@ impl World {
         ids.filter_map(|id| self.tasks(service).iter().find(|task| task.id == *id)).collect()
     }
 
-    /// Returns the error that marked a service until a few minutes ago, unless one goes on.
+    /// Returns the error that counted against a service until a few minutes ago; `None` if there was none, or if such
+    /// an error is ongoing.
     pub(crate) fn stopped_error(&self, service: &Service) -> Option<StoppedError<'_>> {
         let log = self.running_log(&service.id).filter(|log| log.ongoing().is_none() && log.unread.is_none())?;
         let has_stopped = |error: &&LoggedError| error.recurs() && !error.goes_on() && error.weight == Weight::Firm;

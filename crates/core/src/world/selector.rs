@@ -1,4 +1,4 @@
-//! Selectors: resolves the names that a person types to groups, members and services.
+//! Resolves the names that a user types to groups, members, services and nodes. Start at [`target`].
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -10,36 +10,30 @@ use crate::text::fuzzy::nearest;
 use crate::text::name_list::first_names;
 use crate::world::World;
 
-/// The error for a name that does not identify exactly one thing.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum NameMatchError {
-    /// No group, member or service has this name.
     #[error("no stack or service named `{name}`")]
     Unknown {
-        /// The name as it was typed.
         name: String,
-        /// Groups to choose from, those with similar names first, at most 12.
+        /// Up to 12 groups or services to suggest. If some names contain the typed text, only those are listed.
         known: Vec<String>,
-        /// The group or service that it may be a typo of.
+        /// The group or service that the typed name may be a typo of.
         nearest: Option<String>,
     },
-    /// No node has this name.
     #[error("no node named `{name}`")]
     UnknownNode {
-        /// The name as it was typed.
         name: String,
-        /// The names of the nodes, at most 12.
+        /// Up to 12 host names to suggest.
         known: Vec<String>,
     },
-    /// The name is that of the changes of nodes, and services are needed.
+    /// The user typed `nodes`, which names the history of node changes, where a stack or service is needed.
     #[error("`nodes` is not a stack or service")]
     Nodes,
-    /// Several groups, members or services have this name.
+    /// The name matches several groups, members, services or nodes.
     #[error("`{name}` is ambiguous: {}", found.join(", "))]
     Ambiguous {
-        /// The name as it was typed.
         name: String,
-        /// The possible meanings, each as a name that identifies exactly one of them.
+        /// An unambiguous name for each of the matches.
         found: Vec<String>,
     },
 }
@@ -74,14 +68,16 @@ fn group(world: &World, name: &str) -> Result<GroupKey, NameMatchError> {
     one(name, found, ToString::to_string).unwrap_or_else(|| Err(unknown(world, name)))
 }
 
-/// Resolves a group, `group/member`, or the name of a member or a service. If nothing has exactly this name: one in other letter
-/// case, or a service's id or its first six characters or more.
+/// Resolves a group, `group/member`, or the name of a member or service.
+///
+/// Without an exact match, also accepts a name in another letter case, or at least the first six characters of a
+/// service's id.
 ///
 /// # Errors
-/// If nothing or several things have the name.
+/// Fails if the name matches nothing, or is ambiguous.
 pub fn target(world: &World, name: &str) -> Result<(GroupKey, Scope), NameMatchError> {
     let (group, scope) = any_target(world, name)?;
-    // In a stack, the short name is just another name of one service. A member of a database can be several.
+    // In a stack, the short name is just another name for one service. A member of a database can be several services.
     if let (GroupKind::Stack, Scope::Member(member)) = (group.kind, &scope)
         && let Some(service) = world.members_named(&group, member).next()
     {
@@ -90,10 +86,11 @@ pub fn target(world: &World, name: &str) -> Result<(GroupKey, Scope), NameMatchE
     Ok((group, scope))
 }
 
-/// Takes `nodes` for the group of the changes of nodes, in a command that is about changes.
+/// Recovers from the error for the name `nodes` by selecting the group of node changes. For commands that work on
+/// changes.
 ///
 /// # Errors
-/// Any other error of the name.
+/// Returns any other error unchanged.
 pub fn or_nodes(error: NameMatchError) -> Result<(GroupKey, Scope), NameMatchError> {
     if error == NameMatchError::Nodes { Ok((GroupKey::nodes(), Scope::Group)) } else { Err(error) }
 }
@@ -133,7 +130,8 @@ fn is_alike(known: &str, typed: &str) -> bool {
     known.to_lowercase() == typed.to_lowercase()
 }
 
-/// A shorter beginning would match a mistyped name now and then.
+/// True if `typed` is at least the first six characters of a service's id. A shorter prefix would sometimes match a
+/// mistyped name.
 fn has_id(service: &Service, typed: &str) -> bool {
     typed.len() >= 6 && service.id.starts_with(&typed.to_lowercase())
 }
@@ -159,10 +157,10 @@ fn exact_target(world: &World, name: &str) -> Result<(GroupKey, Scope), NameMatc
     one(name, found.collect(), |(key, _)| format!("{key}/{name}")).unwrap_or_else(|| Err(unknown(world, name)))
 }
 
-/// Resolves a node from its host name, or from its id or the beginning of it; returns the id.
+/// Resolves a host name, a node id or the beginning of a node id to the node's id.
 ///
 /// # Errors
-/// If no node or several nodes have the name.
+/// Fails if the name matches no node, or several nodes.
 pub fn node(world: &World, name: &str) -> Result<NodeId, NameMatchError> {
     let ids = |fits: &dyn Fn(&Node) -> bool| -> Vec<NodeId> {
         world.nodes.values().filter(|node| fits(node)).map(|node| node.id.clone()).collect()
@@ -182,7 +180,8 @@ pub fn node(world: &World, name: &str) -> Result<NodeId, NameMatchError> {
     })
 }
 
-/// Resolves a member or service within a group; `None` if the group has neither, or if it is ambiguous. A service name wins.
+/// Resolves a member or service within a group; `None` if the name is unknown or ambiguous. A service name takes
+/// precedence over a member name.
 pub fn scope(world: &World, group: &GroupKey, name: &str) -> Option<Scope> {
     exact_scope(world, group, name).or_else(|| {
         let names = world.members(group).flat_map(|service| [service.name.clone(), member_of(service)]);
@@ -223,8 +222,8 @@ fn unknown(world: &World, name: &str) -> NameMatchError {
     NameMatchError::Unknown { name: name.to_owned(), known, nearest: None }
 }
 
-/// Finds the group or service whose name, or short name, a text may be a typo of. It stays in the group that the text names, and
-/// does not choose among services with the same short name.
+/// Finds the group or service whose full or short name `typed` may be a typo of. If `typed` names a group, only that
+/// group is searched. A short name that several services share is returned as it is.
 fn nearest_name(world: &World, typed: &str) -> Option<String> {
     let (within, typed) = typed.rsplit_once('/').map_or((None, typed), |(left, name)| (group(world, left).ok(), name));
     let mut meanings = BTreeMap::new();
@@ -242,7 +241,8 @@ fn nearest_name(world: &World, typed: &str) -> Option<String> {
     Some(meanings[found].clone())
 }
 
-/// Returns the hint for a name that no member or service of a group has.
+/// Returns a hint for a name that matches no member or service of a group: either a similar name or a list of the
+/// members.
 pub fn suggest_member(world: &World, group: &GroupKey, typed: &str) -> String {
     let members: BTreeSet<String> = world.members(group).map(member_of).collect();
     let services = world.members(group).map(|service| service.name.as_str());
@@ -252,10 +252,11 @@ pub fn suggest_member(world: &World, group: &GroupKey, typed: &str) -> String {
     }
 }
 
-/// Resolves a name like [`target`], or that of a change, `shop#3`, to its group. For commands that only read.
+/// Resolves a name like [`target`], but also accepts the name of a change, such as `shop#3`, which selects its group.
+/// For read-only commands.
 ///
 /// # Errors
-/// If nothing or several things have the name.
+/// Fails if the name matches nothing, or is ambiguous.
 pub fn subject(world: &World, name: &str) -> Result<(GroupKey, Scope), NameMatchError> {
     let change = find_change(world.histories(), name).ok().flatten().filter(|_| name.contains('#'));
     change.and_then(|entry| entry.ticket.group()).map_or_else(|| target(world, name), |group| Ok((group, Scope::Group)))

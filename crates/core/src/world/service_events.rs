@@ -1,4 +1,4 @@
-//! What happened to services and nodes lately: as the engine remembers it, and as it was seen since.
+//! Recent events of services and nodes, from the engine's event history and from pinnace's own observations since then.
 
 use super::World;
 use crate::swarm::{Node, NodeState, REPLICAS, Service, ServiceId, ServiceMode, UpdateState};
@@ -6,7 +6,7 @@ use crate::time::Time;
 use crate::timeline::NodeReturn;
 use crate::timeline::limits::SLACK;
 
-/// As many as the engine keeps.
+/// The maximum number of events that are kept, which is as many as the engine keeps.
 const MOST: usize = 256;
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ServiceEvent {
@@ -27,7 +27,7 @@ pub enum ServiceEventKind {
         from: String,
         to: String,
     },
-    /// Only the engine's own memory has these.
+    /// A rollout entered this state. Only the engine's event history has these events.
     Rollout(UpdateState),
 }
 
@@ -45,7 +45,7 @@ impl ServiceEvent {
 #[derive(Clone, Debug, Default)]
 pub(super) struct ServiceEvents {
     all: Vec<ServiceEvent>,
-    /// The engine's last answer.
+    /// The events as the engine last reported them; `None` until it is asked.
     remembered: Option<Vec<ServiceEvent>>,
 }
 
@@ -88,7 +88,7 @@ impl ServiceEvents {
 }
 
 impl World {
-    /// Returns from how many replicas a service was last scaled to 0, and when.
+    /// Returns how many replicas a service had before it was last scaled to 0, and when that happened.
     pub(crate) fn last_stop(&self, service: &Service) -> Option<(u64, Time)> {
         self.service_events().iter().rev().find_map(|event| match event.kind {
             ServiceEventKind::Scaled { from, to: 0 } if event.service == service.id => Some((from, event.at)),
@@ -101,7 +101,8 @@ impl World {
         before.or(self.last_stop(service).map(|(from, _)| from)).unwrap_or(1)
     }
 
-    /// Adds returns of nodes; returns the services that have to be assessed again.
+    /// Records that nodes became ready again. Returns the services that have to be reassessed, or `None` if all of the
+    /// returns were already known.
     pub(super) fn learn_returns(&mut self, mut returns: Vec<NodeReturn>) -> Option<Vec<ServiceId>> {
         let is_same =
             |event: &NodeReturn, other: &NodeReturn| event.node == other.node && event.at.apart(other.at) <= SLACK;
@@ -125,12 +126,12 @@ impl World {
         );
     }
 
-    /// Returns what the engine remembered, and what was seen since; the oldest first.
+    /// Returns the recent removals, scalings and image changes of services, oldest first.
     pub fn service_events(&self) -> &[ServiceEvent] {
         &self.service_events.all
     }
 
-    /// Returns whether the engine was asked for the events that it remembers.
+    /// True once the engine has been asked for its event history.
     pub fn knows_service_events(&self) -> bool {
         self.service_events.remembered.is_some()
     }

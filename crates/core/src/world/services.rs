@@ -1,4 +1,4 @@
-//! How the services of a swarm come, change and go in the world.
+//! Adds, replaces and removes the services and tasks in the world.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::LazyLock;
@@ -9,13 +9,13 @@ use crate::time::Time;
 use crate::timeline::{Setting, TaskLog, Timeline};
 
 impl World {
-    /// Drops the services that a list of all does not have, and adds their groups.
+    /// Drops the services that are missing from `ids`, the complete list of services, and adds their groups to `left`.
     pub(super) fn keep_only(&mut self, ids: &BTreeSet<ServiceId>, left: &mut BTreeSet<GroupKey>, now: Time) {
         self.services_read = true;
         let is_same = self.services.keys().eq(ids);
         let lost = self.services.iter().filter(|(id, _)| !is_same && !ids.contains(*id));
         let lost: Vec<_> = lost.map(|(id, service)| (id.clone(), GroupKey::of(service))).collect();
-        // One that cannot be understood any more is missing as well.
+        // A service that cannot be parsed is missing from the list too, although it was not removed.
         let is_whole = self.unreadable.get(&ApiList::Services).is_none_or(|count| *count == 0);
         for (id, group) in lost {
             let is_missed = self.services.get(&id).is_some_and(|service| self.former.is_missed(service));
@@ -25,7 +25,8 @@ impl World {
         self.former.note_list(now);
     }
 
-    /// Adds or replaces services. Returns those that changed, and adds the groups that they left.
+    /// Adds or replaces services, and returns the ids of the services that changed. Adds to `left` each group that a
+    /// service has left.
     pub(super) fn put_all(
         &mut self,
         services: Vec<Service>,
@@ -41,7 +42,7 @@ impl World {
         services.into_iter().filter_map(|service| self.put(service, left, now)).collect()
     }
 
-    /// Adds or replaces a service; returns its id if it changed.
+    /// Adds or replaces a service, and returns its id if anything changed.
     fn put(&mut self, service: Service, left: &mut BTreeSet<GroupKey>, now: Time) -> Option<ServiceId> {
         let id = service.id.clone();
         let Some(old) = self.services.get_mut(&id) else {
@@ -76,7 +77,6 @@ impl World {
         Some(id)
     }
 
-    /// Drops services that were removed, and returns their groups.
     pub(super) fn drop_removed(&mut self, ids: &[ServiceId], now: Time) -> BTreeSet<GroupKey> {
         let groups = ids.iter().filter_map(|id| self.services.get(id)).map(GroupKey::of).collect();
         for id in ids {
@@ -86,7 +86,7 @@ impl World {
         groups
     }
 
-    /// Forgets a service; `removal` is set if it is known to be removed.
+    /// Forgets everything about a service. `removal` is `None` unless the service is known to have been removed.
     fn drop_service(&mut self, id: &ServiceId, removal: Option<Removal>, now: Time) {
         self.groups_are_old = true;
         if let Some(former) = self.services.remove(id) {
@@ -104,7 +104,7 @@ impl World {
 }
 
 impl World {
-    /// Applies the whole task history of a service; returns the service's id if it has to be assessed again.
+    /// Stores a service's whole task history. Returns the service's id if its health has to be reassessed.
     pub(super) fn apply_history(&mut self, id: ServiceId, tasks: Vec<Task>, now: Time) -> Option<ServiceId> {
         let service = self.services.get(&id)?;
         let log = self.tasks.entry(id.clone()).or_default();
@@ -113,14 +113,15 @@ impl World {
         }
         let setting = Setting { node_returns: &self.node_returns, ..Setting::at(now, &self.nodes) };
         if !log.put_history(service, tasks, setting) {
-            // The service may have been well in between.
+            // The history has a gap, in which the service may have been healthy.
             self.health.remove(&id);
         }
         self.node_uses.learn(&log.tasks, now);
         Some(id)
     }
 
-    /// Applies the running tasks of these services, or of all; returns the ids of those whose tasks changed.
+    /// Stores the running tasks of the services in `of`, or of all services for `None`. Returns the services whose
+    /// tasks changed.
     pub(super) fn apply_running(&mut self, of: Option<&[ServiceId]>, tasks: Vec<Task>, now: Time) -> Vec<ServiceId> {
         self.node_uses.learn(&tasks, now);
         let mut by_service: BTreeMap<ServiceId, Vec<Task>> = BTreeMap::new();
@@ -140,7 +141,7 @@ impl World {
         ids
     }
 
-    /// Applies all tasks of a node.
+    /// Stores all tasks of one node, replacing the node that was read before.
     pub(super) fn apply_on_node(&mut self, node: NodeId, mut tasks: Vec<Task>, now: Time) {
         tasks.sort_by(|task, other| task.service.cmp(&other.service));
         for tasks in tasks.chunk_by_mut(|task, other| task.service == other.service) {
@@ -153,7 +154,7 @@ impl World {
         self.on_node = Some((node, tasks, now));
     }
 
-    /// Returns what is kept of the tasks of a service.
+    /// Returns the known tasks of a service, with the evidence kept from tasks that Docker has forgotten.
     pub(crate) fn task_log(&self, service: &ServiceId) -> &TaskLog {
         static NONE: LazyLock<TaskLog> = LazyLock::new(TaskLog::default);
         self.tasks.get(service).unwrap_or(&NONE)

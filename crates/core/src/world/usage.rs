@@ -1,4 +1,5 @@
-//! The last measurements of tasks and nodes, and what to measure next.
+//! The latest usage measurements of tasks and nodes, and the query for the next measurement. Measurements expire unless
+//! they are renewed.
 
 use std::collections::{BTreeMap, HashMap};
 use std::time::Duration;
@@ -8,19 +9,19 @@ use crate::swarm::usage::{NodeUsage, TaskUsage, UsageQuery, UsageReport};
 use crate::swarm::{Node, NodeId, NodeState, Service, ServiceId, Task};
 use crate::time::Time;
 
-/// The most tasks that one query reads from their engines, at two calls each.
+/// The maximum number of tasks that one usage query reads from their engines. Each task takes two API calls.
 pub const MEASURED_TASKS: usize = 48;
-/// The readings that are kept of a task.
+/// How many usage readings are kept for each task.
 const SERIES: usize = 6;
-/// An older measurement is dropped.
+/// How long a usage measurement is kept.
 const KEPT: Duration = Duration::from_secs(90);
-/// The window of a measurement that somebody waits for, and of one that follows another.
+/// The CPU measuring window for a first measurement. It is short, because a user is waiting for the result.
 const FIRST_WINDOW: Duration = Duration::from_secs(1);
 const NEXT_WINDOW: Duration = Duration::from_secs(5);
 
 #[derive(Clone, Debug, Default)]
 pub(super) struct UsageTable {
-    /// The readings of each container, the oldest first, and the time of the newest.
+    /// The readings of each container, oldest first, and the time of the newest reading.
     tasks: HashMap<String, (Vec<TaskUsage>, Time)>,
     nodes: BTreeMap<NodeId, (NodeUsage, Time)>,
     failures: BTreeMap<NodeId, String>,
@@ -48,7 +49,7 @@ impl UsageTable {
         self.answered = Some(now);
     }
 
-    /// Drops everything once nothing is measured any more.
+    /// Drops all measurements if no new measurement has arrived for [`KEPT`].
     pub(super) fn expire(&mut self, now: Time) {
         if self.answered.is_some_and(|at| now.since(at) >= KEPT) {
             *self = Self { rounds: self.rounds, ..Self::default() };
@@ -57,7 +58,8 @@ impl UsageTable {
 }
 
 impl World {
-    /// Returns the query for the first `most` tasks of these services whose engines can be asked.
+    /// Returns the usage query for up to `most` running tasks of these services. Tasks on other nodes are included only
+    /// with `has_node_host`, which means that their engines can be reached.
     pub fn usage_query<'a>(
         &self,
         services: impl IntoIterator<Item = &'a Service>,
@@ -103,7 +105,6 @@ impl World {
         self.usage.answered
     }
 
-    /// Returns the number of measurements that have arrived.
     pub fn usage_rounds(&self) -> u64 {
         self.usage.rounds
     }
@@ -112,7 +113,7 @@ impl World {
         self.usage.is_sampling
     }
 
-    /// Returns the readings of a task, the oldest first, and the time of the newest.
+    /// Returns the usage readings of a running task, oldest first, and the time of the newest reading.
     pub fn usage_series(&self, task: &Task) -> Option<(&[TaskUsage], Time)> {
         let (series, read) = self.usage.tasks.get(task.container.as_deref()?)?;
         task.is_up().then_some((series, *read))
@@ -122,7 +123,7 @@ impl World {
         self.usage_series(task)?.0.last().copied()
     }
 
-    /// Returns what its busiest tasks use.
+    /// Returns the highest CPU usage and the highest memory usage among a service's running tasks.
     pub fn service_usage(&self, service: &ServiceId) -> Option<TaskUsage> {
         self.running_tasks(service).filter_map(|task| self.task_usage(task)).reduce(TaskUsage::busier)
     }
@@ -131,7 +132,7 @@ impl World {
         self.usage.nodes.get(node).map(|(usage, _)| *usage)
     }
 
-    /// Says why nothing is measured on a node; `None` if that was not tried.
+    /// Returns why a node cannot be measured; `None` if no obstacle is known, as when no measurement was attempted.
     pub(crate) fn usage_failure(&self, node: &Node) -> Option<String> {
         if node.state != NodeState::Ready || (self.usage.is_sampling && !node.takes_tasks()) {
             return Some(format!("the node is {}", node.standing()));
@@ -139,7 +140,7 @@ impl World {
         self.usage.failures.get(&node.id).cloned()
     }
 
-    /// Says why a running task has no measurement.
+    /// Explains to the user why a running task has no usage measurement.
     pub fn why_unmeasured(&self, task: &Task, has_node_host: bool) -> String {
         match self.node_of(task) {
             Some(node) if let Some(failure) = self.usage_failure(node) => format!("{}: {failure}", node.hostname),

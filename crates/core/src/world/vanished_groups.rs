@@ -1,5 +1,7 @@
-//! The entries of groups that have no service left. They are no fault, and are never pruned: a stack that is deployed again
-//! gets its history and its pins back. Only an operator knows that it will not be.
+//! Finds the journal entries of groups that have no services left.
+//!
+//! Such entries are not a fault, and are never pruned automatically: a stack that is deployed again gets its history
+//! back. Only an operator can know that the stack is gone for good.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -10,14 +12,15 @@ use crate::world::World;
 #[derive(Clone, Debug)]
 pub struct VanishedGroup {
     pub group: GroupKey,
-    /// The caller must keep the whole group if one of these has a live owner.
+    /// The group's unfinished changes. The caller must keep the whole group if one of these tickets has a live owner.
     pub unfinished: Vec<ChangeTicket>,
-    /// In the order of their removal: tickets first, from the oldest. If that is interrupted, no ticket lacks its record, and no
-    /// older pins come into force.
+    /// The journal entries in the order in which to remove them: tickets first, oldest first. An interrupted removal
+    /// then leaves no ticket without its record, and brings no older pins into force.
     pub entries: Vec<FaultyEntry>,
 }
 
-/// Leaves out every group in which a newer pinnace made a change.
+/// Lists the groups without services that still have entries in the journal. Skips every group in which a newer version
+/// of pinnace made a change.
 pub fn vanished_groups(stored: &[AuditedConfig], world: &World) -> Vec<VanishedGroup> {
     let mut groups = BTreeSet::new();
     let mut by_change: BTreeMap<&str, Vec<&AuditedConfig>> = BTreeMap::new();
@@ -56,7 +59,7 @@ fn entries_of(
                 }
                 tickets.insert(ticket.seq, config);
             }
-            // A record goes by its own group: a damaged ticket may name the record of another.
+            // Select a record by its own group, because a damaged ticket may name the record of another group.
             AuditedContent::Record(record) if record.plan.group == group => {
                 changes.extend(config.name.strip_prefix(RECORD));
             }

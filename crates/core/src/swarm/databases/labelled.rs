@@ -1,4 +1,5 @@
-//! Any clustered service, by the labels `pinnace.ready` and `pinnace.step-down`: when a member may stop.
+//! Decides when a member of any clustered service may stop, using the commands in the labels `pinnace.ready` and
+//! `pinnace.step-down`.
 
 use serde::{Deserialize, Serialize};
 
@@ -7,24 +8,24 @@ use crate::swarm::id::ServiceId;
 use crate::swarm::safety_labels::READY_LABEL;
 use crate::text::sanitize::clean;
 
-/// A member that a step stops, with its cluster.
+/// A cluster member that a step stops, together with all members of its cluster.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct LabelledMember {
     pub service: ServiceId,
-    /// All members, this one too.
+    /// All members of the cluster, including the member that is stopped.
     pub cluster: Vec<NamedMember>,
-    /// Set if it stops whatever the others answer.
+    /// True if the member may be stopped even though other members are not ready.
     pub allows_not_whole: bool,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct NamedMember {
     pub id: ServiceId,
-    /// Its name within the stack.
+    /// The service's name without the stack's prefix.
     pub member: String,
 }
 
-/// How the command of a member ended. Its output is not read, because it may hold secrets.
+/// The result of running a member's label command. The output is not read, because it may hold secrets.
 #[derive(Clone, Debug, PartialEq, Eq, derive_more::Display)]
 pub enum CommandAnswer {
     #[display("exits with {_0}")]
@@ -33,13 +34,13 @@ pub enum CommandAnswer {
     NoTask,
     #[display("did not end within {}", crate::time::span(*_0))]
     TimedOut(std::time::Duration),
-    /// Why the command did not run to its end.
+    /// The command could not be run to its end, for this reason.
     #[display("cannot be run: {_0}")]
     NotAsked(String),
 }
 
 impl CommandAnswer {
-    /// Takes the exit code of a command. Shells and the engine answer 126 and 127 for a program that they cannot start.
+    /// Classifies an exit code. Shells and the engine return 126 or 127 for a program that they cannot start.
     pub fn of_exit(code: i64) -> Self {
         match code {
             126 | 127 => Self::NotAsked(format!("a program in the command cannot be started (exit code {code})")),
@@ -51,24 +52,25 @@ impl CommandAnswer {
         *self == Self::Exit(0)
     }
 
-    /// Returns whether the member is known not to work. One that cannot be asked neither passes nor fails.
+    /// True if the member is known not to work. A member whose command cannot be run neither passes nor fails.
     pub fn fails(&self) -> bool {
         !self.passes() && !matches!(self, Self::NotAsked(_))
     }
 }
 
-/// What has to happen before a member is stopped.
+/// Whether a cluster member may be stopped, or what has to happen first.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Clearance {
-    /// Nothing: all others pass.
+    /// The member may stop, because all other members are ready.
     Whole,
-    /// Nothing, although the cluster lacks this: the step is a repair, or was allowed.
+    /// The member may stop although the cluster has the described problem, because the step is a repair or the operator
+    /// allowed it.
     Broken(String),
-    /// The step of this member, which fails.
+    /// The step of this other, failing member has to run first.
     First(ServiceId),
-    /// The end of this lack, in a member that had passed after its restart.
+    /// Wait: a member that was ready after its restart is no longer ready, as described.
     Relapsed(String),
-    /// The end of this lack.
+    /// Wait: other members are not ready, as described.
     Lacks(String),
 }
 
@@ -81,13 +83,15 @@ impl LabelledMember {
         self.cluster.iter().find(|member| member.id == *service).map(|member| clean(&member.member)).unwrap_or_default()
     }
 
-    /// Describes the answer of a member.
+    /// Describes the result of the command in a member's `label`, for example that it exits with 1.
     pub fn describe(&self, label: &str, service: &ServiceId, answer: &CommandAnswer) -> String {
         format!("`{label}` of {} {answer}", self.name(service))
     }
 
-    /// Decides whether the member may stop, by the answers of all. A command may fail for a moment, as during an election, so a
-    /// failure counts as a repair only once it has lasted.
+    /// Decides whether the member may stop, given the readiness of all members.
+    ///
+    /// A command may fail briefly, for example during an election. Stopping a failing member therefore counts as a
+    /// repair only once the failure has lasted.
     pub fn clearance(&self, answers: &[(ServiceId, CommandAnswer)], now: &Situation) -> Clearance {
         let own = answers.iter().find(|(id, _)| *id == self.service).map(|(_, answer)| answer);
         let lacking = || answers.iter().filter(|(id, answer)| *id != self.service && !answer.passes());
@@ -99,7 +103,7 @@ impl LabelledMember {
         match (relapsed, first) {
             _ if lack.is_empty() => Clearance::Whole,
             _ if now.goes_back && own.is_some_and(CommandAnswer::fails) => Clearance::Broken(lack),
-            // What this change did may be why the others fail, so that is no repair.
+            // This change may be the reason why the other members fail, so stopping this member is not a repair.
             (Some(found), _) if !(now.is_drain || (self.allows_not_whole && now.has_lasted)) => {
                 Clearance::Relapsed(words(found))
             }

@@ -1,5 +1,17 @@
-//! What databases say about themselves, beyond their tasks: Patroni about its clusters, pgEdge's control plane about its databases,
-//! and any other cluster by a command in a label.
+//! What databases report about themselves, beyond the state of their tasks.
+//!
+//! A [`DatabaseReport`] holds what Patroni or pgEdge's control plane said about a group. Like a registry's answer, a
+//! report is a fact that pure code requests, here with a [`DatabaseQuery`]. The query's [`Effort`] limits the side
+//! effects: watching has none, planning may exec into a container, and only a change or an operator may start a helper
+//! job.
+//!
+//! A pgEdge database has both reports, because each of its db nodes is a Patroni cluster. `world/membership.rs`
+//! combines the two.
+//!
+//! - `patroni` finds the members of Patroni clusters, and decides when a member may stop.
+//! - `control_plane` reads and edits the databases that pgEdge's control plane manages.
+//! - `labelled` handles any other cluster, through commands in service labels.
+//! - `situation` describes the progress of a change to the rules in `patroni` and `labelled`.
 
 pub mod control_plane;
 pub mod labelled;
@@ -13,7 +25,7 @@ use self::patroni::{MemberService, Survey};
 pub use self::situation::Situation;
 use crate::swarm::{GroupKey, ServiceId};
 
-/// A question about the database of a group.
+/// A request for a report from a group's Patroni or control plane.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct DatabaseQuery {
     pub group: GroupKey,
@@ -21,37 +33,37 @@ pub struct DatabaseQuery {
     pub to: Respondent,
 }
 
-/// What may be done to get an answer. Read-only mode allows no more than [`Effort::Watch`].
+/// Which means pinnace may use to query a database. Read-only mode allows only [`Effort::Watch`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Effort {
-    /// Published ports and logs.
+    /// Use only published ports and logs, which has no side effects.
     Watch,
-    /// Also an exec, which creates nothing in the swarm.
+    /// Also allow an exec in a container, which creates nothing in the swarm.
     Plan,
-    /// Also a job.
+    /// Also allow starting a helper job.
     Ask,
 }
 
-/// Who is asked.
+/// The program that a database query is sent to.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Respondent {
-    /// Patroni, in the services that may be members.
+    /// Patroni, in each of the services that may be cluster members.
     Patroni(Vec<MemberService>),
     ControlPlane {
-        /// Its service in the swarm, for the case that no address is configured.
+        /// The control plane's service in the swarm, used if no address is configured.
         service: Option<ServiceId>,
         /// The file with the database's complete spec.
         spec_file: Option<String>,
     },
 }
 
-/// The answer to a [`DatabaseQuery`].
+/// What Patroni or pgEdge's control plane reported about a group, in response to a [`DatabaseQuery`].
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum DatabaseReport {
     Patroni(Survey),
-    /// Why nothing is known of Patroni.
+    /// Patroni could not be surveyed, for this reason.
     Silent(String),
-    /// The control plane's answer, or why there is none.
+    /// The control plane's description of the database, or why it could not be read.
     Managed(Result<Box<ManagedDatabase>, String>),
 }
 

@@ -1,25 +1,25 @@
-//! What the rules of any cluster need to know of a running change.
+//! The progress of a running change, as the rules for stopping a cluster member need it.
 
 use crate::swarm::id::ServiceId;
 
-/// Where a change stands when it is about to stop a member.
+/// The state of a change that is about to stop a cluster member.
 #[derive(Clone, Debug, Default)]
 #[expect(clippy::struct_excessive_bools, reason = "independent facts, in every combination")]
 pub struct Situation {
     /// The other members that the change has yet to stop, in the order of the plan.
     pub waiting: Vec<ServiceId>,
-    /// Those whose steps are done.
+    /// The members whose steps are done.
     pub passed: Vec<ServiceId>,
-    /// Set if the new image has failed in another member.
+    /// True if the new image has failed in another member.
     pub has_failed: bool,
-    /// Set on the way back, which may start on a cluster that is not whole.
+    /// True during a rollback, which may start even though the cluster is degraded.
     pub goes_back: bool,
-    /// Set if the member does not start again.
+    /// True if the member will not start again after it stops.
     pub is_drain: bool,
-    /// Set if that is so because its service is scaled to 0.
+    /// True if the member stops because its service is scaled to 0.
     pub is_scale: bool,
-    /// Set once a switchover was asked for: the member may be between its roles.
+    /// True once a switchover was requested, so that the member may be between two roles.
     pub has_switched: bool,
-    /// Set once what may have been a passing state has lasted.
+    /// True once the change has waited long enough to rule out a brief disturbance, such as an election.
     pub has_lasted: bool,
 }

@@ -1,4 +1,4 @@
-//! Log lines with their origin, and what a reader of logs reports.
+//! Log lines with the task that wrote them, and the messages that a log reader sends.
 
 use std::sync::Arc;
 
@@ -8,12 +8,11 @@ use crate::time::Time;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct LogEntry {
-    /// The time by the node's clock; `None` if the line has none.
+    /// The line's timestamp, by the node's clock; `None` if the line has none.
     pub at: Option<Time>,
-    /// The task that wrote the line.
     pub task: Arc<LoggedTask>,
     pub origin: LogOrigin,
-    /// The text, cleaned, with its colours.
+    /// The sanitized text of the line, with its colours.
     pub text: StyledText,
 }
 
@@ -22,26 +21,27 @@ pub enum LogOrigin {
     /// The container's standard output, or its terminal.
     Out,
     Err,
-    /// The engine itself, which reports why it cannot read a log.
+    /// A message from the engine itself, which explains why it cannot read a log.
     Engine,
 }
 
-/// The names of a task, for its log lines; they stay when the task is removed.
+/// The names that label a task's log lines. They stay available after the task is removed.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct LoggedTask {
     /// The task's id; empty for lines of the engine itself.
     pub id: String,
     pub service: String,
-    /// The member of the group that the service belongs to.
+    /// The name of the service within its group, such as `api` for `shop_api`.
     pub member: String,
     /// The slot number; `None` for a global service.
     pub slot: Option<u64>,
-    /// The host name of its node; empty if it is not known.
+    /// The host name of the task's node; empty if unknown.
     pub node: String,
 }
 
 impl LoggedTask {
-    /// Returns the short name within its service: `2@mgr-1`, or only the node for a global service.
+    /// Returns the task's name within its service, such as `2@mgr-1`. A task of a global service is named after its
+    /// node alone.
     pub fn short_name(&self) -> String {
         match (self.slot, self.node.as_str()) {
             (Some(slot), "") => slot.to_string(),
@@ -51,8 +51,8 @@ impl LoggedTask {
         }
     }
 
-    /// Returns the name within the swarm, as `docker service logs` has it, with the first digits of the task's id:
-    /// `shop_api.2.k3f9@mgr-1`. They tell the tasks of one slot apart.
+    /// Returns the task's name in the style of `docker service logs`, such as `shop_api.2.k3f9@mgr-1`. The first
+    /// characters of the task's id distinguish the tasks of one slot.
     fn full_name(&self) -> String {
         if self.id.is_empty() {
             return self.service.clone();
@@ -64,33 +64,33 @@ impl LoggedTask {
     }
 }
 
-/// A part of a log that is missing.
+/// A node or service whose log lines could not be read.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct LogGap {
     /// The host name of the node, or the name of the service, whose lines are missing.
     pub source: String,
-    /// The reason, such as `down`.
+    /// Why the lines are missing, such as `down`.
     pub reason: String,
 }
 
-/// A report of a reader of logs.
+/// A message from a log reader to whoever displays the log.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum LogNews {
     Lines {
-        /// The lines; those of one task are in their order.
+        /// The lines of each task are in order, but lines of different tasks may not be.
         lines: Vec<LogEntry>,
-        /// Set for lines that existed when the reading began.
+        /// True for lines that already existed when the reading began.
         is_past: bool,
     },
-    /// All lines that existed when the reading began were sent.
+    /// All lines that existed when the reading began have been sent.
     Complete,
-    /// The missing parts from now on; they replace those reported earlier.
+    /// The nodes and services whose lines are currently missing. This list replaces any earlier list.
     Gaps(Vec<LogGap>),
 }
 
 impl LogEntry {
-    /// Returns the line with its date and time, and its task: `2026-11-20 03:10:22.123 shop_api.2.k3f9@mgr-1 text`. `offset` is
-    /// in seconds east of UTC.
+    /// Formats the line with its time and task, such as `2026-11-20 03:10:22.123 shop_api.2.k3f9@mgr-1 text`. `offset`
+    /// is in seconds east of UTC.
     pub fn describe(&self, offset: i32) -> String {
         let at = self.at.map(|at| format!("{} {}.{:03} ", at.date(offset), at.clock(offset), at.0.rem_euclid(1000)));
         let mark = if self.origin == LogOrigin::Err { " ! " } else { " " };

@@ -1,4 +1,7 @@
-//! Log lines of tasks: their text with its colours, their order, and how they are searched.
+//! The log lines of tasks.
+//!
+//! Start at [`LogEntry`]. `styled_text` keeps a line's colours, `reorder` sorts lines from several tasks by time,
+//! `search` finds text, and `since` parses the time at which a log should start.
 
 mod entry;
 mod reorder;

@@ -1,31 +1,33 @@
-//! The order of lines that arrive while a log is followed: the engine sends those of several tasks as they come.
+//! Sorts the lines of a followed log by time. The engine sends the lines of several tasks in the order in which they
+//! reach it.
 
 use std::collections::VecDeque;
 use std::time::Duration;
 
 use crate::time::Time;
 
-/// The time within which lines of different tasks are put in order.
+/// How long a log line waits for earlier lines from other tasks.
 pub const WINDOW: Duration = Duration::from_secs(2);
 
-/// Returns whether a line came too late to be put in its place, after a line of the time `newest`.
+/// True if a line with the time `at` is too old to be sorted in, after a line with the time `newest`.
 pub fn is_late(at: Time, newest: Time) -> bool {
     newest.since(at) > WINDOW
 }
 
-/// Lines that wait for earlier ones of other sources, for an output that cannot insert a line.
+/// Delays log lines so that earlier lines from other tasks can overtake them. It serves outputs that cannot insert a
+/// line afterwards.
 #[derive(Debug)]
 pub struct ReorderBuffer<T> {
-    /// The lines in the order of their times.
+    /// The buffered lines, sorted by timestamp.
     waiting: VecDeque<WaitingLine<T>>,
-    /// The time of the newest line that was released.
+    /// The timestamp of the newest line that has left the buffer.
     newest: Option<Time>,
 }
 
 #[derive(Debug)]
 struct WaitingLine<T> {
     arrived: Time,
-    /// The line's time; that of the line before it if it has none.
+    /// The line's timestamp or, if it has none, the timestamp of the line before it.
     at: Option<Time>,
     line: T,
 }
@@ -37,14 +39,16 @@ impl<T> Default for ReorderBuffer<T> {
 }
 
 impl<T> ReorderBuffer<T> {
-    /// Adds a line of this time that arrived at `now`. A line without a time stays behind the newest one.
+    /// Adds a line with the timestamp `at` that arrived at `now`. A line without a timestamp goes after the newest
+    /// buffered line.
     pub fn push(&mut self, at: Option<Time>, line: T, now: Time) {
         let at = at.or_else(|| self.waiting.back()?.at);
         let later = self.waiting.iter().rev().take_while(|known| known.at > at).count();
         self.waiting.insert(self.waiting.len() - later, WaitingLine { arrived: now, at, line });
     }
 
-    /// Removes the lines that waited long enough, each with whether an output already has a later line.
+    /// Removes and returns the lines that have waited long enough. The flag is true for a line that is out of order,
+    /// because a later line was already released.
     pub fn release(&mut self, now: Time) -> Vec<(T, bool)> {
         let due = self.waiting.iter().rposition(|line| now.since(line.arrived) >= WINDOW).map_or(0, |at| at + 1);
         self.take(due)

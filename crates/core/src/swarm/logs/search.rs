@@ -1,10 +1,11 @@
-//! The search for a text without regard to case.
+//! Case-insensitive search in log lines.
 
 use std::ops::Range;
 
-/// Finds the first place at or after `from` where `text` has `wanted`, which must be in lower case.
+/// Returns the byte range of the first case-insensitive match of `wanted` in `text`, at or after `from`. `wanted` must
+/// be in lower case.
 ///
-/// It allocates nothing: a log of 100,000 lines is searched for each typed character.
+/// The search does not allocate, because it runs over 100,000 lines for each typed character.
 pub fn find(text: &str, wanted: &str, from: usize) -> Option<Range<usize>> {
     let first = *wanted.as_bytes().first()?;
     if !wanted.is_ascii() {
@@ -26,7 +27,7 @@ pub fn find(text: &str, wanted: &str, from: usize) -> Option<Range<usize>> {
 }
 
 fn find_chars(text: &str, wanted: &str, from: usize) -> Option<Range<usize>> {
-    // Most lines need no look at their characters.
+    // An ASCII line cannot match, and most lines are ASCII.
     if text.is_ascii() {
         return None;
     }

@@ -1,14 +1,16 @@
-//! The start of a log as people type it.
+//! Parses the time from which a user wants to see a log.
 
 use crate::text::duration;
 use crate::time::Time;
 
-/// Parses a duration before `now` (`2h30m`, `12m ago`), a time of day (`03:10`), a date with or without one
-/// (`2026-12-26 03:10:30`), RFC 3339, or seconds since 1970. A time of day is the last one before `now`; `offset` is in seconds
-/// east of UTC, and holds unless the text ends in `UTC` or has its own.
+/// Parses a duration before `now` (`2h30m`, `12m ago`), a time of day (`03:10`), a date with an optional time
+/// (`2026-12-26 03:10:30`), RFC 3339, or seconds since 1970.
+///
+/// A time of day means its last occurrence before `now`. `offset` is in seconds east of UTC, and applies unless the
+/// text ends in `UTC` or has its own offset.
 ///
 /// # Errors
-/// What is allowed, if the text is none of these.
+/// Returns a message that lists the accepted forms.
 pub fn parse_since(text: &str, now: Time, offset: i32) -> Result<Time, String> {
     let text = text.trim();
     let (local, offset) = text.strip_suffix("UTC").map_or((text, offset), |rest| (rest.trim_end(), 0));
@@ -26,7 +28,8 @@ pub fn parse_since(text: &str, now: Time, offset: i32) -> Result<Time, String> {
         })
 }
 
-/// Reads seconds since 1970. A small number is more likely a duration without its unit.
+/// Parses seconds since 1970. Small numbers other than 0 are rejected, because they are more likely durations without a
+/// unit.
 fn epoch(text: &str) -> Option<Time> {
     let whole = text.split('.').next()?;
     (whole == "0" || (9..=10).contains(&whole.len())).then(|| scaled(text, 1000)).flatten().map(Time)
@@ -37,13 +40,13 @@ fn date(text: &str, offset: i32) -> Option<Time> {
     Some(Time(jiff::tz::Offset::from_seconds(offset).ok()?.to_timestamp(civil).ok()?.as_millisecond()))
 }
 
-/// Reads a date without its year, as `12-26 03:10`: the last one before `now`.
+/// Parses a date without a year, such as `12-26 03:10`, as its last occurrence before `now`.
 fn last_date(text: &str, now: Time, offset: i32) -> Option<Time> {
     let year: i32 = now.date(offset).get(..4)?.parse().ok()?;
     [year, year - 1].into_iter().filter_map(|year| date(&format!("{year}-{text}"), offset)).find(|at| *at <= now)
 }
 
-/// Multiplies a decimal number.
+/// Parses a decimal number and multiplies it by `by`, without floating point: `1.5` by 1000 gives 1500.
 fn scaled(number: &str, by: i64) -> Option<i64> {
     let (whole, fraction) = number.split_once('.').unwrap_or((number, ""));
     let is_digits = |text: &str| text.bytes().all(|b| b.is_ascii_digit());
@@ -68,7 +71,7 @@ fn time_of_day(text: &str, now: Time, offset: i32) -> Option<Time> {
     let offset = i64::from(offset) * 1000;
     let midnight = (now.0 + offset).div_euclid(DAY) * DAY - offset;
     let at = midnight + ((hours * 60 + minutes) * 60 + seconds) * 1000 + scaled(&format!("0.{fraction}"), 1000)?;
-    // Shortly after midnight, 23:50 is that of yesterday.
+    // Shortly after midnight, 23:50 means yesterday.
     Some(Time(if at > now.0 { at - DAY } else { at }))
 }
 

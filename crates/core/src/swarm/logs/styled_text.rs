@@ -1,14 +1,14 @@
-//! The text of a log line with the colours that its program gave it.
+//! The text of a log line, with the colours that the program gave it.
 //!
-//! Only colour and bold are kept, as a few tints that each theme draws readably. Everything else that a terminal would
-//! execute is removed.
+//! Only colour and bold are kept. Colours are reduced to a few tints that each theme can draw readably. All other
+//! terminal control sequences are removed.
 
 use crate::text::sanitize::clean_styled;
 
-/// The most bytes that are kept of a log line.
+/// The maximum number of bytes that are kept of a log line.
 pub const LONGEST_LINE: usize = 1_000_000;
 
-/// A cleaned text with the places at which its style changes.
+/// A sanitized text, with the positions at which its colour or weight changes.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct StyledText {
     text: Box<str>,
@@ -16,17 +16,17 @@ pub struct StyledText {
     is_cut: bool,
 }
 
-/// The style of a text from a place on, up to the next one.
+/// A style that applies from one position in a text until the next style begins.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct TextStyle {
-    /// The first byte with the style.
+    /// The byte offset at which the style begins.
     pub from: u32,
-    /// The colour; `None` for that of plain text.
+    /// `None` for the default text colour.
     pub tint: Option<Tint>,
     pub bold: bool,
 }
 
-/// A colour of text, as far as it is kept apart.
+/// One of the few colours to which the colours in a log are reduced.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Tint {
     Red,
@@ -39,7 +39,7 @@ pub enum Tint {
 }
 
 impl StyledText {
-    /// Reads a text with escape sequences.
+    /// Sanitizes a text with ANSI escape sequences, keeping colour and bold as styles.
     pub fn read(text: &str) -> Self {
         let mut styles: Vec<TextStyle> = Vec::new();
         let text = clean_styled(text, |at, codes| {
@@ -57,24 +57,23 @@ impl StyledText {
         &self.text
     }
 
-    /// Returns the places at which the style changes, in order.
+    /// Returns the style changes, sorted by position.
     pub fn styles(&self) -> &[TextStyle] {
         &self.styles
     }
 
-    /// Appends a remark of pinnace's own, as `… (NOTE)`.
+    /// Appends a note from pinnace to the text, as `… (NOTE)`.
     #[must_use]
     pub fn with_note(self, note: &str) -> Self {
         Self { text: format!("{}… ({note})", self.text).into(), ..self }
     }
 
-    /// Marks the text as the beginning of a line that was too long, and appends a remark that says so.
+    /// Marks the text as a truncated line, and appends `note` to explain the truncation.
     #[must_use]
     pub fn cut_with_note(self, note: &str) -> Self {
         Self { is_cut: true, ..self.with_note(note) }
     }
 
-    /// Returns whether the line was longer than this text.
     pub fn is_cut(&self) -> bool {
         self.is_cut
     }
@@ -85,7 +84,7 @@ impl StyledText {
     }
 }
 
-/// Returns the style after the codes of one sequence (ECMA-48, SGR).
+/// Applies the codes of one escape sequence (ECMA-48, SGR) to a style.
 fn changed(mut style: TextStyle, codes: &str) -> TextStyle {
     let mut codes = codes.split([';', ':']).map(|code| if code.is_empty() { Some(0) } else { code.parse().ok() });
     while let Some(code) = codes.next() {
@@ -103,7 +102,7 @@ fn changed(mut style: TextStyle, codes: &str) -> TextStyle {
                     2 => mixed(next(), next(), next()),
                     _ => None,
                 };
-                // A ground is dropped with its colour.
+                // A background colour (48) is parsed and then dropped.
                 if code == 38 {
                     style.tint = tint;
                 }
@@ -114,7 +113,8 @@ fn changed(mut style: TextStyle, codes: &str) -> TextStyle {
     style
 }
 
-/// Returns the tint of one of the 16 colours. Black and white are those of plain text: one of them is the ground.
+/// Maps one of the 16 ANSI colours to a tint. Black and white become the default colour, because one of them is the
+/// background.
 fn named(color: u16) -> Option<Tint> {
     match color {
         8 => Some(Tint::Grey),
@@ -128,7 +128,7 @@ fn named(color: u16) -> Option<Tint> {
     }
 }
 
-/// Returns the tint of one of the 256 colours: 16 names, a cube of six levels, and greys.
+/// Maps one of the 256 terminal colours to a tint. They consist of 16 named colours, a 6×6×6 cube, and greys.
 fn indexed(color: u16) -> Option<Tint> {
     match color {
         0..=15 => named(color),
@@ -141,7 +141,7 @@ fn indexed(color: u16) -> Option<Tint> {
     }
 }
 
-/// Returns the tint of a mixed colour, by its hue.
+/// Maps an RGB colour to a tint, by its hue.
 fn mixed(red: u16, green: u16, blue: u16) -> Option<Tint> {
     let [red, green, blue] = [red, green, blue].map(|part| i32::from(part.min(255)));
     let (most, least) = (red.max(green).max(blue), red.min(green).min(blue));

@@ -1,7 +1,7 @@
-//! Placement constraints, compared as the engine's scheduler compares them: by the text that a node reports, without
-//! case. `node.platform.arch==amd64` does not fit a node that reports `x86_64`.
+//! Evaluates placement constraints as Docker's scheduler does: against the text that a node reports, ignoring case. For
+//! example, `node.platform.arch==amd64` does not match a node that reports `x86_64`.
 //!
-//! Source of the keys and operators: swarmkit's `constraint` package.
+//! The keys and operators come from swarmkit's `constraint` package.
 
 use core::net::IpAddr;
 use std::collections::BTreeMap;
@@ -13,7 +13,7 @@ const ARCHITECTURE: &str = "node.platform.arch";
 const NODE_LABEL: &str = "node.labels.";
 const ENGINE_LABEL: &str = "engine.labels.";
 
-/// A constraint in its parts: `key==value` or `key!=value`.
+/// A parsed placement constraint: `key==value` or `key!=value`.
 struct Constraint<'a> {
     key: &'a str,
     equal: bool,
@@ -30,7 +30,7 @@ impl<'a> Constraint<'a> {
     }
 }
 
-/// Returns whether a node satisfies a constraint. A key that the engine does not know fits no node.
+/// True if a node satisfies a constraint. A key that Docker does not know matches no node.
 pub(super) fn holds(node: &Node, constraint: &str) -> bool {
     let Some(Constraint { key, equal, value }) = Constraint::parse(constraint) else { return false };
     let Some(actual) = compared_value(node, constraint) else { return false };
@@ -40,8 +40,8 @@ pub(super) fn holds(node: &Node, constraint: &str) -> bool {
     (actual.to_lowercase() == value.to_lowercase()) == equal
 }
 
-/// Returns the value that a node has for the key of a constraint: empty if it lacks the label, `None` for a key that the
-/// engine does not know.
+/// Returns the node's value for the key of a constraint. The value is empty if the node lacks the label, and `None` for
+/// a key that Docker does not know.
 pub(crate) fn compared_value<'a>(node: &'a Node, constraint: &str) -> Option<&'a str> {
     let key = Constraint::parse(constraint)?.key;
     let lower = key.to_lowercase();
@@ -52,14 +52,14 @@ pub(crate) fn compared_value<'a>(node: &'a Node, constraint: &str) -> Option<&'a
         "node.platform.os" => &node.platform.os,
         ARCHITECTURE => &node.offer.architecture,
         "node.ip" => &node.address,
-        // The label's own name is compared with case.
+        // The label's name is case-sensitive.
         _ if lower.starts_with(NODE_LABEL) => label(&node.labels, &key[NODE_LABEL.len()..]),
         _ if lower.starts_with(ENGINE_LABEL) => label(&node.engine_labels, &key[ENGINE_LABEL.len()..]),
         _ => return None,
     })
 }
 
-/// Returns the node label that a constraint demands, `name=value`; `None` for every other constraint.
+/// Returns the node label that a constraint requires, as `name=value`; `None` for any other kind of constraint.
 pub(crate) fn demanded_label(constraint: &str) -> Option<String> {
     let Constraint { key, equal, value } = Constraint::parse(constraint)?;
     let (prefix, name) = key.split_at_checked(NODE_LABEL.len())?;
@@ -71,7 +71,7 @@ fn label<'a>(labels: &'a BTreeMap<String, String>, name: &str) -> &'a str {
     labels.get(name).map_or("", String::as_str)
 }
 
-/// Compares a node's address with an address or a network such as `10.0.0.0/24`. Any other text fits no node.
+/// Compares a node's address with an IP address or a network such as `10.0.0.0/24`. Any other `value` matches no node.
 fn address_holds(address: &str, value: &str, equal: bool) -> bool {
     let own: Option<IpAddr> = address.parse().ok();
     if let Ok(wanted) = value.parse::<IpAddr>() {
@@ -91,8 +91,8 @@ fn is_within(address: IpAddr, base: IpAddr, length: u32) -> bool {
     address.checked_shr(host_bits) == base.checked_shr(host_bits)
 }
 
-/// Returns the spelling of a constraint that some node satisfies, if the constraint only misses the way in which the
-/// nodes write an architecture or a label's name.
+/// Suggests a corrected constraint that some node satisfies, if the constraint only spells an architecture or a label
+/// name differently from the nodes.
 pub(super) fn spelling<'a>(constraint: &str, mut nodes: impl Iterator<Item = &'a Node>) -> Option<String> {
     let Constraint { key, equal: true, value } = Constraint::parse(constraint)? else { return None };
     let lower = key.to_lowercase();

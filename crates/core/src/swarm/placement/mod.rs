@@ -1,7 +1,9 @@
-//! Placement: the rules by which the engine's scheduler refuses nodes for a task, in its order.
+//! Predicts which nodes Docker's scheduler accepts for a task, and why it refuses the others.
 //!
-//! The order and the comparisons are those of swarmkit's `scheduler` package; the sentences of a pending task confirm
-//! them on Docker Engine 28.5.2.
+//! Start at [`NodeLoads::refusal`]. `constraint` evaluates placement constraints.
+//!
+//! The filters, their order and their comparisons follow swarmkit's `scheduler` package. The errors of pending tasks
+//! confirm them on Docker Engine 28.5.2.
 
 mod constraint;
 
@@ -24,15 +26,15 @@ pub(crate) fn satisfies(node: &Node, service: &Service) -> bool {
     service.constraints.iter().all(|text| constraint::holds(node, text))
 }
 
-/// Returns the constraints of a service that no node satisfies, each with the spelling that a node does satisfy, if
-/// only the spelling is wrong.
+/// Returns a service's constraints that no node satisfies. If a constraint is only misspelled, it comes with a spelling
+/// that some node does satisfy.
 pub(crate) fn impossible<'a>(service: &'a Service, nodes: &BTreeMap<NodeId, Node>) -> Vec<(&'a str, Option<String>)> {
     let fits_none = |constraint: &&String| !nodes.values().any(|node| constraint::holds(node, constraint));
     let spelled = |constraint: &'a String| (constraint.as_str(), constraint::spelling(constraint, nodes.values()));
     service.constraints.iter().filter(fits_none).map(spelled).collect()
 }
 
-/// Returns the platforms in a spec, `os/architecture` each; empty if it admits every node.
+/// Returns the platforms in a spec, each as `os/architecture`. An empty list admits every node.
 pub(crate) fn admitted_platforms(editable_fields: &EditableFields) -> Vec<String> {
     let word = |platform: &Value, key: &str| {
         let text = platform.get(key).and_then(Value::as_str).unwrap_or_default();
@@ -49,8 +51,10 @@ fn listed_platforms(editable_fields: &EditableFields) -> Option<&[Value]> {
     }
 }
 
-/// Returns whether the platforms in a spec admit a node. The scheduler knows two pairs of equal architectures, and
-/// compares everything else as text, with case. An empty member fits every node.
+/// True if the platforms in a spec admit a node.
+///
+/// The scheduler treats `x86_64` as `amd64` and `aarch64` as `arm64`, and compares everything else as case-sensitive
+/// text. An empty OS or architecture matches every node.
 pub(crate) fn admits(editable_fields: &EditableFields, node: &Node) -> bool {
     let Some(listed) = listed_platforms(editable_fields) else { return true };
     let member = |platform: &Value, key: &str| platform.get(key).and_then(Value::as_str).unwrap_or_default().to_owned();
@@ -69,22 +73,18 @@ fn same(architecture: &str) -> &str {
     }
 }
 
-/// The reason why the scheduler refuses a node for a task; the variants are in the order of its filters.
+/// Why the scheduler refuses a node for a task. The variants are in the order of the scheduler's filters.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Refusal {
-    /// The node is not ready, or not active.
     Unavailable,
-    /// Too few resources are left, by these amounts.
+    /// The node has too few unreserved resources, by these amounts.
     Resources(Vec<Shortage>),
-    /// The engine lacks this plugin.
     Plugin(EnginePlugin),
-    /// This constraint is not satisfied.
     Constraint(String),
-    /// The platforms in the spec do not admit the node.
     Platform,
-    /// A task on the node publishes this port already.
+    /// A task on the node already publishes this port.
     HostModePort(Port),
-    /// The node has this many tasks of the service, the maximum for one node.
+    /// The node already has this many tasks of the service, which is the maximum per node.
     MaxPerNode(u64),
 }
 
@@ -104,7 +104,7 @@ impl fmt::Display for Refusal {
     }
 }
 
-/// The tasks of one service on one node.
+/// How many tasks one service has on one node, and what they reserve.
 #[derive(Debug, Default)]
 struct ServiceLoad {
     tasks: u64,
@@ -116,32 +116,32 @@ struct ServiceLoad {
 struct NodeLoad<'a> {
     reserved: Resources,
     services: BTreeMap<&'a ServiceId, ServiceLoad>,
-    /// The services that publish a port on the node, by id.
+    /// For each host-mode port on the node, the services that publish it.
     ports: BTreeMap<&'a Port, Vec<&'a ServiceId>>,
 }
 
-/// The treatment of a service's own tasks while a node is judged for another one of them.
+/// Whether a service's existing tasks count as load, when a node is checked for a new task of that service.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum OwnTasks {
-    /// They stay: the new task needs room besides them.
+    /// The existing tasks stay, so the new task needs room beside them.
     Stay,
-    /// They leave, and free their room.
+    /// The existing tasks stop first, and free their resources and ports.
     Leave,
 }
 
-/// The load of all nodes, by the tasks that are known and should keep running. Tasks that are not known could only
-/// fill the nodes further, so a refusal is certain.
+/// The resources and ports that the known tasks occupy on each node. Unknown tasks could only add to the load, so a
+/// predicted refusal is certain.
 #[derive(Debug, Default)]
 pub struct NodeLoads<'a>(BTreeMap<&'a NodeId, NodeLoad<'a>>);
 
 impl<'a> NodeLoads<'a> {
-    /// Adds up the tasks of all services that are to stay.
+    /// Adds up the load of all tasks that should keep running. Tasks that are stopping do not count.
     pub fn new(services: impl Iterator<Item = (&'a Service, &'a [Task])>) -> Self {
         Self::of(services, false)
     }
 
-    /// Adds up the tasks of all services as the scheduler does at this moment: a task that is stopping holds its
-    /// resources and ports until it has ended.
+    /// Adds up the load as the scheduler sees it at this moment: a stopping task holds its resources and ports until it
+    /// has ended.
     pub(crate) fn with_stopping(services: impl Iterator<Item = (&'a Service, &'a [Task])>) -> Self {
         Self::of(services, true)
     }
@@ -171,7 +171,7 @@ impl<'a> NodeLoads<'a> {
         Self(loads)
     }
 
-    /// Adds a new task of a service to a node, to judge further tasks beside it.
+    /// Adds a hypothetical task of a service to a node, so that later checks take that task into account.
     pub(crate) fn add(&mut self, node: &'a Node, service: &'a Service) {
         let load = self.0.entry(&node.id).or_default();
         load.reserved.add(&service.needs.reserved);
@@ -183,14 +183,14 @@ impl<'a> NodeLoads<'a> {
         }
     }
 
-    /// Returns the number of tasks of a service on a node.
+    /// Counts a service's tasks on a node, without tasks that are stopping.
     pub(crate) fn tasks(&self, node: &Node, service: &Service) -> u64 {
         let own = self.0.get(&node.id).and_then(|load| load.services.get(&service.id));
         own.map_or(0, |own| own.tasks)
     }
 
-    /// Returns the first reason of the scheduler to refuse a node for a task of a service whose editable fields are
-    /// `places`; `None` if the task fits.
+    /// Returns the scheduler's first reason to refuse a node for a task of `service` with these `editable_fields`;
+    /// `None` if the task fits.
     pub fn refusal(
         &self,
         node: &Node,
@@ -201,8 +201,8 @@ impl<'a> NodeLoads<'a> {
         self.refusals(node, service, editable_fields, own).next()
     }
 
-    /// Iterates over all reasons to refuse a node for a task, in the order of the scheduler's filters. The engine counts
-    /// a node by the first.
+    /// Iterates over all reasons to refuse a node for a task, in the order of the scheduler's filters. Docker's own
+    /// error counts each node under its first reason only.
     pub(crate) fn refusals(
         &self,
         node: &Node,
@@ -230,7 +230,7 @@ impl<'a> NodeLoads<'a> {
             .chain(is_full.then_some(Refusal::MaxPerNode(needs.max_per_node)))
     }
 
-    /// Returns how many tasks of a service fit on a node without its present ones.
+    /// Returns how many tasks of a service would fit on a node if the service's existing tasks were gone.
     pub(crate) fn room(&self, node: &Node, service: &Service, editable_fields: &EditableFields) -> u64 {
         if self.refusal(node, service, editable_fields, OwnTasks::Leave).is_some() {
             return 0;
@@ -241,7 +241,7 @@ impl<'a> NodeLoads<'a> {
         by_resources.min(by_ports).min(by_maximum)
     }
 
-    /// Returns how many further tasks the resources of a node allow, and what the first one lacks.
+    /// Returns how many more tasks of a service fit into a node's resources. If none fits, also lists the shortages.
     fn resources_for(&self, node: &Node, service: &Service, own: OwnTasks) -> (u64, Vec<Shortage>) {
         let Some(offered) = &node.offer.resources else { return (u64::MAX, Vec::new()) };
         let load = self.0.get(&node.id);
@@ -266,7 +266,7 @@ impl<'a> NodeLoads<'a> {
         Some(free)
     }
 
-    /// Iterates over the services with tasks on a node, by id, with what these reserve there.
+    /// Iterates over the services that have tasks on a node, each with the resources that its tasks reserve there.
     pub(crate) fn reserved_by(&self, node: &Node) -> impl Iterator<Item = (&'a ServiceId, &Resources)> {
         let services = self.0.get(&node.id).into_iter().flat_map(|load| &load.services);
         services.map(|(service, load)| (*service, &load.reserved))
@@ -277,13 +277,13 @@ impl<'a> NodeLoads<'a> {
         self.0.get(&node.id).and_then(|load| load.ports.get(port)).into_iter().flatten().copied()
     }
 
-    /// Returns the number of a service's tasks on a node that count towards its maximum.
+    /// Returns how many of a service's tasks on a node count towards its maximum per node.
     pub(crate) fn present(&self, node: &Node, service: &Service, own: OwnTasks) -> u64 {
         if own == OwnTasks::Stay { self.tasks(node, service) } else { 0 }
     }
 }
 
-/// Returns whether an engine lacks a plugin. An engine that lists no plugin of its type is not judged.
+/// True if a node's engine lacks a plugin. An engine that lists no plugin of that type gets the benefit of the doubt.
 fn lacks(node: &Node, (kind, name): &EnginePlugin) -> bool {
     let Some(plugins) = &node.offer.plugins else { return false };
     let mut of_kind = plugins.iter().filter(|(own, _)| own == kind).peekable();
@@ -291,30 +291,30 @@ fn lacks(node: &Node, (kind, name): &EnginePlugin) -> bool {
     of_kind.peek().is_some() && !of_kind.any(|(_, own)| own == name || *own == latest)
 }
 
-// The competition for room: whether a task still finds a place after others were placed in the worst way for it.
+// Competition for room: does a task still fit after the other tasks were placed in the worst possible way?
 
-/// Something that other tasks can use up on each node, until a task no longer fits.
+/// A resource, port or per-node limit that other tasks can use up until a task no longer fits on a node.
 struct Scarcity {
-    /// The amount that the other tasks take together.
+    /// The total amount that the competing tasks take.
     demand: u128,
-    /// The least amount that keeps the task off each node.
+    /// For each node, the smallest amount that other tasks have to take to keep the task off that node.
     blocks: Vec<u128>,
 }
 
-/// The step of the shares of a demand.
+/// The fixed-point value of 1, used for fractions of a demand.
 const WHOLE: u128 = 1_000_000_000;
 
 impl NodeLoads<'_> {
-    /// Returns whether a further task of a service finds a place, wherever the scheduler puts the others before.
+    /// True if one more task of `service` is sure to fit, wherever the scheduler places the other tasks first.
     ///
-    /// `nodes` are those that accept it now, and `others` has the service of each other task. `false` only says that
-    /// there may be a way to keep it out.
+    /// `nodes` are the nodes that currently accept the task, and `others` has the service of each other task. `false`
+    /// only means that some placement might keep the task out.
     pub(crate) fn always_fits(&self, service: &Service, others: &[&Service], nodes: &[&Node]) -> bool {
         let scarce = self.scarcities(service, others, nodes);
         if let [only] = scarce.as_slice() {
             return only.blocks.iter().fold(0, |sum: u128, block| sum.saturating_add(*block)) > only.demand;
         }
-        // Each node is kept closed by the cheapest scarcity, and each demand can be spent once.
+        // Assume that each node is blocked by its cheapest scarcity. Each demand can be spent only once.
         let cheapest = |at: usize| {
             let shares = scarce.iter().map(|resource| resource.blocks[at].saturating_mul(WHOLE) / resource.demand);
             shares.min().unwrap_or(u128::MAX)
@@ -323,7 +323,8 @@ impl NodeLoads<'_> {
         scarce.is_empty() || spent > WHOLE * scarce.len() as u128
     }
 
-    /// Lists what the other tasks take that this one needs too: resources, host ports, places of its service.
+    /// Lists what the other tasks compete for with a task of `service`: resources, host ports, and the service's
+    /// maximum per node.
     fn scarcities(&self, service: &Service, others: &[&Service], nodes: &[&Node]) -> Vec<Scarcity> {
         let needs = &service.needs;
         let none = NodeLoad::default();
@@ -357,7 +358,7 @@ impl NodeLoads<'_> {
     }
 }
 
-/// Lists refusals with the nodes that they concern: `node-1, node-2 (port 80/tcp in use)`.
+/// Groups the refused nodes by reason, such as `node-1, node-2 (port 80/tcp in use)`.
 pub(crate) fn listed(refusals: &[(&Node, Refusal)]) -> String {
     const MOST: usize = 3;
     let by_reason = grouped(refusals.iter().map(|(node, refusal)| (refusal.to_string(), node.hostname.as_str())));
@@ -458,7 +459,7 @@ mod tests {
         let mut spread = sample::service("db", "r/db:1");
         spread.needs.max_per_node = 1;
         assert_eq!(loads.refusal(&node("a"), &spread, editable_fields, OwnTasks::Stay), Some(Refusal::MaxPerNode(1)));
-        // A task that is stopping frees its place too, and one that waits for room has none yet.
+        // A stopping task frees its place too, and a pending task has no place yet.
         let stopping = Task { desired: TaskState::Shutdown, ..task.clone() };
         for task in [stopping, Task { state: TaskState::Pending, ..task }] {
             let tasks = [task];
@@ -550,7 +551,7 @@ mod tests {
     }
 
     proptest! {
-        /// What always fits does, in whatever way the others are placed before.
+        /// If `always_fits` is true, the task fits however the other tasks are placed first.
         #[test]
         fn no_way_keeps_out_what_always_fits(
             memories in prop::collection::vec(1_u64..9, 1..4),

@@ -11,16 +11,16 @@ use crate::reference::product::{Product, is_tool};
 use crate::swarm::container_paths::{DirectorySetting, HashedPath, MountKind, MountPoint, is_beside_data};
 use crate::swarm::{Database, Service, ServiceMode};
 
-/// The reason why the data of a service ends with its task.
+/// Why a service loses its data when a task ends.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum DataLoss {
     /// A database has no mount that could hold its data.
     NoMount,
     /// No persistent mount covers this directory.
     Uncovered(String),
-    /// No persistent mount covers the directory in this variable or option.
+    /// No persistent mount covers the directory that this environment variable or option sets.
     UncoveredSetting(&'static str),
-    /// The image declares a volume below the mount, and the data is in that volume.
+    /// The image declares a volume below the mount, so the data goes into an anonymous volume instead of the mount.
     Hidden { volume: String, mount: String },
 }
 
@@ -43,7 +43,8 @@ enum Coverage {
 }
 
 impl FileSystem<'_> {
-    /// The innermost mount or volume around a directory gets its files.
+    /// Determines whether the files in a directory persist. They go to the innermost mount or volume that contains the
+    /// directory.
     fn coverage(&self, directory: &HashedPath) -> Coverage {
         let mounts = self.mounts.iter().filter_map(|mount| Some((directory.levels_below(&mount.target)?, mount)));
         let volumes = self.volumes.iter().filter_map(|volume| Some((directory.levels_below(volume)?, *volume)));
@@ -57,7 +58,8 @@ impl FileSystem<'_> {
         }
     }
 
-    /// Judges a program that uses one of these directories, the most likely first. Without any, nothing is known to be lost.
+    /// Returns why a program loses its data, given its possible data directories, the most likely first. Returns `None`
+    /// if any of them persists, or if the list is empty.
     fn loss(&self, directories: &[&str]) -> Option<DataLoss> {
         let mut hidden = None;
         for directory in directories {
@@ -75,7 +77,8 @@ fn data_volumes(config: Option<&ImageConfig>) -> impl Iterator<Item = &str> {
     config.into_iter().flat_map(|config| &config.volumes).map(String::as_str).filter(|path| !is_beside_data(path))
 }
 
-/// Judges a database server. `config` is `None` if its image could not be looked up.
+/// Returns why a database server loses its data when a task ends, if it does. `config` is `None` if the image could not
+/// be looked up.
 pub(super) fn of_database(service: &Service, database: Database<'_>, config: Option<&ImageConfig>) -> Option<DataLoss> {
     let product = database.product();
     let image = ImageRef::parse(service.image()).ok();
@@ -97,19 +100,20 @@ pub(super) fn of_database(service: &Service, database: Database<'_>, config: Opt
         Some(DirectorySetting { name, directory: Some(directory) }) => match files.coverage(directory) {
             Coverage::Persistent => return None,
             Coverage::Hidden(loss) => Some(loss),
-            // The value of a service's variable is not kept, but that of an image's is public.
+            // The value of a service's environment variable is not kept, but an image's value is public and can be
+            // shown.
             Coverage::Uncovered => match config.and_then(|config| config.data_directories.get(*name)) {
                 Some(path) if HashedPath::of(path) == *directory => Some(DataLoss::Uncovered(path.clone())),
                 _ => Some(DataLoss::UncoveredSetting(name)),
             },
         },
-        // The directory may be anywhere, so any mount for data has to do.
+        // The directory may be anywhere, so any data mount is accepted.
         Some(_) => None,
         None if starts_patroni => None,
         None => {
             let mut directories: Vec<&str> = layout.directories.iter().map(String::as_str).collect();
             if !directories.iter().any(|directory| files.volumes.iter().any(|path| is_in(directory, path))) {
-                // The image was built with a directory of its own.
+                // The image was built with its own data directory.
                 directories.splice(0..0, data_volumes(config));
             }
             files.loss(&directories)
@@ -122,7 +126,8 @@ fn is_in(path: &str, folder: &str) -> bool {
     Path::new(path).starts_with(folder)
 }
 
-/// Patroni has no default directory. Its configuration file names one.
+/// True if the service or its image starts Patroni. Patroni has no default data directory, because its configuration
+/// file names the directory.
 fn starts_patroni(service: &Service, image: Option<&ImageRef>, config: Option<&ImageConfig>) -> bool {
     let command = config.into_iter().flat_map(|config| config.entrypoint.iter().chain(&config.cmd));
     let mut names = command.chain(image.map(|image| &image.path));
@@ -135,13 +140,15 @@ fn image_settings(service: &Service, config: &ImageConfig) -> Vec<DirectorySetti
     DirectorySetting::find_all(variables.iter().map(String::as_str), command.map(String::as_str))
 }
 
-/// Returns the setting that the product obeys. Of a repeated setting, the last one counts.
+/// Returns the data directory setting that the product obeys. If a setting is repeated, the last occurrence counts.
 fn in_force<'a>(product: &Product, settings: &'a [DirectorySetting]) -> Option<&'a DirectorySetting> {
     product.directory_settings.iter().find_map(|name| settings.iter().rfind(|setting| setting.name == *name))
 }
 
-/// Returns whether the declared volumes can matter for a program that is not a known database. Several tasks without any mount for
-/// data are stateless by design. So is a program whose spec points it to a mount: its image's default no longer applies.
+/// True if the image's declared volumes can matter for a program that is not a known database.
+///
+/// They do not matter for several tasks without a data mount, which are stateless by design. Nor do they matter if the
+/// spec points the program to a mount, because the image's default then no longer applies.
 pub(super) fn may_rely_on_volumes(service: &Service) -> bool {
     match data_mounts(service).next() {
         None => matches!(service.mode, ServiceMode::Replicated(0 | 1)),
@@ -149,10 +156,10 @@ pub(super) fn may_rely_on_volumes(service: &Service) -> bool {
     }
 }
 
-/// Judges a program that is not a known database, by the volumes that its image declares.
+/// Returns why a program that is not a known database loses its data, judging by the volumes that its image declares.
 ///
-/// A mount for data that misses all of those volumes is taken for a mistake. Without any such mount, only a volume whose name
-/// suggests data counts, such as `/data`, `/var/lib/rabbitmq`, or `/prometheus` in the image of that name.
+/// A data mount that misses all of those volumes counts as a mistake. Without any data mount, a volume counts only if
+/// its name suggests data, such as `/data`, `/var/lib/rabbitmq`, or `/prometheus` in the image of that name.
 pub(super) fn of_other_program(service: &Service, config: &ImageConfig) -> Option<DataLoss> {
     let mounts = &service.names.mount_points;
     // A backup tool inherits the volume of the database image that it is built on.

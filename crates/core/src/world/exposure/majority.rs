@@ -1,15 +1,15 @@
-//! Clusters that work only while most of their members run.
+//! Counts the voters in clusters that work only while a majority of their members is running, such as etcd.
 
 use crate::swarm::members::cluster_members;
 use crate::swarm::{Clustering, Database, GroupKey, GroupKind, Service};
 use crate::world::World;
 
-/// What a service votes in.
+/// The kind of majority-based cluster in which a service votes.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Ballot {
     Etcd,
     Sentinel,
-    /// The MongoDB replica set of this name.
+    /// The MongoDB replica set with this name.
     ReplicaSet(String),
 }
 
@@ -26,11 +26,11 @@ impl Ballot {
     }
 }
 
-/// The services that vote together: one cluster among those of a stack, or among those without any.
+/// The services that form one majority-based cluster. They are either all in the same stack, or all outside any stack.
 pub(crate) struct Voters<'a> {
     pub ballot: Ballot,
     pub services: Vec<&'a Service>,
-    /// A service at 0 replicas is still a member to the others.
+    /// The number of voting members. A service at 0 replicas counts as one, because the other members still expect it.
     pub members: u64,
     pub running: u64,
 }

@@ -1,5 +1,14 @@
-//! The one answer to "what does it cost to stop or start a task of this service?": data that ends with the task, data that stays on
-//! its node, a majority, a primary. Plans, `check` and advice word it; none of them decides it again.
+//! The *exposure* of a service: what is at risk when one of its tasks stops or starts.
+//!
+//! Four things can be at risk: data that is lost with the task, data that stays behind on the task's node, the majority
+//! of a cluster, and a primary. Only this module decides on those risks. Plans, `pinnace check` and hints put the
+//! result into words, and never decide it again.
+//!
+//! The planner turns the steps of every command into one list of interruptions (`planner/interruptions.rs`). From that
+//! list and the exposure of each service, it derives the warnings and the gates for clusters.
+//!
+//! Start at [`Exposure`]. `data_directory` decides whether a mount protects the data, and `majority` counts the voters
+//! of a cluster.
 
 mod data_directory;
 mod majority;
@@ -19,20 +28,20 @@ use crate::swarm::{
 use crate::timeline::limits::SETTLED;
 use crate::timeline::{Run, RunState};
 
-/// Variables of images that make a Redis a part of a cluster.
+/// Environment variables with which images make a Redis or Valkey part of a cluster.
 const REPLICATION_VARIABLES: [&str; 4] =
     ["REDIS_REPLICATION_MODE", "REDIS_NODES", "VALKEY_REPLICATION_MODE", "VALKEY_NODES"];
 
-/// Between two nodes, by their host names.
+/// A task's move from one node to another, by host name.
 pub(crate) struct Move<'a> {
     pub from: &'a str,
     pub to: &'a str,
 }
 
-/// A service that may keep data.
+/// The kind of program in a service that may keep data.
 enum DataKeeper<'a> {
     Database(Database<'a>),
-    /// Only the volumes that its image declares can show that.
+    /// A program that is not a known database. Only the volumes that its image declares can show whether it keeps data.
     OtherProgram,
 }
 
@@ -47,14 +56,16 @@ impl<'a> Exposure<'a> {
         Self { world, service }
     }
 
-    /// Returns whether a task runs, or may. One that keeps crashing has nothing to lose.
+    /// True if the service has a running task, or its health is unknown. A single task in a crash loop does not count,
+    /// because it has nothing to lose.
     pub(crate) fn runs(self) -> bool {
         self.world
             .health(&self.service.id)
             .is_none_or(|health| health.running > 0 && !(health.desired == 1 && health.state.is_loop()))
     }
 
-    /// Returns why its data ends with its task, if it does. `image` is `None` if its image could not be looked up.
+    /// Returns why the service loses its data when a task ends; `None` if no loss is known. Pass `None` for `image` if
+    /// the image could not be looked up.
     pub(crate) fn data_loss(self, image: Option<&ImageConfig>) -> Option<DataLoss> {
         match self.data_keeper()? {
             DataKeeper::Database(database) => data_directory::of_database(self.service, database, image),
@@ -62,7 +73,7 @@ impl<'a> Exposure<'a> {
         }
     }
 
-    /// Returns whether [`Self::data_loss`] may depend on its image.
+    /// True if [`Self::data_loss`] may depend on the image's configuration, so that the image is worth looking up.
     pub(crate) fn is_data_loss_up_to_image(self) -> bool {
         match self.data_keeper() {
             Some(DataKeeper::Database(_)) => data_directory::data_mounts(self.service).next().is_some(),
@@ -71,7 +82,8 @@ impl<'a> Exposure<'a> {
         }
     }
 
-    /// Returns `None` for a service that has no data to lose. pgEdge's control plane gives each instance a mount.
+    /// Classifies the program that keeps the service's data; `None` if the service has no data to lose. That includes
+    /// pgEdge instances, to which the control plane always gives a mount.
     fn data_keeper(self) -> Option<DataKeeper<'a>> {
         let service = self.service;
         if service.mode.is_job() || service.is_disposable() {
@@ -84,7 +96,7 @@ impl<'a> Exposure<'a> {
         (database.serves_data() && !database.is_certain() && !is_cache).then_some(DataKeeper::Database(database))
     }
 
-    /// Returns the other services of its group that may be members of its database, or of its db node.
+    /// Returns the other services in the group that may be members of the same database cluster or db node.
     pub(crate) fn peers(self) -> impl Iterator<Item = &'a Service> {
         let Some(own) = Database::server(self.service) else { return Vec::new().into_iter() };
         let is_peer = move |other: &&Service| {
@@ -95,8 +107,8 @@ impl<'a> Exposure<'a> {
         cluster_members(self.service, self.world.members(&GroupKey::of(self.service)).filter(is_peer)).into_iter()
     }
 
-    /// A stack may have several caches that know nothing of each other. A config may hide their replication, and so may names
-    /// that differ only by a number.
+    /// True if the service is a cache that replicates with no other service. A stack may have several independent
+    /// caches. A config, or names that differ only by a number, count as signs of replication.
     fn is_lone_cache(self, database: Database<'_>) -> bool {
         let is_clustered = |service: &Service| {
             service.names.command.clustering.is_some()
@@ -112,7 +124,7 @@ impl<'a> Exposure<'a> {
         database.may_be_cache() && !is_clustered(self.service) && !self.peers().any(is_tied)
     }
 
-    /// Returns the binds and local volumes that a task leaves behind on its node.
+    /// Returns the bind mounts and local volumes whose data stays behind when a task moves to another node.
     pub(crate) fn local_data(self) -> &'a [String] {
         if self.service.is_disposable() || self.service.has_shared_data() {
             &[]
@@ -121,20 +133,24 @@ impl<'a> Exposure<'a> {
         }
     }
 
-    /// Returns whether it is only a guess that a new task misses its data: it keeps no database, and either runs on several `hosts`
-    /// already, or writes only to what may be a mount of a file server.
+    /// True if the nodes may share the service's data, so that it is only a guess that a moved task misses the data.
+    ///
+    /// This applies to a service that is not a database, and that either runs on several `hosts` already or writes only
+    /// to mounts that may be on a file server.
     pub(crate) fn may_share_data(self, hosts: usize) -> bool {
         Database::server(self.service).is_none() && (hosts > 1 || !self.service.needs.has_stack_volume)
     }
 
-    /// Returns the host names of the nodes on which its tasks run, or were last. The engine forgets them when it is scaled to 0.
+    /// Returns the host names of the nodes on which the service's tasks run, or last ran. Docker forgets them when the
+    /// service is scaled to 0.
     pub(crate) fn hosts(self) -> BTreeSet<&'a str> {
         let slots = tasks_by_slot(self.service, self.world.tasks(&self.service.id));
         let nodes = slots.into_iter().filter_map(|tasks| tasks.into_iter().find_map(|task| task.node.as_ref()));
         nodes.filter_map(|id| Some(self.world.nodes.get(id)?.hostname.as_str())).collect()
     }
 
-    /// Returns the move of a task away from the node on which the oldest known one wrote to its local data.
+    /// Detects that a task has moved away from its local data, which is on the node where the slot's oldest known task
+    /// wrote it.
     pub(crate) fn move_from_data(self) -> Option<Move<'a>> {
         if self.local_data().is_empty() || !matches!(self.service.mode, ServiceMode::Replicated(_)) {
             return None;
@@ -153,7 +169,8 @@ impl<'a> Exposure<'a> {
         })
     }
 
-    /// Returns the host names of the nodes that the scheduler may choose for a new task. A global task has no choice.
+    /// Returns the host names of the nodes that the scheduler may choose for a new task. Empty unless the service is
+    /// replicated, because a global task has no choice.
     pub(crate) fn choices(self) -> BTreeSet<&'a str> {
         if !matches!(self.service.mode, ServiceMode::Replicated(_)) {
             return BTreeSet::new();
@@ -162,12 +179,13 @@ impl<'a> Exposure<'a> {
         self.world.candidates(self.service).into_iter().filter(takes_it).map(|node| node.hostname.as_str()).collect()
     }
 
-    /// Returns whether more than one node could have had its tasks, whatever their states are now.
+    /// True if more than one node satisfies the service's constraints, whatever the current state of those nodes.
     pub(crate) fn may_roam(self) -> bool {
         self.world.candidates(self.service).len() > 1
     }
 
-    /// Returns the replicas of a primary, by their labels; none of any other service. Patroni's roles are read at each step instead.
+    /// Returns the replicas of a service that is labelled as a primary; empty for any other service. Patroni's roles
+    /// are read at each step instead.
     pub(crate) fn followers(self) -> Vec<&'a Service> {
         let is_primary = |service: &Service| MemberRole::of(service) == MemberRole::Primary;
         if !is_primary(self.service) {
@@ -176,7 +194,8 @@ impl<'a> Exposure<'a> {
         self.peers().filter(|peer| !is_primary(peer)).collect()
     }
 
-    /// Returns whether its tasks can be moved unasked: nothing is at stake, and nothing is mounted that might be.
+    /// True if the service's tasks can be moved without asking: it is not a database, does not vote in a cluster, and
+    /// has no mount that could hold data.
     pub(crate) fn is_free_to_move(self) -> bool {
         let service = self.service;
         service.storage.is_empty()

@@ -1,5 +1,9 @@
-//! What reading a spec loses, and where it comes from instead: `memory` is rounded, and the services have it exactly. Only the
-//! operator's file has the key of an Azure repository, and the secrets of services, which 0.11 and later keep by themselves.
+//! Restores the values that the control plane omits or rounds when it returns a spec, so that the spec can be sent
+//! back.
+//!
+//! `memory` is rounded, but the database's services have the exact limit. Only the operator's spec file has the key of
+//! an Azure repository and the secrets of supporting services. Control planes from 0.11 on preserve those secrets by
+//! themselves.
 
 use serde_json::Value;
 
@@ -7,12 +11,12 @@ use super::spec::{DatabaseSpec, each, put};
 use super::{entries, text};
 use crate::swarm::{SERVICE_ID, Service, is_postgres, member_of};
 
-/// Keys of a service's `config` that only its creation takes.
+/// Keys in a supporting service's `config` that the control plane accepts only when it creates the service.
 const INITIAL: [&str; 2] = ["init_token", "init_users"];
 const AZURE_KEY: &str = "azure_key";
 
 impl DatabaseSpec {
-    /// Returns whether reading has rounded a `memory`.
+    /// True if the spec has a `memory` value that the control plane may have rounded.
     pub fn is_rounded(&self) -> bool {
         self.parts().any(|part| rounded_memory(part).is_some())
     }
@@ -21,7 +25,7 @@ impl DatabaseSpec {
         entries(&self.spec["nodes"]).iter().chain(entries(&self.spec["services"])).chain([&self.spec])
     }
 
-    /// Gives each `memory` the exact limit of the services that have it.
+    /// Replaces each rounded `memory` with the exact limit of the corresponding swarm services, if they all agree.
     #[must_use]
     pub fn with_limits(mut self, services: &[Service]) -> Self {
         let mut heirs = Vec::new();
@@ -38,7 +42,7 @@ impl DatabaseSpec {
         self
     }
 
-    /// Lists what posting the spec as it was read may lose.
+    /// Lists the values that may be lost if the spec is sent back as it was read.
     pub fn losses(&self, keeps_secrets: bool) -> Vec<String> {
         let services = entries(&self.spec["services"]).iter().filter(|_| !keeps_secrets);
         let secrets = services.map(|service| format!("the secrets of service {}", text(&service["service_id"])));
@@ -47,10 +51,11 @@ impl DatabaseSpec {
         secrets.chain(key).chain(self.is_rounded().then(|| "the exact `memory`".to_owned())).collect()
     }
 
-    /// Takes what reading loses from the operator's complete spec, alone or in a request.
+    /// Restores omitted and rounded values from the operator's `file`, which holds a complete spec or a request that
+    /// contains one.
     ///
     /// # Errors
-    /// If the file lacks a part of the spec, or describes another state of it.
+    /// Fails if the file lacks a part of the spec, or disagrees with the current spec.
     pub fn complete(&mut self, file: &Value, keeps_secrets: bool) -> Result<SpecCompletion, String> {
         if file.get("state").is_some() || file.get("database").is_some() {
             return Err("the file is a control plane response, which lacks the secrets too".to_owned());
@@ -80,21 +85,21 @@ impl DatabaseSpec {
     }
 }
 
-/// What the operator's file added to a spec that was read.
+/// What the operator's spec file added to a spec that was read from the control plane.
 #[derive(Clone, Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 pub struct SpecCompletion {
-    /// Names only, never values.
+    /// The names of the values that were taken from the spec file, never the values themselves.
     pub(crate) taken: Vec<String>,
-    /// Set if it has no secret for one of the services.
+    /// True if the spec file has no secret for one of the supporting services.
     pub(crate) lacks_secrets: bool,
 }
 
-/// Returns the `memory` of a part, unless it is a number of bytes.
+/// Returns the `memory` of a database, db node or service, unless that value is an exact number of bytes.
 fn rounded_memory(part: &Value) -> Option<&str> {
     part["memory"].as_str().filter(|memory| memory.parse::<u64>().is_err())
 }
 
-/// Returns whether a size may have been rounded to this text, which has two or three digits.
+/// True if the size `exact` may have been rounded to the text `read`, which has two or three significant digits.
 fn is_about(read: &str, exact: Option<u64>) -> bool {
     bytes(read).zip(exact).is_some_and(|(read, exact)| read.abs_diff(exact) <= read / 16)
 }
@@ -108,7 +113,7 @@ fn take_limit<'a>(part: &mut Value, mut services: impl Iterator<Item = &'a Servi
     }
 }
 
-/// Iterates over the repositories for backups and for a restore, each with its place in the part.
+/// Iterates over the backup and restore repositories in a part of the spec, each with its JSON pointer.
 fn repositories(part: &Value) -> impl Iterator<Item = (String, &Value)> {
     let backups = (0..entries(&part["backup_config"]["repositories"]).len())
         .map(|at| format!("/backup_config/repositories/{at}"));
@@ -152,7 +157,7 @@ fn take_memory(part: &mut Value, given: &Value, name: &str) -> Result<Option<Str
     Ok(Some(format!("`memory` of {name}")))
 }
 
-/// Reads a size; the control plane also takes `500M` and `2Gi`.
+/// Parses a size into bytes. The control plane also accepts forms such as `500M` and `2Gi`.
 fn bytes(text: &str) -> Option<u64> {
     crate::text::size::read(text).or_else(|| crate::text::size::read(&format!("{text}B")))
 }
@@ -174,7 +179,8 @@ fn take_config(service: &mut Value, given: &Value, name: &str) -> Result<Vec<Str
     Ok(added)
 }
 
-/// Checks that `given` has all that was `read`, and lists the keys that it adds. `Err` holds the key that differs.
+/// Checks that `given` contains everything in `read`, and collects its additional keys in `added`. `Err` holds the key
+/// that differs.
 fn compare(read: &Value, given: &Value, added: &mut Vec<String>) -> Result<(), String> {
     match (read, given) {
         (Value::Object(_) | Value::Null, Value::Object(_) | Value::Null) => {

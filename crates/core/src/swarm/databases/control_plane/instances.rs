@@ -1,5 +1,6 @@
-//! The instances of a database as its control plane sees them, and the replication between its db nodes. The control plane itself
-//! checks neither: its task completes while every subscription is down.
+//! The instances of a database as its control plane sees them, and the replication between its db nodes.
+//!
+//! The control plane checks neither during an update: its task completes even if every subscription is down.
 
 use std::collections::BTreeSet;
 
@@ -10,24 +11,25 @@ use super::{ManagedDatabase, entries, text};
 use crate::swarm::ServiceId;
 use crate::text::{clean, join_names};
 
-/// The most subscriptions that a sentence names.
+/// The maximum number of subscriptions or db nodes that a message lists.
 const NAMED: usize = 4;
 
-/// A PostgreSQL server of a database.
+/// One PostgreSQL server of a pgEdge database.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Instance {
     pub id: String,
     pub db_node: String,
     pub state: String,
-    /// `primary` or `replica` within its db node; empty if the control plane does not know.
+    /// `primary` or `replica` within the instance's db node; empty if the control plane does not know.
     pub role: String,
     pub version: String,
     pub error: Option<String>,
-    /// The db nodes whose writes it is to get, each with the status of that subscription. Only a primary has any.
+    /// The db nodes that this instance subscribes to, each with the subscription's status. Only a primary has
+    /// subscriptions.
     providers: Vec<(String, String)>,
 }
 
-/// The way of the writes from one db node to another.
+/// A Spock subscription, which replicates the writes of one db node to another.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, derive_more::Display)]
 #[display("from {from} to {to}")]
 pub struct Subscription {
@@ -35,28 +37,27 @@ pub struct Subscription {
     pub to: String,
 }
 
-/// What has to hold again after the restart of an instance, before the next one stops.
+/// The replication that has to work again after an instance restarts, before the next instance stops.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ReplicationRule {
     pub database: String,
-    /// The control plane's service in the swarm, for the case that no address is configured.
+    /// The control plane's service in the swarm, used if no address is configured.
     pub service: Option<ServiceId>,
-    /// The id of the instance, unless the control plane knew nothing of it.
+    /// The id of the restarted instance; `None` if the control plane did not know the instance.
     pub instance: Option<String>,
-    /// Those that replicated when the plan was made.
+    /// The subscriptions that were replicating when the plan was made.
     pub subscriptions: BTreeSet<Subscription>,
 }
 
-/// Why an instance needs attention.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum InstanceTrouble {
     Error(String),
     NoPrimary,
-    /// Its writes do not reach these db nodes. The fault may be at either end.
+    /// The instance's writes do not reach these db nodes. The fault may be at either end.
     NotReplicated(Vec<String>),
 }
 
-/// Keeps what failed and the reason, without the chain of calls between them.
+/// Shortens an error to its first and last clause, dropping the chain of calls between them.
 fn brief(error: &str) -> String {
     let mut clauses = error.split(": ").map(str::trim).filter(|clause| !clause.starts_with('"'));
     let first = clauses.next().unwrap_or_default();
@@ -64,7 +65,8 @@ fn brief(error: &str) -> String {
 }
 
 impl Instance {
-    /// Forgets the last report of an instance whose host is silent. The control plane only does so for one that was available.
+    /// Resets the state of an instance whose host is unreachable to `unknown`. The control plane does that only for an
+    /// instance that was available.
     pub(super) fn silenced(self) -> Self {
         Self { state: "unknown".to_owned(), role: String::new(), error: None, providers: Vec::new(), ..self }
     }
@@ -82,7 +84,8 @@ impl Instance {
         }
     }
 
-    /// Returns whether the control plane hears from it. It does not while its own server on that host is down.
+    /// True if the control plane knows the instance's state. The state is unknown while the control plane's server on
+    /// that host is down.
     pub(crate) fn is_known(&self) -> bool {
         self.state != "unknown"
     }
@@ -91,7 +94,8 @@ impl Instance {
         self.is_known() && self.error.is_none() && self.role == "primary"
     }
 
-    /// Describes role, state and version: `primary, available, 17.9`. Beside an error, they are guesses.
+    /// Describes the role, state and version, such as `primary, available, 17.9`. If the instance has an error, returns
+    /// only the error, because the other values are then guesses.
     pub(crate) fn describe(&self) -> String {
         let words = [&self.role, &self.state, &self.version].map(String::as_str);
         let known: Vec<_> = words.into_iter().filter(|word| !["", "unknown"].contains(word)).collect();
@@ -114,7 +118,7 @@ impl InstanceTrouble {
     }
 }
 
-/// Says that these subscriptions are down.
+/// Returns a message that lists these subscriptions as down; `None` if there are none.
 fn describe_down<'a>(subscriptions: impl IntoIterator<Item = &'a Subscription>) -> Option<String> {
     let ways: Vec<String> = subscriptions.into_iter().map(Subscription::to_string).collect();
     (!ways.is_empty()).then(|| format!("replication {} is down", join_names(&ways, NAMED)))
@@ -129,12 +133,13 @@ impl ManagedDatabase {
         self.instances_of(db_node).any(Instance::takes_writes)
     }
 
-    /// True if the control plane may not hear from the primary of a db node. The others still report their subscriptions to it.
+    /// True if the control plane may have lost contact with the primary of a db node. The other db nodes still report
+    /// their subscriptions to that primary.
     fn is_silent(&self, db_node: &str) -> bool {
         !self.takes_writes(db_node) && !self.instances_of(db_node).all(Instance::is_known)
     }
 
-    /// Names the db nodes whose own subscriptions nobody reports, if there are any.
+    /// Returns a message that lists the db nodes whose subscriptions cannot be checked; `None` if there are none.
     pub(crate) fn describe_unchecked(&self) -> Option<String> {
         let silent: Vec<&String> = self.order.iter().filter(|db_node| self.is_silent(db_node)).collect();
         let names = join_names(&silent, NAMED);
@@ -142,14 +147,14 @@ impl ManagedDatabase {
             .then(|| format!("replication to {names} is not checked: the control plane has lost contact with {names}"))
     }
 
-    /// Says how far the db nodes replicate, after a restart that has not made it worse.
+    /// Describes the replication between the db nodes, for use after a restart that has not made the replication worse.
     pub fn describe_replication(&self) -> String {
         let down = self.describe_down().map(|down| format!("{down}, as before"));
         let gaps: Vec<String> = down.into_iter().chain(self.describe_unchecked()).collect();
         if gaps.is_empty() { "Spock replication between the db nodes works".to_owned() } else { gaps.join("; ") }
     }
 
-    /// True if the writes of a db node do not reach another one.
+    /// True if the writes of `db_node` do not reach at least one other db node.
     pub(crate) fn is_down_from(&self, db_node: &str) -> bool {
         self.down().iter().any(|down| down.from == db_node)
     }
@@ -163,7 +168,8 @@ impl ManagedDatabase {
         found
     }
 
-    /// Returns the subscriptions that work. One still reads as replicating for a while after its provider has stopped.
+    /// Returns the subscriptions that work. A subscription whose provider has stopped is excluded, although it reports
+    /// `replicating` for a while longer.
     pub(crate) fn replicating(&self) -> BTreeSet<Subscription> {
         let mut all = self.subscriptions_with(&["replicating"]);
         all.retain(|subscription| self.takes_writes(&subscription.from) || self.is_silent(&subscription.from));
@@ -174,12 +180,13 @@ impl ManagedDatabase {
         self.subscriptions_with(&["down", "disabled"])
     }
 
-    /// Names the subscriptions that are down, if any are.
+    /// Returns a message that lists the subscriptions that are down or disabled; `None` if there are none.
     pub(crate) fn describe_down(&self) -> Option<String> {
         describe_down(&self.down())
     }
 
-    /// Returns why an instance needs attention. `is_starting` says whether a db node has just been restarted, and so needs a moment.
+    /// Returns why an instance needs attention, if it does. `is_starting` returns true for a db node that has just
+    /// restarted, and so gets time to recover.
     pub(crate) fn trouble(&self, instance: &Instance, is_starting: impl Fn(&str) -> bool) -> Option<InstanceTrouble> {
         let own = &instance.db_node;
         if is_starting(own) {
@@ -197,20 +204,21 @@ impl ManagedDatabase {
         if is_settled && !self.takes_writes(own) {
             return Some(InstanceTrouble::NoPrimary);
         }
-        // A subscription is also down while its provider is, which is the provider's trouble then.
+        // A subscription is also down while its provider is down, so it is reported on the provider.
         let down = self.down().into_iter().filter(|down| down.from == *own && !is_starting(&down.to));
         let to: Vec<String> = down.map(|down| down.to).collect();
         let may_be_primary = instance.takes_writes() || (self.is_silent(own) && !instance.is_known());
         (may_be_primary && !to.is_empty()).then_some(InstanceTrouble::NotReplicated(to))
     }
 
-    /// Says which of a rule's subscriptions do not replicate.
+    /// Returns a message that lists the rule's subscriptions that are not replicating; `None` if all of them are.
     pub fn lacking_subscriptions(&self, rule: &ReplicationRule) -> Option<String> {
         let replicating = self.replicating();
         describe_down(rule.subscriptions.difference(&replicating).filter(|lacking| !self.is_silent(&lacking.to)))
     }
 
-    /// Says what the instance of a rule lacks, or else its subscriptions.
+    /// Describes why a rule is not met: an error of its instance, or else subscriptions that are down. Returns `None`
+    /// if the rule is met.
     pub fn lack(&self, rule: &ReplicationRule) -> Option<String> {
         let own = self.instances.iter().find(|instance| Some(&instance.id) == rule.instance.as_ref());
         let error = own.and_then(|own| own.error.as_ref()).map(|error| format!("the control plane reports: {error}"));

@@ -9,7 +9,7 @@ use crate::reference::tag::Version;
 use crate::swarm::{SERVICE_ID, Service, is_postgres, member_of};
 use crate::text::sanitize::clean;
 
-/// Where a spec names images and versions.
+/// The images and versions in a pgEdge database's spec, for the database, its db nodes and its supporting services.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ImageLayout {
     /// The database's image; without one, the control plane's manifest decides.
@@ -21,19 +21,20 @@ pub struct ImageLayout {
     pub services: BTreeMap<String, Option<String>>,
 }
 
-/// The same for a db node.
+/// The image and version with which a db node overrides its database's values.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct NodeLayout {
-    /// Set if it has `orchestrator_opts`. They replace the database's entirely, also if they name no image.
+    /// True if the db node has its own `orchestrator_opts`. These replace the database's options entirely, even if they
+    /// name no image.
     pub has_options: bool,
-    /// Set if they differ from the database's in more than the image.
+    /// True if the db node's `orchestrator_opts` differ from the database's in more than the image.
     pub has_other_options: bool,
     pub image: Option<String>,
     pub postgres_version: Option<String>,
 }
 
 impl ImageLayout {
-    /// Returns the pin and the version that hold for a db node.
+    /// Returns the image pin and the PostgreSQL version that apply to a db node, whether inherited or its own.
     pub(crate) fn of_node(&self, name: &str) -> (Option<&str>, &str) {
         let node = self.nodes.get(name);
         let image = node.filter(|node| node.has_options).map_or(&self.image, |node| &node.image);
@@ -48,20 +49,22 @@ impl ImageLayout {
         self.services.get(service.label(SERVICE_ID)?)?.as_deref()
     }
 
-    /// Iterates over the images that it names, at any level.
+    /// Iterates over all images in the spec: those of db nodes, of supporting services and of the database.
     pub(super) fn images(&self) -> impl Iterator<Item = &str> {
         let of_nodes = self.nodes.values().map(|node| &node.image);
         of_nodes.chain(self.services.values()).chain([&self.image]).flatten().map(String::as_str)
     }
 
-    /// Returns whether both give each db node and service the same. The control plane itself moves versions between the levels.
+    /// True if both layouts give each db node and service the same image and version. Plain equality is too strict,
+    /// because the control plane moves versions between the database and its db nodes.
     pub fn means_as(&self, other: &Self) -> bool {
         (&self.image, &self.services) == (&other.image, &other.services)
             && self.nodes.keys().eq(other.nodes.keys())
             && self.nodes.keys().all(|name| self.of_node(name) == other.of_node(name))
     }
 
-    /// Gives one db node a pin and a version, in the fewest words. A version that is left out would keep its stored value.
+    /// Sets the image pin and the version of one db node, with as few overrides as possible. An existing version
+    /// override stays, because omitting it would keep its stored value.
     pub(crate) fn set_node(&mut self, name: &str, image: Option<&str>, version: &str) {
         let Some(node) = self.nodes.get_mut(name) else { return };
         node.has_options = node.has_other_options || image != self.image.as_deref();
@@ -71,7 +74,8 @@ impl ImageLayout {
         }
     }
 
-    /// Sets the database's pin, and its version if all db nodes share one. Each db node keeps what it has.
+    /// Sets the database's image pin, and also its version if all db nodes share one. The effective image and version
+    /// of each db node stay the same.
     pub(crate) fn set_database(&mut self, image: Option<String>) {
         let before = self.clone();
         let mut versions = before.nodes.keys().map(|name| before.of_node(name).1);
@@ -85,7 +89,8 @@ impl ImageLayout {
         }
     }
 
-    /// Takes its own version from each db node that has the database's, unless `stored` has one for it: that cannot be removed.
+    /// Removes each db node's version override that equals the database's version. An override that `stored` already
+    /// has stays, because the control plane cannot remove it.
     pub(crate) fn inherit_versions(&mut self, stored: &Self) {
         for (name, node) in &mut self.nodes {
             let is_stored = stored.nodes.get(name).is_some_and(|node| node.postgres_version.is_some());
@@ -93,13 +98,15 @@ impl ImageLayout {
         }
     }
 
-    /// Returns the version of a db node if that is older than the database's, and no pin of its own explains it.
+    /// Returns a db node's version override if it is older than the database's version, and the db node has no image
+    /// pin that explains it.
     pub fn holding_version(&self, name: &str) -> Option<&str> {
         let own = self.nodes.get(name).filter(|node| node.image.is_none())?.postgres_version.as_deref()?;
         (Version::parse(own)? < Version::parse(&self.postgres_version)?).then_some(own)
     }
 
-    /// Lists the db nodes that have a version of their own, if that or the database's is another than in an earlier layout.
+    /// Lists the db nodes with a version override, if that override or the database's version has changed since the
+    /// `earlier` layout.
     pub(crate) fn versions_since<'a>(&'a self, earlier: &Self) -> Vec<&'a String> {
         let is_upgraded = self.postgres_version != earlier.postgres_version;
         let is_news = |(name, node): &(&String, &NodeLayout)| {
@@ -109,7 +116,7 @@ impl ImageLayout {
         self.nodes.iter().filter(is_news).map(|(name, _)| name).collect()
     }
 
-    /// Lists what is another in a later layout: `n1 image: the database's → 17.10@ab12`.
+    /// Describes each change from this layout to `after`, such as `n1 image: the database's → 17.10@ab12`.
     pub(crate) fn differences(&self, after: &Self) -> Vec<String> {
         let changed = self.words().into_iter().zip(after.words()).filter(|(old, new)| old != new);
         let short = |value: &str| if value.contains('/') { image_at(value) } else { value.to_owned() };

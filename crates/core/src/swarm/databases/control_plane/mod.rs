@@ -1,7 +1,16 @@
-//! pgEdge's control plane: what it says about a database, and the changes that it is asked to make.
+//! pgEdge's control plane: what it reports about a database, and the requests that ask it to change a database.
 //!
-//! Its API is that of `github.com/pgEdge/control-plane` from v0.10.0-rc.1 to 1.0. A spec holds passwords, so only its images and versions
-//! are kept; the rest is a hash.
+//! A pgEdge database consists of *db nodes*, which replicate to each other with Spock. Each db node is a Patroni
+//! cluster of one or more PostgreSQL *instances*. The control plane adds one gate to a plan: replication has to work
+//! again after each restart. When the control plane carries out a step, pinnace watches the rollout as it watches its
+//! own (`execute/drivers/control_plane/` in the engine crate).
+//!
+//! Start at [`ManagedDatabase`] for the report, and at [`Delegation`] for a request. `instances` judges replication,
+//! `layout` holds the images and versions of a spec, `spec` edits a spec, `completion` restores what reading a spec
+//! loses, `tasks` reads the control plane's tasks, and `settings` holds its address.
+//!
+//! The API is that of `github.com/pgEdge/control-plane` from v0.10.0-rc.1 to 1.0. A spec holds passwords, so only its
+//! images and versions are kept, with a hash of the rest.
 
 mod completion;
 mod instances;
@@ -27,10 +36,10 @@ use crate::swarm::{Service, ServiceId};
 use crate::text::clean;
 use crate::time::Time;
 
-/// The label that holds the id of an instance.
+/// The service label that holds the id of a pgEdge instance.
 pub const INSTANCE: &str = "pgedge.instance.id";
 
-/// Returns whether a service is a host's part of the control plane.
+/// True if a service runs the image `pgedge/control-plane`.
 pub fn is_control_plane(service: &Service) -> bool {
     let rest = service.image().split_once("pgedge/control-plane").map(|(_, rest)| rest);
     rest.is_some_and(|rest| rest.is_empty() || rest.starts_with([':', '@']))
@@ -40,42 +49,43 @@ pub fn is_control_plane(service: &Service) -> bool {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ManagedDatabase {
     pub at: Time,
-    /// The version of the control plane.
     pub version: String,
     /// `available`, `modifying`, `failed` or `degraded`.
     pub state: String,
     pub instances: Vec<Instance>,
     pub layout: ImageLayout,
-    /// The types of the tasks that have not ended.
+    /// The types of the control plane's unfinished tasks for this database.
     pub tasks: Vec<String>,
-    /// The id of the task that is updating it.
+    /// The id of the control plane task that is updating the database, if any.
     pub(crate) open_update: Option<String>,
-    /// Set if an update has failed, and none has completed since; with the instances that it failed at, as far as they are known.
+    /// The ids of the instances at which an update failed, as far as known. `None` unless an update has failed since
+    /// the last completed update.
     pub(crate) failed: Option<Vec<String>>,
-    /// Its db nodes in the order of the spec, which is that of a task.
+    /// The db nodes in the order of the spec, which is also the order in which the control plane updates them.
     pub(crate) order: Vec<String>,
-    /// Its hosts whose server of the control plane does not answer.
+    /// The ids of the database's hosts on which the control plane's server does not respond.
     pub(crate) unreachable: Vec<String>,
-    /// The hash of the spec without its layout.
+    /// The hash of the database's spec without its images and versions.
     pub(crate) rest: String,
-    /// The PostgreSQL versions that all its hosts have in their manifests, with its version of Spock.
+    /// The PostgreSQL versions that the manifests of all the database's hosts offer for its Spock version.
     pub(crate) versions: BTreeSet<String>,
-    /// The images that `/upgrade` takes.
+    /// The images that the control plane's `/upgrade` endpoint accepts.
     pub(crate) upgrades: Vec<String>,
-    /// What reading the spec may have dropped or rounded.
+    /// Descriptions of the values that the control plane may have omitted or rounded when it returned the spec.
     pub(crate) losses: Vec<String>,
-    /// What a file gives back of that, or why it cannot; `None` without a file.
+    /// What the operator's spec file restores of the omitted or rounded values, or why the file is unusable. `None`
+    /// without a file.
     pub(crate) completion: Option<Result<completion::SpecCompletion, String>>,
 }
 
-/// The answers that a [`ManagedDatabase`] is made from.
+/// The control plane's API responses from which a [`ManagedDatabase`] is built.
 #[derive(Clone, Copy, Debug)]
 pub struct Answers<'a> {
     pub version: &'a Value,
     pub database: &'a Value,
     pub tasks: &'a Value,
     pub hosts: &'a Value,
-    /// The services of the database, which have its exact limits.
+    /// The database's services, which have the exact memory limits that the control plane rounds.
     pub services: &'a [Service],
 }
 
@@ -83,26 +93,28 @@ fn text(value: &Value) -> String {
     value.as_str().map(clean).unwrap_or_default()
 }
 
-/// Returns whether an image is that of a pin in a spec.
+/// True if `image` matches a pin in a database's spec. A pin without a digest matches any digest.
 fn gives(pin: &str, image: &str) -> bool {
     pin == image || pin == without_digest(image)
 }
 
-/// Returns whether the version of a control plane is this one or later.
+/// True if a control plane's `version` is `least` or later.
 fn is_at_least(version: &str, least: &[u64]) -> bool {
     Version::at_start(version.trim_start_matches('v')).is_some_and(|(version, _)| version.numbers() >= least)
 }
 
-/// Returns whether a control plane keeps the secrets that an update omits, by its answer about its version.
+/// True if a control plane preserves the secrets that an update omits, as 0.11 and later do. `version` is its response
+/// to the version request.
 pub fn keeps_secrets(version: &Value) -> bool {
     is_at_least(&text(&version["version"]), &[0, 11])
 }
 
 impl ManagedDatabase {
-    /// Reads the answers; `file` is the operator's complete spec, or why it cannot be read.
+    /// Builds the report from the control plane's responses. `file` is the operator's complete spec, or why that file
+    /// cannot be read.
     ///
     /// # Errors
-    /// If the answer has no spec with db nodes.
+    /// Fails if the response has no spec with db nodes.
     pub fn read(answers: Answers<'_>, file: Option<Result<Value, String>>, at: Time) -> Result<Self, String> {
         let Answers { version, database, tasks, hosts, services } = answers;
         let spec = DatabaseSpec::of(database)?;
@@ -139,32 +151,33 @@ impl ManagedDatabase {
         })
     }
 
-    /// Returns the instance that a service runs.
     pub(crate) fn instance(&self, service: &Service) -> Option<&Instance> {
         self.instances.iter().find(|instance| service.label(INSTANCE) == Some(&instance.id))
     }
 
-    /// Returns the image that the spec names for a service, if that has another one. A task that is under way is about to end that.
+    /// Returns the image that the database's spec pins for a service, if the service has a different image. Returns
+    /// `None` while the control plane is busy, because its task is about to resolve the difference.
     pub fn other_image(&self, service: &Service) -> Option<&str> {
         self.layout.pin(service).filter(|pin| !gives(pin, service.image()) && self.activity().is_none())
     }
 
-    /// Returns whether it knows images in a spec. An older one accepts them, and ignores them.
+    /// True if the control plane supports images in a spec. Versions before 0.10 accept the field and ignore it.
     pub(crate) fn takes_images(&self) -> bool {
         is_at_least(&self.version, &[0, 10])
     }
 
-    /// Returns whether it sets `output_plugin_libraries` for the versions of PostgreSQL that need it.
+    /// True if the control plane sets `output_plugin_libraries` for the PostgreSQL versions that need that setting.
     pub(crate) fn allows_spock_plugin(&self) -> bool {
         is_at_least(&self.version, &[0, 10, 1])
     }
 
-    /// Returns whether it says that the database is in ill health. Before 0.11, the state is only the result of the last operation.
+    /// True if the control plane reports the database as unhealthy. Before 0.11, the state only reflects the result of
+    /// the last operation.
     fn is_degraded(&self) -> bool {
         self.state == "degraded" && is_at_least(&self.version, &[0, 11])
     }
 
-    /// Describes what the control plane is doing to the database; `None` if nothing.
+    /// Describes what the control plane is doing to the database; `None` if it is idle.
     pub fn activity(&self) -> Option<String> {
         let is_busy = ["creating", "modifying", "deleting", "restoring"].contains(&self.state.as_str());
         let tasks = if self.tasks.is_empty() { String::new() } else { format!(" (task: {})", self.tasks.join(", ")) };
@@ -172,19 +185,19 @@ impl ManagedDatabase {
     }
 }
 
-/// The request that carries a step out. The steps of one db node share it.
+/// A request that asks the control plane to carry out a step. All steps of one db node share one request.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Delegation {
     pub database: String,
-    /// The control plane's service in the swarm, for the case that no address is configured.
+    /// The control plane's service in the swarm, used if no address is configured.
     pub service: Option<ServiceId>,
     pub before: ImageLayout,
     pub after: ImageLayout,
-    /// The hash of the spec without its layout.
+    /// The hash of the database's spec without its images and versions.
     pub rest: String,
-    /// The image for `/upgrade`; without one, the whole spec is posted.
+    /// The image to send to the control plane's `/upgrade`; `None` to send the whole spec instead.
     pub upgrade: Option<String>,
-    /// The file that gives back what reading the spec loses.
+    /// The operator's spec file, which restores the values that the control plane omits or rounds.
     pub spec_file: Option<String>,
     /// The db node that moves to the front of the spec, because the last update failed there.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -192,7 +205,7 @@ pub struct Delegation {
 }
 
 impl Delegation {
-    /// Describes the request: how it changes the spec.
+    /// Describes how the request changes the database's spec, one line for each difference.
     pub(crate) fn describe(&self) -> Vec<String> {
         let how = if self.upgrade.is_some() { "control plane upgrades all db nodes" } else { "control plane's spec" };
         let first = self.first.iter().map(|name| format!("{name} goes first, because the last update failed there"));
@@ -200,7 +213,8 @@ impl Delegation {
         lines.map(|line| format!("{how}: {line}")).collect()
     }
 
-    /// Returns whether a service has an image that the request may give it. Without a pin, the control plane chooses the build.
+    /// True if a service has an image that this request may have given it. Without a pin, the control plane chooses the
+    /// build, so any image passes except those that the spec had before.
     pub fn allows(&self, service: &Service) -> bool {
         match self.after.pin(service) {
             Some(pin) => gives(pin, service.image()),

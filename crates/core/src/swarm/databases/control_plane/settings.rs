@@ -1,19 +1,19 @@
-//! How a control plane is reached.
+//! The settings for connecting to pgEdge's control plane.
 
-/// The control plane of one cluster, or of all.
+/// The control plane settings for one cluster, or the defaults for all clusters.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct ControlPlaneSettings {
-    /// The name of the cluster; `None` for each that has no table of its own.
+    /// The name of the cluster that these settings apply to; `None` for every cluster without its own settings.
     pub cluster: Option<String>,
-    /// Its address; `None` to find it from its service in the swarm.
+    /// The control plane's address; `None` to find the address from its service in the swarm.
     pub url: Option<String>,
-    /// The files of its certificate authority, and of the client's certificate and key.
+    /// The file with the certificate authority that the control plane's certificate is checked against.
     pub ca: Option<String>,
     pub cert: Option<String>,
     pub key: Option<String>,
-    /// Whether edits of pins go through it unless the operator says otherwise; `None` if the configuration does not say.
+    /// Whether pin edits go through the control plane by default; `None` if the configuration does not say.
     pub is_default: Option<bool>,
-    /// The folder with the complete specs, each named after its database.
+    /// The folder with the operator's complete database specs, each in a file `DATABASE.json`.
     pub specs: Option<String>,
 }
 

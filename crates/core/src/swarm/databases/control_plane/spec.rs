@@ -1,5 +1,7 @@
-//! The edit of a database's spec. An update replaces the whole spec, and deletes each db node and service that it leaves out. So
-//! what is posted is always the spec that was just read.
+//! Edits the spec of a pgEdge database.
+//!
+//! An update replaces the whole spec, and deletes every db node and service that it omits. A request is therefore
+//! always built from a spec that was just read.
 
 use serde_json::{Value, json};
 
@@ -11,7 +13,8 @@ use crate::text::hash::sorted_hash;
 const OPTIONS: &str = "orchestrator_opts";
 const VERSION: &str = "postgres_version";
 
-/// A spec as it was read. It has no `Debug`: once completed, it holds secrets.
+/// A database's spec as read from the control plane. It does not implement `Debug`, because a completed spec holds
+/// secrets.
 #[derive(Clone)]
 pub struct DatabaseSpec {
     pub(super) spec: Value,
@@ -22,7 +25,7 @@ fn image_in(part: &Value) -> Option<String> {
     part[OPTIONS]["swarm"]["image"].as_str().filter(|image| !image.is_empty()).map(str::to_owned)
 }
 
-/// Returns the options of a database, a db node or a service with this image.
+/// Returns a copy of some `orchestrator_opts` with the image set, or with the image removed for `None`.
 fn with_image(options: &Value, image: Option<&str>) -> Value {
     let mut swarm = options["swarm"].as_object().cloned().unwrap_or_default();
     match image {
@@ -34,7 +37,7 @@ fn with_image(options: &Value, image: Option<&str>) -> Value {
     options.into()
 }
 
-/// Sets a key of an object, or removes it.
+/// Sets a key of a JSON object, or removes the key if `value` is `None`.
 pub(super) fn put(part: &mut Value, key: &str, value: Option<Value>) {
     if let Some(object) = part.as_object_mut() {
         match value {
@@ -54,10 +57,10 @@ pub(super) fn each<'a>(spec: &'a mut Value, list: &str) -> impl Iterator<Item = 
 }
 
 impl DatabaseSpec {
-    /// Takes the spec from the answer about a database.
+    /// Extracts the spec from the control plane's response about a database.
     ///
     /// # Errors
-    /// If it has no db nodes: posting it would delete them.
+    /// Fails if the spec has no db nodes, because sending it back would delete them.
     pub fn of(database: &Value) -> Result<Self, String> {
         let nodes = entries(&database["spec"]["nodes"]);
         if nodes.is_empty() || !nodes.iter().all(|node| node["name"].is_string()) {
@@ -98,7 +101,6 @@ impl DatabaseSpec {
         }
     }
 
-    /// Returns the names of its db nodes, in their order.
     pub(super) fn order(&self) -> Vec<String> {
         entries(&self.spec["nodes"]).iter().map(|node| text(&node["name"])).collect()
     }
@@ -110,18 +112,19 @@ impl DatabaseSpec {
         self
     }
 
-    /// Moves a db node to the front.
+    /// Moves a db node to the front of the spec, so that the control plane updates it first.
     #[must_use]
     pub fn with_first(self, db_node: Option<&str>) -> Self {
         self.sorted_by(|name| Some(name.as_str()) != db_node)
     }
 
-    /// Returns the hash of all but the layout and the order of the db nodes.
+    /// Returns a hash of the spec that ignores images, versions and the order of the db nodes.
     pub fn rest(&self) -> String {
         self.clone().sorted_by(|name| name).rest_in_order()
     }
 
-    /// Returns whether it is the same but for those. Plans before format 10 have a hash that includes the order.
+    /// True if `hash` matches this spec, ignoring images and versions. Also accepts the hashes of plans before format
+    /// 10, which include the order of the db nodes.
     pub fn has_rest(&self, hash: &str) -> bool {
         self.rest() == hash || self.rest_in_order() == hash
     }
@@ -137,14 +140,14 @@ impl DatabaseSpec {
         sorted_hash(&self.clone().request(&bare))
     }
 
-    /// Returns the body of the update that leads to a layout.
+    /// Returns the body of the update request that gives the database this layout.
     pub fn request(mut self, layout: &ImageLayout) -> Value {
         let shared = self.spec[OPTIONS].clone();
         set_image(&mut self.spec, layout.image.as_deref());
         put(&mut self.spec, VERSION, Some(layout.postgres_version.as_str().into()));
         for node in each(&mut self.spec, "nodes") {
             let Some(wanted) = layout.nodes.get(&text(&node["name"])) else { continue };
-            // A db node that gets options must keep the database's volumes, networks and labels.
+            // A db node that gets its own options must keep the database's volumes, networks and labels.
             let own = Some(&node[OPTIONS]).filter(|own| own.is_object()).unwrap_or(&shared);
             let options = wanted.has_options.then(|| with_image(own, wanted.image.as_deref()));
             put(node, OPTIONS, options);

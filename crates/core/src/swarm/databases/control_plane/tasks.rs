@@ -1,4 +1,4 @@
-//! The tasks of the control plane that change a database's spec.
+//! Reads the control plane's tasks, which are its background operations on a database and are unrelated to swarm tasks.
 
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
@@ -6,16 +6,16 @@ use serde_json::Value;
 use super::{Instance, entries, text};
 use crate::swarm::ServiceId;
 
-/// A task that a plan cancels before it touches a service.
+/// An unfinished control plane task that a plan cancels before it touches a service.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct OpenTask {
     pub database: String,
-    /// The control plane's service in the swarm, for the case that no address is configured.
+    /// The control plane's service in the swarm, used if no address is configured.
     pub service: Option<ServiceId>,
     pub task: String,
 }
 
-/// Returns whether a task with this status may still change something.
+/// True if a control plane task with this status may still change something.
 pub fn is_open(status: &Value) -> bool {
     matches!(status.as_str(), Some("pending" | "running" | "canceling"))
 }
@@ -24,18 +24,19 @@ fn updates(tasks: &Value) -> impl Iterator<Item = &Value> {
     entries(&tasks["tasks"]).iter().filter(|task| matches!(task["type"].as_str(), Some("update" | "upgrade")))
 }
 
-/// Returns the id of the newest update in a list of tasks, and whether it is still open.
+/// Returns the id of the newest update in a list of control plane tasks, and whether that update is unfinished.
 pub fn newest_update(tasks: &Value) -> Option<(String, bool)> {
     updates(tasks).next().map(|task| (text(&task["task_id"]), is_open(&task["status"])))
 }
 
-/// True if a page of tasks reaches back far enough: to an update that completed, or to the creation of the database.
+/// True if a page of control plane tasks reaches back to a completed update or to the database's creation, so that no
+/// older page is needed.
 pub fn has_last_success(tasks: &Value) -> bool {
     updates(tasks).any(|task| task["status"] == "completed")
         || entries(&tasks["tasks"]).iter().any(|task| task["type"] == "create")
 }
 
-/// Returns the cause in the error of a task, without the chain of steps that passed it on.
+/// Extracts the root cause from the error of a control plane task, dropping the "failed to …" clauses that wrap it.
 pub fn task_cause(error: &str) -> String {
     let clauses: Vec<&str> = error.split(": ").map(str::trim).collect();
     let is_step = |clause: &&str| clause.starts_with("failed to ") || clause.contains("\"http");
@@ -46,14 +47,16 @@ pub fn task_cause(error: &str) -> String {
     }
 }
 
-/// Returns whether an error or a line of a task is about an instance.
+/// True if an error or log line of a control plane task refers to the instance with this id.
 pub fn names_instance(message: &str, instance: &str) -> bool {
     let is_part = |letter: char| letter.is_alphanumeric() || letter == '-' || letter == '_';
     message.split("::").skip(1).any(|rest| rest.split(|letter| !is_part(letter)).next() == Some(instance))
 }
 
-/// Returns the instances at which an update has failed since the last one that completed; `None` if none has failed. The next task
-/// first deploys what those had then, whatever its spec says, except to the first instance of the spec.
+/// Returns the instances at which an update has failed since the last completed update; `None` if no update has failed.
+///
+/// Whatever its spec says, the next task first redeploys what those instances had at the failure. The exception is the
+/// first instance in the spec.
 pub(super) fn failed_instances(tasks: &Value, instances: &[Instance]) -> Option<Vec<String>> {
     let since = updates(tasks).take_while(|task| task["status"] != "completed");
     let errors: Vec<String> =

@@ -1,7 +1,7 @@
-//! The reading of Patroni's REST answers (3.0 to 4.1).
+//! Builds a survey from the responses of Patroni's REST API (3.0 to 4.1).
 //!
-//! Roles and replication come from each member's own `/patroni`. `/cluster` is stale right after a switchover, and shows a
-//! detached replica as running without lag, so it only gives names, tags and the holder of the lock.
+//! Roles and replication come from each member's own `/patroni`. `/cluster` supplies only names, tags and the holder of
+//! the leader lock: it is stale right after a switchover, and shows a detached replica as running without lag.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -17,7 +17,8 @@ use crate::time::Time;
 
 const JUST_STARTED: Duration = Duration::from_secs(15);
 
-/// What one member answered to `/patroni`; one of each scope also has `/cluster`, `/config` and `/history`.
+/// One member's response to `/patroni`. For one member of each cluster, it also has `/cluster`, `/config` and
+/// `/history`.
 #[derive(Clone, Debug, Default, Deserialize)]
 #[serde(default)]
 pub struct Reply {
@@ -28,7 +29,7 @@ pub struct Reply {
 }
 
 impl Reply {
-    /// Returns the scope; `None` if this is no answer of Patroni.
+    /// Returns Patroni's scope, which is the name of the cluster; `None` if the response is not from Patroni.
     pub fn scope(&self) -> Option<&str> {
         self.patroni["patroni"]["scope"].as_str()
     }
@@ -46,7 +47,8 @@ impl Reply {
         }
     }
 
-    /// A replica that never connected has replayed its own WAL, and received none.
+    /// Returns the member's WAL position. A replica's position is capped at what it has received, because a replica
+    /// that never connected has replayed only its own WAL.
     fn position(&self) -> Option<u64> {
         let received = self.received().unwrap_or(u64::MAX);
         self.patroni["xlog"]["location"].as_u64().or_else(|| Some(self.replayed()?.min(received)))
@@ -56,13 +58,13 @@ impl Reply {
         self.patroni["xlog"]["received_location"].as_u64()
     }
 
-    /// Returns for how long its server had run at Patroni's last round, by the member's own clock.
+    /// Returns how long PostgreSQL had been running at Patroni's last loop, by the member's own clock.
     fn uptime(&self) -> Option<Duration> {
         let started = Time::parse(self.patroni["postmaster_start_time"].as_str()?)?;
         Some(Time(self.patroni["dcs_last_seen"].as_i64()?.saturating_mul(1000)).since(started))
     }
 
-    /// Returns the id that the copies of one database share.
+    /// Returns PostgreSQL's system identifier, which all copies of one database share.
     fn system(&self) -> Option<&str> {
         self.patroni["database_system_identifier"].as_str()
     }
@@ -72,19 +74,19 @@ impl Reply {
     }
 }
 
-/// All that was found out about one service.
+/// Everything that was gathered about one possible Patroni member: its task, its API response and its logs.
 #[derive(Clone, Debug)]
 pub struct Seen {
     pub service: MemberService,
-    /// Its task, if that has a container.
+    /// The id of the service's task; `None` unless the task has a container.
     pub task: Option<String>,
     pub node: Option<NodeId>,
-    /// The host name and the addresses of that container.
+    /// The host name and the addresses of the task's container.
     pub hosts: Vec<String>,
     pub reply: Option<Reply>,
-    /// Of all its tasks.
+    /// Patroni's log lines about leadership, from all of the service's tasks.
     pub log: Vec<LogLine>,
-    /// From the log of its present task.
+    /// The attempts to start PostgreSQL, from the log of the service's current task.
     pub starts: ServerStarts,
 }
 
@@ -97,7 +99,7 @@ impl Seen {
         self.service.db_node.as_deref().filter(|_| self.runs_patroni()).or_else(|| self.scope())
     }
 
-    /// Returns whether it is a member, whatever a cluster lists.
+    /// True if the service's spec, response or log shows that it runs Patroni, whether or not a cluster lists it.
     pub fn runs_patroni(&self) -> bool {
         self.service.is_certain || self.scope().is_some() || !self.log.is_empty()
     }
@@ -106,7 +108,8 @@ impl Seen {
         self.log.iter().filter(|line| line.task == self.task).max_by_key(|line| line.at)
     }
 
-    /// Returns whether an entry of `/cluster` is this service. Before 3.1, `/patroni` does not name the member.
+    /// True if an entry of `/cluster` refers to this service. Before Patroni 3.1, `/patroni` does not name the member,
+    /// so host names are compared.
     fn is_listed_as(&self, entry: &Value) -> bool {
         if let Some(name) = self.reply.as_ref().and_then(|reply| reply.patroni["patroni"]["name"].as_str()) {
             return entry["name"] == name;
@@ -121,8 +124,9 @@ impl Seen {
     }
 }
 
-/// Sorts what was seen into clusters, by db node or else by scope. Any other silent member belongs to the cluster that lists it, else
-/// to that with the most similar name.
+/// Sorts the services into clusters, by db node or else by Patroni's scope.
+///
+/// A member that has neither joins the cluster that lists it, or else the cluster with the most similar service names.
 pub fn survey(seen: &[Seen], source: Source, silence: Option<String>, at: Time) -> Survey {
     let mut scopes = grouped(seen.iter().filter_map(|seen| Some((seen.cluster()?, seen))));
     for one in seen.iter().filter(|seen| seen.cluster().is_none()) {
@@ -141,7 +145,8 @@ pub fn survey(seen: &[Seen], source: Source, silence: Option<String>, at: Time) 
     Survey { at, source, silence, clusters: scopes.values().flat_map(|peers| groups(peers)).collect() }
 }
 
-/// Returns the cluster of one scope, or each group of a Citus cluster: those have databases and primaries of their own.
+/// Returns the cluster of one Patroni scope. A Citus cluster is split into its groups, because each group has its own
+/// data and primary.
 fn groups(peers: &[&Seen]) -> Vec<PatroniCluster> {
     let replies = peers.iter().filter_map(|seen| seen.reply.as_ref());
     if replies.filter(|reply| reply.is_primary()).filter_map(Reply::system).collect::<BTreeSet<_>>().len() < 2 {
@@ -151,7 +156,7 @@ fn groups(peers: &[&Seen]) -> Vec<PatroniCluster> {
     groups.values().map(|peers| PatroniCluster { is_citus: true, ..cluster(peers) }).collect()
 }
 
-/// Reads a switch as Patroni does: a boolean, a number or a word.
+/// Reads a boolean setting as Patroni does, which also accepts `1` and words such as `on`.
 fn is_on(value: &Value) -> bool {
     let words = ["on", "true", "yes", "1", "quorum"];
     *value == true || *value == 1 || value.as_str().is_some_and(|word| words.contains(&word.to_lowercase().as_str()))
@@ -162,7 +167,7 @@ fn cluster(peers: &[&Seen]) -> PatroniCluster {
     let shared = replies().find(|reply| reply.cluster.is_object()).cloned().unwrap_or_default();
     let listed = entries(&shared.cluster["members"]);
     let primary = replies().find(|reply| reply.is_primary());
-    // A cascading replica streams from another one.
+    // A cascading replica streams from another replica, so ask every member.
     let senders: Vec<&Value> = replies().flat_map(|reply| entries(&reply.patroni["replication"])).collect();
     let view = ClusterView { primary, senders, history: entries(&shared.history) };
 
@@ -203,11 +208,11 @@ fn is_leader(entry: &Value) -> bool {
     matches!(entry["role"].as_str(), Some("leader" | "standby_leader"))
 }
 
-/// What the members of a cluster are measured by.
+/// The cluster-wide data that each member is compared with: the primary, the WAL senders and the timeline history.
 struct ClusterView<'a> {
     primary: Option<&'a Reply>,
     senders: Vec<&'a Value>,
-    /// The timelines that have ended, each with its last position.
+    /// The PostgreSQL timelines that have ended, each with its last WAL position.
     history: &'a [Value],
 }
 
@@ -272,7 +277,8 @@ impl ClusterView<'_> {
         }
     }
 
-    /// Returns whether a replica went on in a timeline after the primary had left it.
+    /// Returns whether a replica has diverged, by continuing on a timeline after the primary left it; `None` if that is
+    /// unknown.
     fn is_ahead(&self, replica: &Reply) -> Option<bool> {
         let timeline = replica.patroni["timeline"].as_u64()?;
         if timeline > self.primary?.patroni["timeline"].as_u64()? {
@@ -313,7 +319,8 @@ mod tests {
         }
     }
 
-    /// The answers of 3.0.2, which names no member, after a bad build: `/cluster` shows two replicas without lag.
+    /// These responses are from Patroni 3.0.2, which names no member, after a bad build. `/cluster` shows two replicas
+    /// without lag.
     #[test]
     fn only_the_primary_knows_who_streams() {
         let scope = json!({"version": "3.0.2", "scope": "db"});

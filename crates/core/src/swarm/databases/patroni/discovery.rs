@@ -1,4 +1,5 @@
-//! The services that may be members of a Patroni cluster, by their specs. Answers and logs decide about the uncertain ones.
+//! Finds the services that may be members of a Patroni cluster, from their specs. API responses and logs settle the
+//! uncertain cases later.
 
 use serde::{Deserialize, Serialize};
 
@@ -6,33 +7,33 @@ use crate::swarm::safety_labels::PATRONI_LABEL;
 use crate::swarm::{DATABASE, Database, STACK, Service, ServiceId, ServiceMode, is_postgres, member_of};
 use crate::text::clean;
 
-/// What else Patroni's own image runs in a stack.
+/// Other programs that a stack may run from Patroni's own image.
 const OTHER_PROGRAMS: [&str; 4] = ["etcd", "haproxy", "pgbouncer", "confd"];
-/// Variables that only a member needs.
+/// Environment variables that only a Patroni member needs.
 const MEMBER_VARIABLES: [&str; 2] = ["PATRONI_NAME", "PATRONI_POSTGRESQL_DATA_DIR"];
-/// The port of the REST API in an instance of pgEdge.
+/// The port of Patroni's REST API in a pgEdge instance.
 const PGEDGE_PORT: u16 = 8888;
 
-/// A service with one task that may be a member.
+/// A service with one task that may be a member of a Patroni cluster.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct MemberService {
     pub id: ServiceId,
     pub name: String,
-    /// Its name within the stack or the database.
+    /// The service's short name within its stack or database.
     pub member: String,
-    /// Set for an instance of pgEdge: each db node is a cluster.
+    /// The db node of a pgEdge instance; `None` for other services. Each db node is a separate Patroni cluster.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub db_node: Option<String>,
-    /// Set if it counts as a member even while it shows no sign of Patroni.
+    /// True if the spec proves that the service is a member, even while Patroni neither responds nor logs.
     #[serde(rename = "certain")]
     pub is_certain: bool,
-    /// The port at which its node offers the REST API.
+    /// The published port that leads to Patroni's REST API, if any.
     pub published: Option<u16>,
     #[serde(flatten)]
     pub access: Access,
 }
 
-/// How the REST API of a member is used.
+/// How to connect to a member's Patroni REST API.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct Access {
     /// The port in the container.
@@ -50,7 +51,7 @@ impl Default for Access {
 }
 
 impl Access {
-    /// Reads the value of [`PATRONI_LABEL`]; `None` for `off`.
+    /// Parses the value of [`PATRONI_LABEL`]. Returns `None` for `off`.
     pub(crate) fn read(label: &str) -> Result<Option<Self>, String> {
         let mut access = Self::default();
         for word in label.split(',').map(str::trim).filter(|word| !word.is_empty()) {
@@ -72,17 +73,17 @@ impl Access {
     }
 }
 
-/// Why a service that runs Patroni cannot be treated as it says.
+/// Why pinnace cannot apply its Patroni rules as intended to a service that runs Patroni.
 pub(crate) enum Doubt {
-    /// Its label has this mistake.
+    /// The service's `pinnace.patroni` label has this mistake.
     Label(String),
-    /// It has several tasks, which the engine replaces in its own order.
+    /// The service has several tasks, which Docker replaces in its own order.
     SeveralTasks,
-    /// It belongs to a Citus cluster, whose groups have one scope and a primary each.
+    /// The service belongs to a Citus cluster, whose groups share one scope but each have a primary.
     Citus,
 }
 
-/// Returns whether a service deserves a closer look; this is asked of thousands.
+/// A cheap first test for whether a service may run Patroni. It runs on thousands of services.
 pub(crate) fn may_be_member(service: &Service) -> bool {
     let names = ["patroni", "spilo", "postgres"];
     if service.label(DATABASE).is_some() {
@@ -94,7 +95,7 @@ pub(crate) fn may_be_member(service: &Service) -> bool {
         || names.iter().any(|name| service.image().contains(name))
 }
 
-/// Returns whether a service certainly runs Patroni; `None` if it does not.
+/// Returns `Some(true)` if a service certainly runs Patroni, `Some(false)` if it may, and `None` if it does not.
 fn certainty(service: &Service) -> Option<bool> {
     let (command, variables) = (&service.names.command, &service.names.environment);
     if !may_be_member(service) || service.mode.is_job() {
@@ -115,12 +116,12 @@ fn certainty(service: &Service) -> Option<bool> {
     let has_sign = ["patroni", "spilo"].iter().any(|name| repository.contains(name))
         || variables.iter().any(|name| name.starts_with("PATRONI_") || name.starts_with("SPILO_"))
         || published(service, Access::default().port).is_some();
-    // With a command of its own, such an image may make a backup.
+    // With its own command, a Patroni image may only run a backup.
     let asks_patroni = command.health_port == Some(Access::default().port);
     Some(command.starts_patroni || asks_patroni || (has_sign && !service.own_command))
 }
 
-/// Returns the access of a member without a label.
+/// Returns the default API access for a member without a `pinnace.patroni` label.
 fn usual_access(service: &Service) -> Access {
     if !is_postgres(service) {
         return Access::default();
@@ -128,7 +129,8 @@ fn usual_access(service: &Service) -> Access {
     Access { port: service.names.command.health_port.unwrap_or(PGEDGE_PORT), ..Access::default() }
 }
 
-/// Returns what tells a member from the others. The instances of a db node share its name.
+/// Returns a short name that is unique among the members. A pgEdge instance cannot use the name of its db node, which
+/// all instances there share.
 fn title(service: &Service) -> String {
     let (Some(database), true) = (service.label(DATABASE), is_postgres(service)) else { return member_of(service) };
     let prefixes = [format!("postgres-{database}-"), format!("{}_", service.label(STACK).unwrap_or_default())];
@@ -139,7 +141,8 @@ fn published(service: &Service, port: u16) -> Option<u16> {
     service.names.ports.iter().filter(|entry| entry.leads_to_tcp(port)).find_map(|entry| entry.published)
 }
 
-/// Returns the services of one group that may be members; none if that is a single PostgreSQL without a sign of Patroni.
+/// Returns the services of one group that may be Patroni members, except those scaled to 0. A single PostgreSQL service
+/// without any sign of Patroni does not count.
 pub(crate) fn members<'a>(services: impl Iterator<Item = &'a Service>) -> Vec<MemberService> {
     members_at_any_scale(services.filter(|service| service.mode != ServiceMode::Replicated(0)))
 }
@@ -148,7 +151,7 @@ fn is_citus(service: &Service) -> bool {
     service.names.environment.iter().any(|name| name.starts_with("PATRONI_CITUS_"))
 }
 
-/// Returns the same with those that are stopped.
+/// Returns the services of one group that may be Patroni members, including those scaled to 0.
 pub(crate) fn members_at_any_scale<'a>(services: impl Iterator<Item = &'a Service>) -> Vec<MemberService> {
     let single =
         services.filter(|service| matches!(service.mode, ServiceMode::Replicated(0 | 1)) && !is_citus(service));
@@ -157,7 +160,7 @@ pub(crate) fn members_at_any_scale<'a>(services: impl Iterator<Item = &'a Servic
         return Vec::new();
     }
     let own = |service: &Service| Access::read(service.safety_label(PATRONI_LABEL)?).ok()?;
-    // One label serves all members that have none.
+    // The label of one member applies to all members without a label.
     let shared = found.iter().find_map(|(service, _)| own(service));
     let member = |(service, is_certain): &(&Service, bool)| {
         let access = own(service).or_else(|| shared.clone()).unwrap_or_else(|| usual_access(service));

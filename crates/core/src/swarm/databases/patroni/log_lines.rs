@@ -1,10 +1,11 @@
-//! The lines in which Patroni says who leads, in its plain log or in JSON.
+//! Parses the log lines in which Patroni reports who leads, in plain text or JSON.
 
 use serde_json::Value;
 
 use crate::time::Time;
 
-/// What such a message begins with. In JSON the fields can be renamed, and PostgreSQL's statements may quote anything.
+/// The beginnings of Patroni's messages about leadership. They identify the message in a JSON log, where fields can be
+/// renamed and PostgreSQL's statements may quote anything.
 const BEGINNINGS: [&str; 6] =
     ["no action", "Lock owner: ", "promoted self to", "PAUSE: ", FAILSAFE, "acquired session lock"];
 const FAILSAFE: &str = "continue to run as a leader because failsafe mode is enabled";
@@ -13,14 +14,14 @@ const FAILSAFE: &str = "continue to run as a leader because failsafe mode is ena
 pub struct LogLine {
     pub(super) at: Time,
     pub(super) task: Option<String>,
-    /// Whether the member holds the lock; `None` if nobody does.
+    /// Whether the member that logged the line holds the leader lock; `None` if no member does.
     pub(super) leads: Option<bool>,
     pub(super) is_paused: bool,
     pub(super) is_failsafe: bool,
 }
 
 impl LogLine {
-    /// Reads a line of a task's log; `None` for any other.
+    /// Parses a line of a task's log. Returns `None` unless the line is a message from Patroni about leadership.
     pub fn read(text: &str, at: Time, task: Option<String>) -> Option<Self> {
         let json = text.trim_start().starts_with('{').then(|| serde_json::from_str::<Value>(text).ok()).flatten();
         let message = match &json {

@@ -1,4 +1,9 @@
-//! Patroni clusters: which services are members, what they answer, and when one of them may be stopped.
+//! Patroni clusters: which services are members, what state they are in, and when a member may be stopped.
+//!
+//! Start at [`Survey`], which holds the state of a group's clusters, and at `PatroniCluster::way` in `rules`, which
+//! decides whether a member may stop. `discovery` finds possible members from their specs. `answers` builds a survey
+//! from Patroni's REST API, helped by `log_lines` and `server_starts`, which read logs. `promotion` watches a new
+//! primary.
 
 mod answers;
 mod discovery;

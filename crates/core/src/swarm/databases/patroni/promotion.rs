@@ -1,4 +1,5 @@
-//! The watch over a member that has become the primary with a new build. A build can stream well, and die once it takes writes.
+//! Watches a member that has become the primary with a new build. A build can work well as a replica, and crash once it
+//! takes writes.
 
 use std::time::Duration;
 
@@ -7,13 +8,13 @@ use crate::swarm::id::ServiceId;
 
 /// How long the new primary has to work before the old one is touched: three rounds of Patroni's loop.
 pub const NEW_PRIMARY: Duration = Duration::from_secs(30);
-/// How many readings may find it without an answer.
+/// How many readings may find the new primary unresponsive before it counts as failed.
 const LAPSES: u32 = 3;
 
 pub struct Promotion {
     pub service: ServiceId,
     since: Duration,
-    /// Its task and the start of its server, once it was seen as the primary.
+    /// The member's task id and PostgreSQL's start time, recorded when the member was first seen as the primary.
     server: Option<(Option<String>, Option<String>)>,
     lapses: u32,
 }
@@ -22,7 +23,7 @@ pub struct Promotion {
 pub enum PromotionCheck {
     Watching,
     Passed,
-    /// What happened to it.
+    /// The new primary has failed, for this reason.
     Failed(&'static str),
 }
 
@@ -31,7 +32,8 @@ impl Promotion {
         Self { service, since: now, server: None, lapses: 0 }
     }
 
-    /// Judges a reading. Patroni starts a crashed server again, so a new start counts as a failure too.
+    /// Judges the new primary by the latest state of its cluster. Patroni restarts a crashed PostgreSQL, so a new start
+    /// time counts as a failure too.
     pub fn check(&mut self, cluster: &PatroniCluster, now: Duration) -> PromotionCheck {
         let Some(member) = cluster.member(&self.service) else { return PromotionCheck::Failed("it is gone") };
         let server = (member.task.clone(), member.started.clone());

@@ -1,5 +1,7 @@
-//! When a member may be stopped, and when it counts as back. The plan states the rule; who is the primary is read when the step
-//! is taken, so a switchover is a part of whichever step stops the primary, and no step of its own.
+//! Decides when a Patroni member may be stopped, and when a restarted member counts as recovered.
+//!
+//! The plan only states a [`MemberRule`]. Which member is the primary is read when the step runs. A switchover is
+//! therefore part of whichever step stops the primary, and not a separate step.
 
 use std::cmp::Reverse;
 
@@ -12,48 +14,51 @@ use crate::swarm::databases::Situation;
 use crate::text::size::size;
 use crate::text::{Hint, Problem, quoted};
 
-/// The rule for a member whose task a step stops.
+/// The conditions under which a step may stop a Patroni member's task.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[expect(clippy::struct_excessive_bools, reason = "each is a key of its own in the format")]
 pub struct MemberRule {
     pub service: ServiceId,
-    /// Its role when the plan was made.
+    /// The member's role when the plan was made.
     pub role: PlannedRole,
-    /// The services of its cluster.
+    /// The services in the member's Patroni cluster.
     pub cluster: Vec<MemberService>,
-    /// Set if the plan expects a switchover before the step.
+    /// True if the plan expects a switchover before the step.
     pub switches_over: bool,
-    /// Set if Patroni answered for the plan. Only otherwise may an operator go on without it.
+    /// True if Patroni responded when the plan was made. An operator may continue without Patroni only if this is
+    /// false.
     #[serde(rename = "reached")]
     pub was_reached: bool,
-    /// Set if the plan warns that Patroni cannot be reached.
+    /// True if the plan warns that Patroni cannot be reached.
     #[serde(rename = "blind")]
     pub is_blind: bool,
-    /// Set if the other members need not stream.
+    /// True if the member may be stopped even though other members are not streaming.
     pub allows_not_whole: bool,
-    /// Set if the primary may be stopped although no replica can take over.
+    /// True if the primary may be stopped even though no replica can take over.
     pub allows_no_replica: bool,
-    /// Set if the member may be stopped in failsafe mode.
+    /// True if the member may be stopped while Patroni cannot reach its DCS and is in failsafe mode.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub allows_no_dcs: bool,
-    /// In a step that scales to 0: how many members are at 0 by then. Patroni lists them until their keys expire.
+    /// For a step that scales to 0, the number of members that are already at 0 when the step runs. Patroni lists them
+    /// until their keys expire.
     #[serde(default)]
     pub stopped: usize,
 }
 
 impl MemberRule {
-    /// Returns its db node, if it is an instance of pgEdge.
+    /// Returns the member's db node; `None` unless the member is a pgEdge instance.
     pub fn db_node(&self) -> Option<&str> {
         self.cluster.first()?.db_node.as_deref()
     }
 }
 
-/// The role of a member, in the order in which members are taken.
+/// The role of a Patroni member in a plan. Members are updated in the order of the variants.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, strum::IntoStaticStr)]
 #[serde(rename_all = "kebab-case")]
 #[strum(serialize_all = "kebab-case")]
 pub enum PlannedRole {
-    /// It led last, and nobody takes writes now: it has the newest rows, so it must be up before another one is promoted.
+    /// The member that led last, in a cluster where no member takes writes. It has the newest rows, so it must be up
+    /// before another member is promoted.
     #[strum(serialize = "last primary")]
     LastPrimary,
     Broken,
@@ -87,42 +92,42 @@ impl PlannedRole {
     }
 }
 
-/// What has to happen before a member is stopped.
+/// Whether a Patroni member may be stopped, or what has to happen first.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Way {
-    /// Nothing; with what that costs, if anything.
+    /// The member may stop. The text describes the consequence, if there is one.
     Clear(Option<&'static str>),
-    /// The step of this member.
+    /// The step of this other member has to run first.
     First(ServiceId),
-    /// A switchover, by Patroni's names; the best candidate comes first.
+    /// A switchover has to happen first. Each service comes with its Patroni name, and the best candidate is first.
     SwitchOver { leader: (ServiceId, String), candidates: Vec<(ServiceId, String)> },
-    /// A look at whether the primary fails: the way back then takes it first.
+    /// Wait to see whether the primary is crashing. If it is, the rollback has to start with the primary.
     Unsettled(&'static str),
-    /// The end of this state.
+    /// The member must not stop while this problem lasts.
     Blocked(Code, Problem),
 }
 
-/// The judgement of a member that was restarted.
+/// Whether a restarted Patroni member has recovered.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum MemberCheck {
-    /// What was proven.
+    /// The member has recovered. The text describes the evidence.
     Passed(&'static str),
-    /// What is missing, and what helps if it stays so.
+    /// The member has not recovered yet. The problem says what is missing, and what to do if that lasts.
     Waits(Problem),
 }
 
 impl Member {
-    /// Returns whether it holds the lock and does not answer: it may well take writes.
+    /// True if the member holds the leader lock but does not respond, so that it may still take writes.
     fn is_silent_leader(&self) -> bool {
         self.holds_lock && self.state == MemberState::Unknown
     }
 
-    /// Returns whether it is of no use to the cluster, so that a restart can only make it better.
+    /// True if the member is of no use to its cluster, so that a restart cannot make things worse.
     fn is_lost(&self) -> bool {
         self.state == MemberState::Down || (self.streams == Some(false) && !self.works())
     }
 
-    /// Returns where the log of its server is.
+    /// Returns a hint that points to the member's PostgreSQL log.
     fn where_to_look(&self) -> Hint {
         match &self.service_name {
             Some(name) => Hint::server_logs(name),
@@ -130,22 +135,22 @@ impl Member {
         }
     }
 
-    /// Returns its service with Patroni's name for it.
+    /// Returns the member's service id and its name in Patroni; `None` if either is unknown.
     pub fn named(&self) -> Option<(ServiceId, String)> {
         self.service.clone().zip(self.name.clone())
     }
 }
 
 impl PatroniCluster {
-    /// Returns the member with the newest rows, while nobody takes writes.
+    /// Returns the member with the newest rows, if the cluster has no member that takes writes.
     pub(crate) fn last_primary(&self) -> Option<&Member> {
         self.members.iter().find(|member| PlannedRole::of(self, member) == PlannedRole::LastPrimary)
     }
 
-    /// Decides whether the member of a rule may be stopped now.
+    /// Decides whether the member in `rule` may be stopped now, or what has to happen first.
     pub fn way(&self, rule: &MemberRule, now: &Situation) -> Way {
         let Some(member) = self.member(&rule.service) else { return Way::Clear(None) };
-        // A log may say nothing of a role, and that is no sign of a fault.
+        // A log may not mention a role at all, which is not a sign of a fault.
         let is_alone = self.members.len() == 1 && !self.has_answered && member.state != MemberState::Down;
         let is_failing = now.goes_back && self.failing_leader() == Some(member);
         let leads = (member.is_primary() || member.is_silent_leader() || is_alone) && !is_failing;
@@ -188,8 +193,10 @@ impl PatroniCluster {
         }
     }
 
-    /// Returns whether a member that has handed over the lead is not a replica yet. Patroni may be rewinding its data, and a stop
-    /// in the middle of that ruins it. A build that is on its way out may never stream, so its server only has to run.
+    /// True if a former primary has not become a replica yet after a switchover. Patroni may be rewinding its data, and
+    /// stopping the member then would ruin the data.
+    ///
+    /// During a rollback or drain, the outgoing build may never stream, so PostgreSQL only has to run as a replica.
     pub fn is_rejoining(&self, service: &ServiceId, now: &Situation) -> bool {
         let Some(member) = self.member(service).filter(|member| member.task.is_some()) else { return false };
         let has_successor = self.primary().is_some_and(|primary| !primary.is(service));
@@ -198,7 +205,7 @@ impl PatroniCluster {
         has_successor && !has_rejoined
     }
 
-    /// Returns what keeps the cluster from being whole.
+    /// Describes why the cluster is degraded; `None` if it has a primary and all members work.
     fn gap(&self) -> Option<String> {
         if self.primary().is_none() {
             let why = if self.is_leaderless { "the cluster has no primary" } else { "the primary does not respond" };
@@ -219,11 +226,12 @@ impl PatroniCluster {
         Problem::new(why, mend)
     }
 
-    /// Decides what happens before the primary stops.
+    /// Decides whether the primary may stop, and to which replicas it should switch over first.
     fn successor(&self, primary: &Member, rule: &MemberRule, now: &Situation) -> Way {
         let others = || self.members.iter().filter(|other| !other.is(&rule.service));
         let is_in = |list: &[ServiceId], member: &Member| list.iter().any(|service| member.is(service));
-        // If all members stop, the one that stops last has to lead: the next start takes it for the one with all rows.
+        // If all members stop, the last one to stop has to be the primary, because the next start assumes that it has
+        // all rows.
         let last = now.waiting.last().filter(|_| now.is_scale && others().all(|other| is_in(&now.waiting, other)));
         let can_lead = |other: &&Member| {
             other.streams == Some(true)
@@ -258,8 +266,9 @@ impl PatroniCluster {
         Way::Blocked(Code::NoReplicaStreams, self.not_whole(why))
     }
 
-    /// Judges a restarted member: the primary lists it as streaming, and it has reached `mark`, the position that the primary
-    /// showed just before. Health endpoints and equal timelines prove neither.
+    /// Checks whether a restarted member has recovered. The primary has to list it as streaming, and it has to reach
+    /// `mark`, the WAL position that the primary showed just before. Health endpoints and equal timelines prove
+    /// neither.
     pub fn gate(&self, service: &ServiceId, mark: Option<u64>) -> MemberCheck {
         let logs = self.member(service).map_or_else(|| "check the PostgreSQL log".into(), Member::where_to_look);
         let waits = |why: &str, hint: Hint| MemberCheck::Waits(Problem::new(why, hint));

@@ -1,27 +1,28 @@
 //! Counts Patroni's failed attempts to start PostgreSQL in a task's log. Patroni keeps trying, so the task itself never fails.
 
-/// Patroni logs this for each attempt.
+/// Patroni logs this text for each attempt to start PostgreSQL.
 pub(crate) const ATTEMPT: &str = "postmaster pid=";
-/// Patroni usually logs one of these first. PostgreSQL may fail before Patroni has logged its pid.
+/// Messages that Patroni usually logs before it starts PostgreSQL. They count as attempts, because PostgreSQL may fail
+/// before Patroni logs its pid.
 const ANNOUNCEMENTS: [&str; 3] = ["starting as a secondary", "starting as readonly", "starting primary after failure"];
-/// PostgreSQL or Patroni logs at least one of these when an attempt has failed.
+/// PostgreSQL or Patroni logs at least one of these messages when a start has failed.
 const FAILURES: [&str; 3] = ["database system is shut down", "postmaster is not running", "failed to start postgres"];
 const SERVING: [&str; 3] = ["- accepting connections", "no action. I am", "promoted self to"];
-/// Patroni is repairing the data, so the failures before that say nothing about the next attempt.
+/// Messages that show Patroni repairing the data. Failures before a repair say nothing about the next start.
 const REPAIRS: [&str; 3] = ["running pg_rewind", "Removing data directory", "replica has been created using"];
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct ServerStarts {
-    /// The attempts since PostgreSQL last ran.
+    /// The number of attempts to start PostgreSQL since it last ran.
     attempts: usize,
     has_last_failed: bool,
     awaits_pid: bool,
-    /// Set if PostgreSQL has run in this task, or if the beginning of the log was not read.
+    /// True if PostgreSQL has run in this task, or if the beginning of the log was not read.
     pub may_have_served: bool,
 }
 
 impl ServerStarts {
-    /// Takes the next line of the log.
+    /// Updates the counts with the next line of the task's log.
     pub fn read(&mut self, line: &str) {
         let has = |words: &[&str]| words.iter().any(|words| line.contains(words));
         let is_announcement = has(&ANNOUNCEMENTS);
@@ -39,12 +40,14 @@ impl ServerStarts {
         }
     }
 
-    /// An attempt that another one has followed has failed too, even if PostgreSQL logged that only to a file.
+    /// Returns the number of failed starts. An attempt that was followed by another attempt counts as failed, even if
+    /// PostgreSQL logged the failure only to a file.
     pub fn failed(self) -> usize {
         self.attempts.saturating_sub(usize::from(!self.has_last_failed))
     }
 
-    /// True from the second failure on, which comes 10 to 25 s after the first. A single failure may only precede a rewind.
+    /// True once PostgreSQL has failed to start twice, which takes 10 to 25 s after the first failure. A single failure
+    /// may only precede a rewind.
     pub fn keeps_failing(self) -> bool {
         self.failed() > 1
     }

@@ -1,4 +1,4 @@
-//! What is known of the Patroni clusters of a group at one time, and the words for it.
+//! The state of a group's Patroni clusters at one time, and how to describe that state.
 
 use serde::{Deserialize, Serialize};
 
@@ -6,18 +6,18 @@ use crate::swarm::id::{NodeId, ServiceId};
 use crate::text::size::size;
 use crate::time::Time;
 
-/// One look at the services of a group.
+/// A snapshot of the Patroni clusters in one group.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Survey {
     pub at: Time,
     pub source: Source,
-    /// Empty if no service turned out to be a member.
+    /// Empty if no service turned out to be a Patroni member.
     pub clusters: Vec<PatroniCluster>,
     /// Why Patroni did not answer; `None` if it did, or if it was not asked.
     pub silence: Option<String>,
 }
 
-/// Where an answer came from.
+/// How the data in a Patroni survey was obtained.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, strum::IntoStaticStr)]
 #[serde(rename_all = "lowercase")]
 #[strum(serialize_all = "kebab-case")]
@@ -25,7 +25,7 @@ pub enum Source {
     Port,
     Exec,
     Job,
-    /// The logs show roles, and nothing of replication.
+    /// From the members' logs, which show roles but nothing about replication.
     Log,
 }
 
@@ -35,36 +35,36 @@ impl Source {
     }
 }
 
-/// The members with one scope.
+/// The Patroni members that share one scope, which is Patroni's name for a cluster.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 #[expect(clippy::struct_excessive_bools, reason = "independent facts, in every combination")]
 pub struct PatroniCluster {
-    /// Empty if no member answered.
+    /// Patroni's name for the cluster; empty if no member responded.
     pub scope: String,
-    /// Set if it is a part of a pgEdge database.
+    /// The db node that this cluster forms; `None` outside a pgEdge database.
     pub db_node: Option<String>,
-    /// Set if a member answered; otherwise the logs are all that is known.
+    /// True if at least one member's API responded. Otherwise everything here comes from logs.
     pub has_answered: bool,
-    /// Set if it is known that nobody holds the leader's lock.
+    /// True if it is known that no member holds the leader lock.
     pub is_leaderless: bool,
     pub is_paused: bool,
-    /// Set while the DCS is down, and the primary stays only because every member answers it.
+    /// True while Patroni's DCS is down, and the primary keeps its role only because it can reach every member.
     pub is_failsafe: bool,
-    /// Set for a group of a Citus cluster, for which there are no rules.
+    /// True for one group of a Citus cluster, which pinnace has no rules for.
     pub is_citus: bool,
     pub is_synchronous: bool,
-    /// Set if commits wait while there is no synchronous standby.
+    /// True with `synchronous_mode_strict`, where commits wait while there is no synchronous standby.
     pub is_strict: bool,
     pub members: Vec<Member>,
 }
 
-/// The state of a member's server.
+/// The state of PostgreSQL in a Patroni member.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum MemberState {
-    /// It takes writes, or leads a standby cluster.
+    /// The member takes writes, or leads a standby cluster.
     Primary,
     Replica,
-    /// It has no container, or Patroni says that PostgreSQL does not run.
+    /// The member has no container, or its PostgreSQL is not running.
     Down,
     #[default]
     Unknown,
@@ -73,51 +73,53 @@ pub enum MemberState {
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 #[expect(clippy::struct_excessive_bools, reason = "independent facts, in every combination")]
 pub struct Member {
-    /// `None` for a member that runs elsewhere.
+    /// `None` for a member that runs outside this swarm.
     pub service: Option<ServiceId>,
-    /// The whole name of that service.
+    /// The full name of the member's service; `None` for a member outside this swarm.
     pub service_name: Option<String>,
-    /// The name of its service within the stack, else Patroni's.
+    /// The name to display: the service's short name, or else the member's name in Patroni.
     pub title: String,
-    /// Patroni's name for it.
+    /// The member's name in Patroni, if known.
     pub name: Option<String>,
-    /// Its task, if that has a container.
+    /// The id of the member's task; `None` unless the task has a container.
     pub task: Option<String>,
     pub node: Option<NodeId>,
     pub state: MemberState,
-    /// Set if only its log shows that it is down.
+    /// True if Patroni did not respond, and the member's log shows that PostgreSQL keeps failing to start.
     pub fails_to_start: bool,
-    /// The time of the log line that shows its state, if nothing better does.
+    /// The time of the log line that the member's state is based on; `None` if Patroni responded, or there is no such
+    /// line.
     pub logged: Option<Time>,
-    /// The last time at which its log calls it the leader.
+    /// The last time at which the member's log showed it as the leader.
     pub led: Option<Time>,
     pub holds_lock: bool,
-    /// Set if its Patroni answered, whatever it says of its server.
+    /// True if the member's Patroni API responded, whatever the state of PostgreSQL.
     pub has_answered: bool,
-    /// When its server started, in Patroni's words.
+    /// When the member's PostgreSQL started, as the text that Patroni reports.
     pub started: Option<String>,
-    /// Set if that was a moment ago. A promotion starts no server, so a primary has then likely crashed.
+    /// True if PostgreSQL started a moment ago. A promotion does not restart PostgreSQL, so on a primary this suggests
+    /// a crash.
     pub has_just_started: bool,
-    /// Set if it was seen to fail as the primary, whatever it does at this moment.
+    /// True if the member was seen to fail as the primary, whatever its current state.
     pub has_failed: bool,
-    /// Whether its upstream server lists it as streaming; `None` if that did not answer, or if it is not meant to stream.
+    /// Whether the upstream server lists the member as streaming. `None` if the primary did not respond, or if the
+    /// member is not meant to stream.
     pub streams: Option<bool>,
-    /// The position in the WAL that it has written, or has received and replayed.
+    /// The WAL position that the member has written as a primary, or has received and replayed as a replica.
     pub position: Option<u64>,
-    /// The position up to which a replica has received the WAL.
     pub received: Option<u64>,
-    /// The bytes by which it is behind the primary.
+    /// How many bytes of WAL the member is behind the primary.
     pub lag: Option<u64>,
     pub is_synchronous: bool,
-    /// Set if its tags forbid it to lead.
+    /// True if the member's Patroni tags forbid it to become the primary.
     pub is_nofailover: bool,
-    /// Among equally current members, the higher one is to lead.
+    /// The member's `failover_priority` tag. Among equally current members, the highest priority becomes the primary.
     pub priority: i64,
-    /// Set if it replays from the archive.
+    /// True if the member replays WAL from the archive instead of streaming.
     pub is_nostream: bool,
-    /// Set if it was seen to replay later than it receives. No answer shows that setting.
+    /// True if the member was seen to replay WAL later than it receives it. Patroni's API does not show that setting.
     pub is_delayed: bool,
-    /// Set if it has replayed WAL that the primary's history does not have.
+    /// True if the member has replayed WAL that is not in the primary's history.
     pub has_diverged: bool,
 }
 
@@ -130,7 +132,8 @@ impl Survey {
         self.clusters.iter().flat_map(|cluster| &cluster.members)
     }
 
-    /// Returns whether a later look at the logs leaves these answers plausible: the same tasks, and the same primary.
+    /// True if this survey is still plausible, given a later survey from `logs` alone: both have the same tasks and the
+    /// same primary.
     pub(crate) fn agrees_with(&self, logs: &Self) -> bool {
         logs.members().all(|now| {
             let then = now.service.as_ref().and_then(|service| self.find(service));
@@ -150,19 +153,20 @@ impl PatroniCluster {
         self.members.iter().find(|member| member.is_primary())
     }
 
-    /// Returns the member that is the primary, or holds the lock without being one.
+    /// Returns the primary or, if there is none, the member that holds the leader lock.
     pub fn leader(&self) -> Option<&Member> {
         self.primary().or_else(|| self.members.iter().find(|member| member.holds_lock))
     }
 
-    /// Returns the holder of the lock if its server is down, only reads while it recovers from a crash, or was seen to crash.
+    /// Returns the holder of the leader lock if its PostgreSQL is down, is read-only during crash recovery, or was seen
+    /// to crash.
     pub fn failing_leader(&self) -> Option<&Member> {
         self.leader()
             .filter(|member| member.has_failed || matches!(member.state, MemberState::Down | MemberState::Replica))
     }
 
-    /// Forgets up to so many members that have no service here and do not stream. Patroni lists a stopped member until its key
-    /// expires.
+    /// Removes up to `count` members that have no service in this swarm and are not streaming. Patroni lists a stopped
+    /// member until its key expires.
     pub fn forget_stopped(&mut self, mut count: usize) {
         self.members.retain(|member| {
             let is_stopped = count > 0 && member.service.is_none() && !member.holds_lock && !member.works();
@@ -171,7 +175,7 @@ impl PatroniCluster {
         });
     }
 
-    /// Returns why a member needs attention although its task may run.
+    /// Returns why a member needs attention even though its task may be running; `None` if the member is fine.
     pub(crate) fn trouble(&self, member: &Member) -> Option<String> {
         if self.is_failsafe {
             return Some("Patroni cannot reach its DCS, and is in failsafe mode".to_owned());
@@ -182,7 +186,7 @@ impl PatroniCluster {
         (self.is_down(member) || member.streams == Some(false)).then(|| member.describe())
     }
 
-    /// True if Patroni's API or the member's log says that its PostgreSQL does not run.
+    /// True if Patroni's API or the member's log shows that the member's PostgreSQL is not running.
     pub(crate) fn is_down(&self, member: &Member) -> bool {
         member.fails_to_start || (self.has_answered && member.state == MemberState::Down)
     }
@@ -197,14 +201,13 @@ impl Member {
         self.state == MemberState::Primary
     }
 
-    /// Returns whether it is the primary, streams, or runs as a replica that is not expected to. A delayed one replays all that it
-    /// has before it connects again.
+    /// True if the member is the primary, is streaming, or runs as a replica that need not stream. That includes a
+    /// delayed replica, which replays all of its WAL before it reconnects.
     pub(crate) fn works(&self) -> bool {
         let need_not_stream = (self.is_nostream || self.is_delayed) && !self.has_diverged;
         self.is_primary() || self.streams == Some(true) || (need_not_stream && self.state == MemberState::Replica)
     }
 
-    /// Returns the word for its role.
     pub fn role(&self) -> &'static str {
         match self.state {
             MemberState::Primary => "primary",
