@@ -1,4 +1,5 @@
-//! Records in a plan how its services and their neighbours fare, for the watch at the end of the change.
+//! Records the health of the affected services and their neighbours at planning time. At the end of the change, the
+//! change watch compares their health with this record.
 
 use super::{Draft, Inputs};
 use crate::diagnosis::change_watch::neighbours;

@@ -1,4 +1,5 @@
-//! A plan in the making. The first two stages write it, and the checks read it.
+//! The unfinished plan that the planner's stages share. `goal` and `order` write the draft, the checks only read it,
+//! and `conclusion` completes it.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -18,27 +19,28 @@ pub(crate) struct Draft<'a> {
     pub findings: Vec<Finding>,
     pub wants: BTreeSet<FactQuery>,
     pub pins_after: Option<String>,
-    /// The services that a rollback gives another template or pace, as they are then.
+    /// The services that get a different task template or update policy, as they will be during their steps.
     pub projected: BTreeMap<ServiceId, Service>,
-    /// The image, platforms and force counter that each service gets from its step.
+    /// The image, platforms and force-update counter that each service has after its step.
     pub targets: BTreeMap<ServiceId, EditableFields>,
-    /// The services whose step only adds the digest of the build that runs.
+    /// The services whose step keeps the running build, and only adds that build's digest to the spec.
     pub kept_builds: BTreeSet<ServiceId>,
-    /// The names in the operator's choice of parts that were found.
+    /// The names from `--with` and `--without` that matched a part of a spec. Any other name is reported as an error.
     pub used_choices: BTreeSet<String>,
-    /// What the control plane says of the group.
+    /// The group's database, as reported by pgEdge's control plane. `None` if there is no such report.
     pub managed: Option<&'a ManagedDatabase>,
-    /// Its service in the swarm.
+    /// The Swarm service that runs pgEdge's control plane, if known.
     pub control_plane: Option<ServiceId>,
     pub source: Option<DeploySource>,
-    /// Set if it undoes a deploy, whose services go back together as they came.
+    /// True if the plan rolls back a deploy. The services are then rolled back in parallel, as they were deployed.
     pub undoes_deploy: bool,
-    /// The ports that services have afterwards, by their names, if a deploy or its rollback sets them.
+    /// The ports that each service publishes after the change, by service name. Only a deploy or its rollback fills
+    /// this in.
     pub claimed_ports: BTreeMap<String, PortClaims>,
 }
 
 impl Draft<'_> {
-    /// Makes the plan wait for a fact, unless it is answered.
+    /// Adds `query` to the plan's open queries, unless the answer is already known.
     pub(super) fn want(&mut self, input: &Inputs<'_>, query: FactQuery) {
         self.want_all(input, [query]);
     }
@@ -47,34 +49,35 @@ impl Draft<'_> {
         self.wants.extend(queries.into_iter().filter(|query| !registry::is_answered(query, input.facts)));
     }
 
-    /// Makes the plan wait for the task history of a service, unless it is known.
+    /// Requests the task history of a service, unless the history is already known.
     pub(super) fn want_history(&mut self, input: &Inputs<'_>, service: &Service) {
         if !input.world.knows_history(&service.id) {
             self.wants.insert(FactQuery::Tasks(service.id.clone()));
         }
     }
 
-    /// Returns whether a node cannot pull a service's image any more; until it answered, the plan waits for it.
+    /// True if a node can no longer pull the service's image. Requests the registry's answer if that is still missing.
     pub(super) fn is_image_gone(&mut self, input: &Inputs<'_>, service: &Service) -> bool {
         self.want(input, FactQuery::Image(service.image().to_owned()));
         input.facts.why_unpullable(service.image(), input.world.candidates(service)).is_some()
     }
 
-    /// Returns whether the operator has credentials for a registry; adds a look-up if that is not known
-    /// yet.
+    /// True if the operator has credentials for the registry `host`. If that is not known yet, requests the fact and
+    /// returns false.
     pub(super) fn has_login(&mut self, input: &Inputs<'_>, host: &str) -> bool {
         self.want(input, FactQuery::Login(host.to_owned()));
         input.facts.login(host).known().copied().unwrap_or(false)
     }
 
-    /// Returns the answer to a query about a database; until it is there, the plan waits for it.
+    /// Returns the database report that answers `query`. If the report is not known yet, requests it and returns
+    /// `None`.
     pub(super) fn report<'a>(&mut self, input: &Inputs<'a>, query: DatabaseQuery) -> Option<&'a DatabaseReport> {
         let report = input.facts.database(&query);
         self.want(input, FactQuery::Database(query));
         report
     }
 
-    /// Lets the chosen steps change places with each other; all others keep theirs.
+    /// Sorts only the steps for which `key` returns `Some`. All other steps keep their positions.
     pub(super) fn sort_among<K: Ord>(&mut self, key: impl Fn(&Step) -> Option<K>) {
         let places: Vec<usize> = (0..self.steps.len()).filter(|at| key(&self.steps[*at]).is_some()).collect();
         let mut chosen: Vec<Step> = places.iter().map(|at| self.steps[*at].clone()).collect();
@@ -82,12 +85,12 @@ impl Draft<'_> {
         places.into_iter().zip(chosen).for_each(|(at, step)| self.steps[at] = step);
     }
 
-    /// Returns a service with the template and the policy that its step goes by.
+    /// Returns the service with the task template and update policy that apply during its step.
     pub(super) fn subject<'a>(&'a self, service: &'a Service) -> &'a Service {
         self.projected.get(&service.id).unwrap_or(service)
     }
 
-    /// Iterates over the services of a proposal that are not left out.
+    /// Iterates over the proposal's services, except the skipped ones. Empty if the goal is not a deploy.
     pub(super) fn proposed<'a>(&self, input: &Inputs<'a>) -> impl Iterator<Item = &'a ProposedService> {
         let skipped = self.source.as_ref().map_or(&[][..], |source| &source.skipped);
         input
@@ -101,7 +104,7 @@ impl Draft<'_> {
         self.pins_after.as_deref().map(pins::read).unwrap_or_default()
     }
 
-    /// Returns whether the control plane carries the steps out.
+    /// True if pgEdge's control plane carries out the steps instead of pinnace.
     pub(super) fn is_delegated(&self) -> bool {
         self.steps.iter().any(|step| step.via().is_some())
     }

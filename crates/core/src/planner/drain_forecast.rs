@@ -1,8 +1,8 @@
-//! The prediction of what a drain, or the loss of a label, does to each task.
+//! Predicts what happens to each task on a node when the node is drained or loses a label. Start at [`DrainForecast`].
 //!
-//! Everything on the node stops at once, and each task before its successor starts, whatever the update policies say. A
-//! successor gets the service's present spec, and the scheduler chooses its node. Observed on Docker Engine 28.5.2; the
-//! rules of replacement are those of swarmkit's `orchestrator/restart` package.
+//! Docker stops all tasks on the node at once, and stops each task before its replacement starts, regardless of update
+//! policies. The replacement gets the service's current spec, and the scheduler chooses its node. This was observed on
+//! Docker Engine 28.5.2. The rules for replacing tasks are those of swarmkit's `orchestrator/restart` package.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -19,28 +19,28 @@ use crate::world::World;
 use crate::world::exposure::Exposure;
 use crate::world::rejections::Rejections;
 
-/// The time that Docker gives a task to stop, unless its service says otherwise.
+/// Docker's default stop grace period.
 const USUAL_STOP: Duration = Duration::from_secs(10);
 
-/// The number of tasks that the engine keeps of a slot by default; older ones are forgotten.
+/// Docker's default task history limit: the number of tasks that are kept for each slot.
 const KEPT: usize = 5;
 
-/// The forecast of a drain of some nodes, which then all accept no tasks.
+/// Predicts where tasks go when a set of nodes is drained. None of the drained nodes can take a replacement task.
 pub(crate) struct DrainForecast<'a> {
     world: &'a World,
     now: Time,
     leaving: &'a BTreeSet<NodeId>,
-    /// The node with its new labels, if only the tasks leave that do not fit those.
+    /// For a label edit, the node with its new labels: only the tasks whose constraints no longer match must leave.
+    /// `None` for a drain.
     labelled: Option<&'a Node>,
     loads: NodeLoads<'a>,
-    /// The services of the tasks that need another node, one entry for each task.
+    /// The service of each task that needs another node. A service appears once for each such task.
     movers: Vec<&'a Service>,
-    /// The fits of these services, by id.
+    /// For each service with tasks that move, by service id: whether the replacements find a node, and if not, why.
     fits: BTreeMap<&'a str, (TaskFate, String)>,
 }
 
 impl<'a> DrainForecast<'a> {
-    /// Prepares the forecast for nodes that leave together, by id.
     pub fn new(world: &'a World, leaving: &'a BTreeSet<NodeId>, now: Time) -> Self {
         Self::of_evictions(world, leaving, None, now)
     }
@@ -64,7 +64,7 @@ impl<'a> DrainForecast<'a> {
         forecast
     }
 
-    /// Returns the tasks of a node with their fates.
+    /// Predicts what happens to each task that has to leave `node`.
     pub fn of_node(&self, node: &Node) -> Vec<TaskForecast> {
         let tasks = tasks_on(self.world, &node.id).filter(|(service, _)| self.leaves(service));
         tasks.map(|(service, task)| self.of_task(service, task)).collect()
@@ -108,7 +108,8 @@ impl<'a> DrainForecast<'a> {
         }
     }
 
-    /// Returns the fate of a task if there was room for everything.
+    /// Predicts a task's fate from its service's mode and restart policy alone, assuming that another node has room.
+    /// Also returns the reason.
     fn without_room(&self, service: &Service, task: &Task) -> (TaskFate, String) {
         if self.labelled.is_some() && !matches!(service.mode, ServiceMode::Replicated(_)) {
             return (
@@ -126,7 +127,7 @@ impl<'a> DrainForecast<'a> {
         if limit.attempts == 0 {
             return (TaskFate::Lost, "its restart condition is `none`, so Docker does not replace the task".to_owned());
         }
-        // Each earlier task of the slot with the same spec was replaced once.
+        // Each earlier task in this slot with the same spec has used up one restart attempt.
         let is_earlier = |other: &&Task| {
             other.slot == task.slot && other.id != task.id && other.created < task.created && has_same_spec(other, task)
         };
@@ -149,7 +150,8 @@ impl<'a> DrainForecast<'a> {
         }
     }
 
-    /// Returns whether the successors of a service's tasks find another node.
+    /// Predicts whether the replacements for a service's tasks find another node. Also returns the reason if they may
+    /// not.
     fn fit(&self, service: &Service) -> (TaskFate, String) {
         let nodes = || self.world.nodes.values().filter(|node| !self.leaving.contains(&node.id));
         let refusal = |node| self.loads.refusal(node, service, &service.editable_fields, OwnTasks::Stay);
@@ -163,7 +165,8 @@ impl<'a> DrainForecast<'a> {
             };
             return (TaskFate::Stranded, why);
         }
-        // The scheduler would choose these nodes. Somebody may have fixed one since, so the fate is not certain.
+        // The scheduler would choose these nodes, even if they have rejected tasks before. Such a node may have been
+        // fixed since, so the fate is not certain.
         let mut rejections = Rejections::of(self.world, service);
         rejections.0.retain(|rejection| open.iter().any(|node| node.id == rejection.node.id));
         // A service without a running task loses nothing.
@@ -186,7 +189,7 @@ impl<'a> DrainForecast<'a> {
         (TaskFate::MayStrand, "another node has room for it, but perhaps not for all tasks that move".to_owned())
     }
 
-    /// Returns what runs on the nodes that stay of the db node that a service belongs to.
+    /// Determines whether the service's pgEdge db node has a running instance on a node that is not drained.
     fn other_instances(&self, service: &Service) -> OtherInstances {
         let (group, member) = (GroupKey::of(service), member_of(service));
         let instances = self.world.members(&group);
@@ -201,14 +204,14 @@ impl<'a> DrainForecast<'a> {
         if running.iter().any(|task| task.desired == TaskState::Running && responds(task)) {
             OtherInstances::Running
         } else if !self.world.knows_running() || running.iter().any(|task| !responds(task)) {
-            // A node that the managers lost may still run its containers.
+            // A node that has lost contact with the managers may still run its containers.
             OtherInstances::Unknown
         } else {
             OtherInstances::None
         }
     }
 
-    /// Returns whether a service that is well has no task on a node that stays.
+    /// True if the service is healthy, but has no running task outside the drained nodes.
     fn is_last(&self, service: &Service) -> bool {
         let stays = |task: &Task| {
             let node = task.node.as_ref().and_then(|id| self.world.nodes.get(id));
@@ -220,9 +223,10 @@ impl<'a> DrainForecast<'a> {
     }
 }
 
-/// Returns whether the successor of a task runs something else than the task.
+/// True if the task's replacement would run a different image or task template than the task does.
 fn returns_changed(world: &World, service: &Service, task: &Task) -> bool {
-    // A finished update leaves a task with an older template only if they differ in their placement.
+    // After a completed update, a task can only have an older template if the templates differ in nothing but
+    // placement.
     let is_settled = !has_open_rollout(service) && !world.state(&service.id).is_trouble();
     let rest = task.rest.clone().filter(|_| !is_settled);
     !matches_target(&Task { rest, ..task.clone() }, service, &service.editable_fields)
@@ -242,11 +246,12 @@ fn has_same_spec(one: &Task, other: &Task) -> bool {
     one.image == other.image && rest && one.editable_fields.force.value == other.editable_fields.force.value
 }
 
-/// Returns the known tasks that are to run on a node, with their services: those that run or start, and those that wait there
-/// for their start (desired `ready`), as during an update until the task before has stopped, or between two tries of a task
-/// that fails. A drain stops them all.
+/// Returns the known tasks that are assigned to `node` and meant to run, each with its service. A drain stops them all.
+///
+/// This includes tasks with the desired state `ready`, which wait for the old task to stop during an update, or for the
+/// restart delay after a failure.
 pub(crate) fn tasks_on<'a>(world: &'a World, node: &'a NodeId) -> impl Iterator<Item = (&'a Service, &'a Task)> {
-    // The history may be older than the list of what runs.
+    // The task history may be older than the list of running tasks.
     let is_replaced = |task: &Task| {
         let is_next = |other: &Task| other.desired == TaskState::Running && other.created > task.created;
         let is_of_slot = |other: &Task| other.slot == task.slot && (task.slot.is_some() || other.node == task.node);
@@ -262,15 +267,15 @@ pub(crate) fn tasks_on<'a>(world: &'a World, node: &'a NodeId) -> impl Iterator<
     tasks.filter(move |(_, task)| task.node.as_deref() == Some(node) && task.is_on_its_node() && is_wanted(task))
 }
 
-/// Returns whether the tasks of a service fail one after another, also if its rollout is paused for that.
+/// True if the service's tasks fail repeatedly, even if Docker has paused the update because of those failures.
 pub(super) fn keeps_failing(world: &World, service: &Service) -> bool {
     let Some(health) = world.health(&service.id) else { return false };
     let is_loop = health.crashes.as_ref().is_some_and(|crashes| crashes.count > 1);
     is_loop || health.state.is_loop() || health.state == HealthState::Failing
 }
 
-/// Returns whether a task waits for the restart delay after a failure. The engine replaces it only after that delay, even on a
-/// drained node.
+/// True if the task is waiting for the restart delay after a failure. Docker only replaces such a task after the delay,
+/// even on a drained node.
 fn is_next_try(world: &World, service: &Service, task: &Task) -> bool {
     let earlier = world
         .tasks(&service.id)
@@ -279,9 +284,12 @@ fn is_next_try(world: &World, service: &Service, task: &Task) -> bool {
     task.desired == TaskState::Ready && earlier.max_by_key(|other| other.created).is_some_and(Task::failed)
 }
 
-/// Returns the queries for the task histories without which a forecast would be wrong: of jobs, whose tasks are in no
-/// list of running ones, of tasks with a limited number of restarts, of services in a rollout or in trouble, and of those that
-/// the other nodes may have rejected.
+/// Returns queries for the task histories that a correct forecast needs. These are the histories of:
+///
+/// - jobs, whose tasks are missing from the list of running tasks
+/// - services with a limited number of restart attempts
+/// - services that are being updated or are failing
+/// - services whose tasks the remaining nodes may have rejected
 pub(crate) fn queries(world: &World, leaving: &BTreeSet<NodeId>) -> BTreeSet<FactQuery> {
     let tasks = leaving.iter().flat_map(|node| tasks_on(world, node));
     let uncertain: BTreeSet<&ServiceId> = tasks
@@ -292,7 +300,7 @@ pub(crate) fn queries(world: &World, leaving: &BTreeSet<NodeId>) -> BTreeSet<Fac
         match world.state(&service.id) {
             HealthState::Finished | HealthState::Stopped => false,
             _ if service.mode.is_job() => true,
-            // A task that an update is about to start is in no list of running ones.
+            // A task that an update is about to start is missing from the list of running tasks.
             state => state.is_trouble() || uncertain.contains(&service.id) || has_open_rollout(service),
         }
     };
@@ -300,8 +308,8 @@ pub(crate) fn queries(world: &World, leaving: &BTreeSet<NodeId>) -> BTreeSet<Fac
     unread.map(|service| FactQuery::Tasks(service.id.clone())).collect()
 }
 
-/// Returns whether the tasks of a service depend on nodes that may have rejected it. A node that runs one task takes another,
-/// unless room is scarce.
+/// True if the service's tasks may have to move to a node that has rejected them before. A node that already runs one
+/// of the tasks is assumed to accept another, unless ports, reservations or a per-node limit restrict placement.
 fn may_lack_a_place(world: &World, service: &Service, leaving: &BTreeSet<NodeId>) -> bool {
     let needs = &service.needs;
     let needs_room = needs.max_per_node > 0 || !needs.ports.is_empty() || !needs.reserved.is_empty();

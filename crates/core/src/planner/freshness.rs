@@ -1,4 +1,4 @@
-//! The staleness of a plan: the first difference to the same plan made again.
+//! Detects a stale plan, by comparing it with a new plan for the same goal, and describes the first difference.
 
 use crate::finding::Severity;
 use crate::plan::{Plan, PlanKind, Step, StepAction, TaskForecast, Values, identity, risks};
@@ -6,8 +6,8 @@ use crate::reference::{digest_of, short};
 use crate::text::sanitize::clean;
 use crate::world::World;
 
-/// Describes in one clause what differs between a plan and the same plan made again; `None` if they are
-/// equal.
+/// Explains in one clause why the plan `old` is stale, for example "another tool edited web". `new` is a fresh plan for
+/// the same goal. Returns `None` if `old` is still valid.
 pub fn moved(old: &Plan, new: &Plan, world: &World) -> Option<String> {
     if old.id == new.id || id_as_update(old).is_some_and(|id| id == new.id) {
         return old.steps.iter().zip(&new.steps).find_map(|(step, now)| also_stopped(step, now));
@@ -19,7 +19,7 @@ pub fn moved(old: &Plan, new: &Plan, world: &World) -> Option<String> {
         }));
     }
     for step in &old.steps {
-        // A node can have two steps, which differ in their edits.
+        // A node can have two steps (a pause and a drain), which differ in their edits.
         let is_same = |other: &&Step| other.target() == step.target();
         let exact = new.steps.iter().filter(is_same).find(|other| other.edits() == step.edits());
         let Some(now) = exact.or_else(|| new.steps.iter().find(is_same)) else {
@@ -38,8 +38,11 @@ pub fn moved(old: &Plan, new: &Plan, world: &World) -> Option<String> {
     Some(if same { "the plan changed".to_owned() } else { "the pins have changed".to_owned() })
 }
 
-/// Returns the id that a saved edit of pins or redeploy has if its steps are called updates; `None` if they all are. Such a
-/// file can call a step a rollback because its image ran before, and does the same.
+/// Returns the id that a saved pin or redeploy plan would have if its rollback steps were labelled as updates. `None`
+/// if the plan has no such step.
+///
+/// A saved plan may label a step as a rollback only because the image ran before. The step has the same effect under
+/// either label.
 fn id_as_update(plan: &Plan) -> Option<String> {
     let is_misnamed = |step: &Step| step.action == StepAction::Rollback;
     if !matches!(plan.kind, PlanKind::Pin | PlanKind::Redeploy) || !plan.steps.iter().any(is_misnamed) {
@@ -50,8 +53,10 @@ fn id_as_update(plan: &Plan) -> Option<String> {
     Some(identity(&plan))
 }
 
-/// Names a service that a drain would stop now and that the plan does not name. Its tasks may only move, which is no part of the
-/// plan's id: those of a service that is named come and go.
+/// Describes a service that a drain would stop in the new step `now`, but that the original `step` did not list.
+///
+/// The plan's id does not reveal this, because it ignores tasks that simply move: the tasks of a listed service come
+/// and go.
 fn also_stopped(step: &Step, now: &Step) -> Option<String> {
     let is_named = |task: &TaskForecast| step.forecast().iter().any(|known| known.service_id == task.service_id);
     let stops = |task: &&TaskForecast| task.fate.stops() && !task.was_failing;

@@ -1,4 +1,4 @@
-//! What a plan is made from. No stage can change it.
+//! The read-only inputs that all stages of the planner share.
 
 use std::cell::OnceCell;
 
@@ -27,12 +27,14 @@ pub(crate) struct Inputs<'a> {
     /// The current time, for displayed ages only.
     pub now: Time,
     pub kind: PlanKind,
-    /// Set if the goal is the edit of the pins that an update of a refresh comes to.
+    /// True if the plan is one update of a refresh. `goal` is then the equivalent edit of the pins.
     pub is_refresh: bool,
-    /// The text of the pins in force, and what it means, with the pins of a database's spec that the goal clears.
+    /// The text of the group's current pins. `pins` is the parsed form, plus any pins in a pgEdge spec that the goal
+    /// clears.
     pub pins_before: Option<String>,
     pub pins: PinDoc,
-    /// The group's hold, if this is a rollback or the hold is no longer in the spec.
+    /// The held change, such as a waiting canary, that this plan ends first. Only set for a rollback, or if the hold is
+    /// no longer in the service's spec.
     pub ends_hold: Option<EndedHold>,
     pub proposal: Option<&'a Proposal>,
     pub image_places: OnceCell<ImagePlaces>,
@@ -82,17 +84,17 @@ impl<'a> Inputs<'a> {
         self.members().filter(|service| scope.holds(service))
     }
 
-    /// Returns the service of a step, as it is now.
+    /// Returns the current state of the step's service. `None` if the step is not about an existing service.
     pub(super) fn service(&self, step: &Step) -> Option<&'a Service> {
         self.world.services.get(step.service()?.id)
     }
 
-    /// Returns the plan of one of the group's changes, if its record is read.
+    /// Returns the plan of an earlier change to this group. `None` if the change's journal record has not been read.
     pub(super) fn plan_of(&self, change: &ChangeId) -> Option<&'a Plan> {
         Some(&self.history.find(change)?.record.as_ref()?.plan)
     }
 
-    /// Creates a finding about the group as a whole.
+    /// Creates a finding whose subject is the whole group, rather than one service.
     pub(super) fn finding(&self, severity: Severity, code: Code, message: impl Into<String>) -> Finding {
         Finding::new(severity, code, self.group.to_string(), message)
     }
@@ -105,18 +107,18 @@ impl<'a> Inputs<'a> {
         self.proposal.is_some_and(|proposal| proposal.release.is_some())
     }
 
-    /// Names where the proposed specs come from.
+    /// Returns "the release" or "the file", for messages that mention where the proposed specs come from.
     pub(super) fn source(&self) -> &'static str {
         if self.restores_release() { "the release" } else { "the file" }
     }
 
-    /// A release counts as a file.
+    /// True if the plan deploys a stack file or restores a release. False for a hotfix.
     pub(super) fn deploys_file(&self) -> bool {
         self.proposal.is_some_and(|proposal| !proposal.files.is_empty())
     }
 
-    /// Returns the key that pins this service and no other: the one in force if it does, otherwise a new
-    /// one.
+    /// Returns a pin key that covers `service` and no other service. Reuses the effective key in `doc` if that key is
+    /// narrow enough.
     pub(super) fn own_key(&self, doc: &PinDoc, service: &Service) -> PinScope {
         let in_force = doc.effective(self.group, service).map(|(key, _)| key);
         let own = in_force.filter(|key| pinning::covered_by(key, self.group, self.world).len() == 1);
@@ -131,25 +133,27 @@ impl<'a> Inputs<'a> {
         matches!(self.goal, Goal::Redeploy { spreads: true, .. })
     }
 
-    /// Returns whether the plan switches a service to start-first: the operator chose it, the service's
-    /// policy does not have it yet, and nothing forbids it.
+    /// True if the plan switches the service to start-first: the operator asked for that order, the service does not
+    /// use it yet, and nothing forbids it.
     pub(super) fn switches_to_start_first(&self, service: &Service) -> bool {
         self.options.replacing == UpdateOrderOption::StartFirst
             && !service.policy.start_first
             && forbids_start_first(service).is_none()
     }
 
-    /// Returns whether the plan switches a service to stop-first: the operator chose it, and the service needs it.
+    /// True if the plan switches the service to stop-first: the operator asked for that order, and the service needs
+    /// it.
     pub(super) fn switches_to_stop_first(&self, service: &Service) -> bool {
         self.options.replacing == UpdateOrderOption::StopFirst && self.can_switch_to_stop_first(service)
     }
 
-    /// A proposed spec is written with the policy that it has.
+    /// True if the service needs stop-first and the plan may set that order. A deploy may not, because a proposed spec
+    /// is written with its own update policy.
     pub(super) fn can_switch_to_stop_first(&self, service: &Service) -> bool {
         self.proposal.is_none() && needs_stop_first(service)
     }
 
-    /// Returns the name of a node, with its id if others have the same host name.
+    /// Returns the node's host name, with the node's id added if other nodes have the same host name.
     pub(super) fn node_name(&self, node: &Node) -> String {
         NodeNames::new(self.world.nodes.values()).of(node)
     }

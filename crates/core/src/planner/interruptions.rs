@@ -1,36 +1,40 @@
-//! The tasks that a plan stops or starts, whatever its verb. Stakes and the gates of clusters are all found from this one list.
+//! Lists the tasks that a plan stops or starts, in the same form for every command.
+//!
+//! The planner derives all warnings about data at risk, and all gates for cluster members, from this one list. What an
+//! interruption costs, such as lost data, a majority or a primary, is decided in `world::exposure`.
 
 use crate::plan::{Replicas, Rewrite, Step, TaskFate};
 use crate::planner::{Draft, Inputs};
 use crate::swarm::Service;
 
-/// What a step does to the tasks of one service.
+/// The effect of one step on the tasks of one service.
 #[derive(Clone, Copy)]
 pub(super) struct Interruption<'a> {
-    /// The step's index in the plan.
+    /// The index of the interrupting step in the plan.
     pub at: usize,
     pub service: &'a Service,
     pub how: How,
-    /// The most tasks that it takes away at one time.
+    /// The maximum number of tasks that the step stops at the same time.
     pub at_once: u64,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum How {
-    /// They are replaced.
+    /// The tasks are replaced by new ones.
     Restart,
-    /// Their node is drained, or no longer fits them; `moves` is set if one may start on another node.
+    /// The tasks' node is drained, or no longer meets their constraints. `moves` is true if a task may start on another
+    /// node.
     Drain { moves: bool },
-    /// Some of them end.
+    /// The service is scaled down, but keeps at least one replica.
     Shrink,
-    /// All of them end.
+    /// The service is removed or scaled to zero.
     Stop,
-    /// The service had no replicas.
+    /// The service is scaled up from zero replicas.
     Start,
 }
 
 impl Interruption<'_> {
-    /// Returns whether it takes the service's only task away, if it has only one.
+    /// True if this kind of interruption takes down a service with a single task, such as a cluster member.
     pub(super) fn stops_member(&self) -> bool {
         !matches!(self.how, How::Start | How::Shrink)
     }
@@ -46,7 +50,7 @@ fn interrupted_by<'a>(input: &Inputs<'a>, draft: &Draft<'_>, at: usize, step: &S
     ids.sort();
     ids.dedup();
     let one = |service: &'a Service| {
-        // Of a service that also gets a new spec, the restart weighs more than another number.
+        // If a step both restarts tasks and changes the replica count, treat it as a restart.
         let resized = step.rewrite().and_then(Rewrite::replicas).filter(|_| step.effect.restarts == 0);
         let (how, at_once) = match step.replicas().or(resized) {
             _ if step.removes_service() => (How::Stop, step.effect.ends),

@@ -1,7 +1,26 @@
-//! The planner decides everything that a change will do, and does nothing itself.
+//! Turns a goal, such as "deploy this stack file" or "drain this node", into a plan.
 //!
-//! A goal becomes steps (`goal`), the steps get their order and gates (`order`), and checks read the finished draft (`check`).
-//! The first two stages report what they chose or could not do. Only the conclusion acts on findings.
+//! The planner decides everything that a change will do, but carries nothing out. That is the job of `execute` in the
+//! engine crate. The plan itself is a plain value, which is defined in `crate::plan`.
+//!
+//! Start at [`plan`]. The function is pure and never fails. It returns steps, findings, and queries for the facts that
+//! are still missing, such as an image's digest. The caller answers the queries and plans again until none is left.
+//!
+//! Planning has four stages, which read the same `Inputs` and share one `Draft`:
+//!
+//! 1. `goal` turns the goal into steps.
+//! 2. `order` sorts the steps and adds gates. A gate is a condition that the executor checks before or after a step.
+//! 3. `check` reads the finished draft and reports findings.
+//! 4. `conclusion` applies the operator's overrides, blocks the steps that have errors, and adds notes.
+//!
+//! The first two stages also report what they chose or could not do, but only the conclusion acts on findings.
+//!
+//! A plan's id is a hash of everything that decides what is done. A plan, whether on screen or saved in a file, is
+//! stale when planning again gives a different id. `freshness` then describes the difference.
+//!
+//! The other modules are helpers. `interruptions` lists the tasks that a plan stops or starts, `drain_forecast`
+//! predicts where a node's tasks go, `ways` chooses how to update a pgEdge database, and `before` records the health of
+//! services before the change.
 
 mod before;
 pub mod check;
@@ -39,23 +58,23 @@ use crate::swarm::{Service, member_of};
 use crate::time::Time;
 use crate::world::World;
 
-/// The length of a change's id in its record, a `UUIDv7` in text form.
+/// The length of a change id, which is a `UUIDv7` in text form. Used to measure the journal record before the id
+/// exists.
 const CHANGE_ID: usize = 36;
 
-/// The most members, nodes or services that a finding names.
+/// The maximum number of members, nodes or services that one finding lists by name.
 const NAMED: usize = 4;
 
-/// A plan, with the look-ups that are still missing.
+/// The result of planning: a plan, and the queries that must be answered to complete it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct PlanDraft {
-    /// The plan as far as it is known.
+    /// The plan, which is provisional until `wants` is empty.
     pub plan: Plan,
-    /// The look-ups that must be answered before the plan can be applied.
+    /// The queries for missing facts. Answer them and plan again before applying the plan.
     pub wants: BTreeSet<FactQuery>,
 }
 
-/// Makes a plan from its arguments alone. `now` is the plan's creation time, and the reference for
-/// displayed ages.
+/// Plans how to reach `goal`, without any I/O. `now` is the plan's creation time, and the reference for displayed ages.
 pub fn plan(goal: &Goal, options: &PlanOptions, world: &World, facts: &Facts, now: Time) -> PlanDraft {
     ways::plan(goal, options, world, facts, now).unwrap_or_else(|| plan_as_asked(goal, options, world, facts, now))
 }
@@ -69,7 +88,7 @@ fn plan_as_asked(goal: &Goal, options: &PlanOptions, world: &World, facts: &Fact
     let mut draft = goal::draft_steps(input);
     order::arrange(input, &mut draft);
     let mut concurrent = Vec::new();
-    // Set aside, so that no check can depend on them.
+    // Hide the findings of the earlier stages, so that no check can depend on them.
     let mut findings = std::mem::take(&mut draft.findings);
     for checked in check::CHECKS.map(|check| check(input, &draft)) {
         findings.extend(checked.findings);
@@ -108,13 +127,13 @@ fn plan_as_asked(goal: &Goal, options: &PlanOptions, world: &World, facts: &Fact
     PlanDraft { plan: record.plan, wants: draft.wants }
 }
 
-/// Creates a finding about one service; as an error, it blocks only that service's step.
+/// Creates a finding about one service. If the finding is an error, it blocks only that service's step.
 pub(super) fn about(service: &Service, severity: Severity, code: Code, message: impl Into<String>) -> Finding {
     Finding::new(severity, code, member_of(service), message).on([service.name.clone()])
 }
 
-/// Leaves out the findings whose cause a warning already names: that the file brings back an image that failed here, or that
-/// nodes reject tasks because the stored credentials are refused.
+/// Removes findings whose cause is already reported by a warning about the same services. For example, the warning that
+/// the stored registry credentials are refused also explains why nodes reject tasks.
 fn without_echoes(mut findings: Vec<Finding>) -> Vec<Finding> {
     for (cause, echo) in [(Code::BringsBack, Code::FailedHere), (Code::StoredLogin, Code::NodeRejects)] {
         let warned = findings.iter().filter(|finding| finding.is(cause) && finding.severity == Severity::Warning);
@@ -200,7 +219,7 @@ mod tests {
         facts
     }
 
-    /// Returns the answer to the question whether the operator has credentials for a registry.
+    /// Returns a fact that states whether the operator has credentials for a registry.
     fn login(host: &str, has: bool) -> FactUpdate {
         FactUpdate::Login(host.to_owned(), Fact::Known { value: has, at: sample::NOW, via: FactSource::Curated })
     }
@@ -315,7 +334,6 @@ mod tests {
         );
     }
 
-    /// Returns the record that the plan would be stored as.
     fn record_of(plan: &Plan) -> ChangeRecord {
         let change = "01890f3e-7b6c-7cc2-98c4-dc0c0c07398f".to_owned();
         ChangeRecord { v: 1, change: change.into(), plan: plan.clone(), extra: serde_json::Map::new() }
@@ -669,7 +687,7 @@ mod tests {
         let newest = planned(&world, &facts, &redeploy(one(), RedeployImage::Tag), &PlanOptions::default());
         assert_eq!(newest.steps[0].image().unwrap().to.digest, Some(digest("2")), "{:?}", newest.steps[0].notes);
         assert_eq!(newest.steps[0].action, StepAction::Update);
-        // A bare tag is pinned to the digest that it names now, because its tasks restart anyway.
+        // A bare tag is pinned to its current digest, because the service's tasks restart anyway.
         let bare = planned(
             &world,
             &facts,
@@ -845,8 +863,8 @@ mod tests {
 
     use crate::swarm::{Service, ServiceMode};
 
-    /// The service `pg-n2-c`, whose rollout from `OLD` to another image is paused: two of three tasks still have the old spec.
-    /// Its tasks are not read yet.
+    /// Returns the service `pg-n2-c`, whose update from `OLD` is paused: two of its three tasks still have the old
+    /// spec. The tasks are returned separately, and are not in the world yet.
     fn paused_rollout() -> (World, Service, Vec<Task>) {
         let mut world = world();
         let mut service = world.services["pg-n2-c-id"].clone();
@@ -862,7 +880,8 @@ mod tests {
         (world, service, tasks)
     }
 
-    /// Returns the numbers of tasks that restart and that stay, and the note about them.
+    /// Plans `goal`, and returns the number of tasks that restart, the number that stay, and the note about those
+    /// tasks.
     fn effect(goal: &Goal, world: &World) -> (u64, u64, String) {
         let step = plan(goal, world, &facts(&[(OLD, "1")]), sample::NOW).plan.steps.remove(0);
         (

@@ -1,10 +1,10 @@
-//! The steps that create, remove or only watch a service.
+//! Helpers for building the steps that create, remove or only watch a service.
 
 use crate::plan::{ObjectStep, Step, StepAction, StepKind, TaskImpact, WatchReason};
 use crate::swarm::{Service, member_of};
 use crate::timeline::Timeline;
 
-/// Creates the step that only waits until a service works.
+/// Creates a step that changes nothing, and only waits until the service works.
 pub(crate) fn watch_step(service: &Service, reason: WatchReason) -> Step {
     let watch = ObjectStep::Watch { reason, image: service.image().to_owned(), template: service.template.clone() };
     object_step(service, watch, TaskImpact::default())
@@ -18,7 +18,7 @@ pub(crate) fn object_step(service: &Service, object: ObjectStep, effect: TaskImp
     }
 }
 
-/// Counts what becomes of the running tasks when Docker continues an update.
+/// Counts the running tasks that restart and that stay when Docker resumes an unfinished update.
 pub(crate) fn continued_update(timeline: &Timeline<'_>) -> TaskImpact {
     let mut effect = TaskImpact::default();
     for run in timeline.runs.iter().filter(|run| run.is_running()) {

@@ -1,4 +1,4 @@
-//! Whether an update would keep a task.
+//! Predicts whether Docker keeps a task during an update because the task already matches the new spec.
 
 use crate::swarm::{EditableFields, Service, Task};
 
@@ -6,7 +6,6 @@ pub(crate) fn matches_target(task: &Task, service: &Service, target: &EditableFi
     task.editable_fields.platforms.value == target.platforms.value && matches_beside_platforms(task, service, target)
 }
 
-/// Returns whether a task differs from the target at most by its platforms.
 pub(crate) fn matches_beside_platforms(task: &Task, service: &Service, target: &EditableFields) -> bool {
     task.image == target.image
         && task.editable_fields.force_count() == target.force_count()

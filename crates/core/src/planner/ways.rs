@@ -1,6 +1,7 @@
-//! The two ways in which the pins of a pgEdge database can be applied: directly, or through its control plane.
+//! Chooses how to apply the pins of a pgEdge database: by updating the Swarm services directly, or through pgEdge's
+//! control plane.
 //!
-//! Both are planned, so that no plan advises a way that would be refused.
+//! Both options are planned, so that a plan never recommends an option that would be refused.
 
 use super::{PlanDraft, plan_as_asked};
 use crate::finding::{Code, Finding, Severity};
@@ -12,7 +13,8 @@ use crate::text::command::Flag;
 use crate::time::Time;
 use crate::world::World;
 
-/// Returns `None` for a goal that has only one way.
+/// Plans a pin edit both directly and through the control plane, and returns the chosen plan. `None` if the goal offers
+/// no such choice.
 pub(super) fn plan(goal: &Goal, options: &PlanOptions, world: &World, facts: &Facts, now: Time) -> Option<PlanDraft> {
     let Goal::Pins { group, .. } = goal else { return None };
     world.control_plane_query(group, Effort::Plan, facts).filter(|_| options.spec_file.is_none())?;
@@ -56,7 +58,7 @@ fn first_error(draft: &PlanDraft) -> Option<&Finding> {
     draft.plan.findings.iter().find(|finding| finding.severity == Severity::Error)
 }
 
-/// Puts the way before all other notes.
+/// Adds an info finding that states who applies the change, ahead of all other info findings.
 fn say_way(draft: &mut PlanDraft, message: &str, hint: Hint) {
     let findings = &mut draft.plan.findings;
     let at = findings.iter().position(|finding| finding.severity == Severity::Info).unwrap_or(findings.len());

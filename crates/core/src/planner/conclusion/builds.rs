@@ -1,4 +1,5 @@
-//! The notes on the two builds of a step: which is the older one, what a tag has moved to, and where their commits are compared.
+//! Notes that compare a step's old and new image: which build is older, what a tag points to, and a link to the commits
+//! between the builds.
 
 use crate::history::tag_versions;
 use crate::image::direction::older_by;
@@ -11,7 +12,8 @@ use crate::reference::commit::names_version;
 use crate::reference::tag::constancy;
 use crate::reference::{ImageRef, apart, short, without_digest};
 
-/// `goes_back` is set for the return to what a service had, which is expected to be older.
+/// Returns the notes that compare the step's old and new build. `goes_back` is true for a rollback, whose target is
+/// expected to be older.
 pub(super) fn notes(input: &Inputs<'_>, draft: &mut Draft<'_>, step: &ImageStep, goes_back: bool) -> Vec<Note> {
     let (from, to) = (&step.from.image, &step.to.image);
     let (Ok(from), Ok(to)) = (ImageRef::parse(from), ImageRef::parse(to)) else { return Vec::new() };
@@ -30,7 +32,7 @@ pub(super) fn notes(input: &Inputs<'_>, draft: &mut Draft<'_>, step: &ImageStep,
     want_builds(input, draft, (&from, &to), goes_back);
 
     let mut notes = Vec::from_iter(newest_of_sample(input, &from, &to).filter(|_| !goes_back));
-    // The step's own row shows two versions that differ.
+    // If the versions differ, the step's row already shows both.
     let has_versions_in_row = step.versions.as_ref().is_some_and(|versions| versions.ends().is_some());
     let versions = step.versions.as_ref().filter(|_| !input.is_rollback() && !has_versions_in_row);
     let versions = versions.map(|versions| Note::TagMoved(versions.describe(to.tag_or_latest())));
@@ -64,7 +66,8 @@ pub(super) fn notes(input: &Inputs<'_>, draft: &mut Draft<'_>, step: &ImageStep,
     notes
 }
 
-/// Notes that the target leads a list of commits in which only some have a date.
+/// Returns a note if `to` is the newest commit tag among those whose build date was read, while other tags remain
+/// unread.
 fn newest_of_sample(input: &Inputs<'_>, from: &ImageRef, to: &ImageRef) -> Option<Note> {
     let listed = input.facts.tags(from.repository()).known().filter(|_| from.same_repository(to))?;
     let commits = CommitTags::of(from, &listed.names, input.facts);
@@ -77,7 +80,8 @@ fn newest_of_sample(input: &Inputs<'_>, from: &ImageRef, to: &ImageRef) -> Optio
     })
 }
 
-/// Reads both builds, once their registry has answered. Where that counts as a pull, only their order is worth it.
+/// Requests the build details of both images, once their registry has answered. If the registry counts such a request
+/// as a pull, the details are only requested to find out which build is older.
 fn want_builds(input: &Inputs<'_>, draft: &mut Draft<'_>, (from, to): (&ImageRef, &ImageRef), goes_back: bool) {
     let facts = input.facts;
     if !from.same_repository(to) || !from.names_one_build() {
@@ -104,7 +108,8 @@ fn want_builds(input: &Inputs<'_>, draft: &mut Draft<'_>, (from, to): (&ImageRef
     }
 }
 
-/// Finds the versions behind two builds of one moving tag. A rollback waits for no lookup of them.
+/// Finds the versions that a floating tag, such as `latest`, points to before and after the step. A rollback only uses
+/// known facts, and does not wait for lookups.
 pub(super) fn versions(input: &Inputs<'_>, draft: &mut Draft<'_>, step: &ImageStep) -> Option<Box<TagVersions>> {
     let (facts, from) = (input.facts, ImageRef::parse(&step.from.image).ok()?);
     let tag = from.without_digest();

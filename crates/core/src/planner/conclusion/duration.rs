@@ -1,4 +1,5 @@
-//! The time that a plan takes. It is an estimate: pulls are not in it, and starts only as far as one was seen.
+//! Estimates how long each step takes. The estimate excludes image pulls, and only knows a service's startup time if an
+//! earlier start was observed.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -10,24 +11,28 @@ use crate::swarm::databases::patroni::NEW_PRIMARY;
 use crate::swarm::{Service, UpdatePolicy};
 use crate::world::World;
 
-/// The time until the engine reports a task as stopped that ends at once (3 to 4 s on 28.5).
+/// The time that Docker takes to report a task as stopped, if the container exits immediately (3 to 4 s on Docker
+/// Engine 28.5).
 const STOP: Duration = Duration::from_secs(4);
-/// The time for a start, where none was seen.
+/// The assumed startup time of a task, if no earlier start was observed.
 const START: Duration = Duration::from_secs(1);
 
-/// The time that a member of a database takes to stream, and again for a switchover.
+/// The time that a database member takes to resume replication after a restart. A switchover is assumed to take as
+/// long.
 const MEMBER: Duration = Duration::from_secs(5);
-/// What pgEdge's control plane takes for an instance that it restarts, and to read its state before (0.10: 25 to 45 s, and 13 s).
+/// The time that pgEdge's control plane takes to restart one instance (25 to 45 s in version 0.10). `REFRESH` is the
+/// time that the control plane takes to read the database's state beforehand (13 s).
 const INSTANCE: Duration = Duration::from_secs(35);
 const REFRESH: Duration = Duration::from_secs(15);
 
-/// Returns the number of batches in which a policy replaces so many tasks.
+/// Returns the number of batches that the policy's parallelism needs to replace `tasks` tasks.
 pub(super) fn batches(policy: &UpdatePolicy, tasks: u64) -> u32 {
     let at_once = if policy.parallelism == 0 { u64::MAX } else { policy.parallelism };
     u32::try_from(tasks.div_ceil(at_once)).unwrap_or(u32::MAX)
 }
 
-/// Returns the services of a deploy that take as long as their programs do: jobs, and those with a health check.
+/// Returns the names of the deployed services whose steps cannot be estimated, because the time depends on the
+/// application: jobs, services with a health check, and services that are only watched.
 pub(super) fn of_unknown_length(input: &Inputs<'_>, draft: &Draft<'_>) -> BTreeSet<String> {
     let services: BTreeMap<_, _> =
         draft.proposed(input).map(|proposed| (&proposed.after.name, &proposed.after)).collect();
@@ -41,7 +46,8 @@ pub(super) fn of_unknown_length(input: &Inputs<'_>, draft: &Draft<'_>) -> BTreeS
     steps.map(|step| step.name.clone()).collect()
 }
 
-/// Estimates the time until the tasks of a step run. `service` is its service, with the policy that the step goes by.
+/// Estimates the time until the step's new tasks run. `service` must have the update policy that applies during the
+/// step.
 pub(super) fn estimate(step: &Step, service: Option<&Service>, world: &World) -> Duration {
     let start = service.and_then(|service| world.task_log(&service.id).last_start).unwrap_or_default().max(START);
     if step.stage() != crate::plan::Stage::Services {
@@ -52,7 +58,7 @@ pub(super) fn estimate(step: &Step, service: Option<&Service>, world: &World) ->
         return if stops { STOP + start } else { start };
     };
     if step.via().is_some() {
-        // Each db node has a task of its own.
+        // The control plane runs a separate task for each db node.
         let instances = step.member_rule().map_or(1, |rule| u32::try_from(rule.cluster.len()).unwrap_or(1).max(1));
         let restart = if step.only_corrects_spec() { Duration::ZERO } else { INSTANCE + of_member(step) };
         return REFRESH / instances + restart;
@@ -72,14 +78,15 @@ pub(super) fn estimate(step: &Step, service: Option<&Service>, world: &World) ->
         .saturating_add(world.timeline(service).extra_watch())
 }
 
-/// Returns how long the engine watches the last new task of a step.
+/// Returns how long Docker monitors the step's last new task. `None` if no task restarts, or if the service only runs
+/// once.
 pub(super) fn monitor_period(step: &Step, service: Option<&Service>, world: &World) -> Option<Duration> {
     let service = step.image().and(service)?;
     let runs_once = service.mode.is_job() || world.timeline(service).has_finished();
     (step.effect.restarts > 0 && !runs_once).then_some(service.policy.monitor)
 }
 
-/// Estimates what the gates of a cluster add to a restart.
+/// Estimates the extra time that a database member's gates take, for a switchover and for replication to catch up.
 fn of_member(step: &Step) -> Duration {
     let replication = if step.awaits_replication() { STEADY_REPLICATION } else { Duration::ZERO };
     replication

@@ -1,4 +1,5 @@
-//! What a plan says if it restarts several members of a database that no gate watches. Blocked steps restart none.
+//! Findings for a plan that restarts several members of a database without a gate between the restarts. Blocked steps
+//! do not count.
 
 use crate::finding::{Code, Finding, Severity};
 use crate::plan::Step;
@@ -10,7 +11,7 @@ use crate::swarm::{GroupKind, MemberRole, ROLE, Service};
 use crate::text::command::Flag;
 use crate::text::join_names;
 
-/// Adds a finding if the plan restarts several members of a database.
+/// Adds a finding if the plan restarts several members of a database whose roles pinnace cannot check.
 pub(crate) fn note_members(input: &Inputs<'_>, draft: &mut Draft<'_>) {
     let is_watched = |step: &Step| step.via().is_some() || step.is_member();
     for places in
@@ -33,9 +34,9 @@ pub(crate) fn note_members(input: &Inputs<'_>, draft: &mut Draft<'_>) {
     }
 }
 
-/// Warns that the members of a database in a stack restart without a look at their roles or their replication.
+/// Warns that the members of a database in a stack restart without any check of their roles or replication.
 fn unwatched_members(input: &Inputs<'_>, members: &[(&Step, &Service)]) -> Option<Finding> {
-    // What is down has nothing to lose by the order.
+    // The order does not matter if all members are down.
     members.iter().find(|(_, service)| !super::runs_none(input.world, service))?;
     let names: Vec<&str> = members.iter().map(|(step, _)| step.member.as_str()).collect();
     let has_labels = members.iter().any(|(_, service)| MemberRole::of(service) == MemberRole::Primary);

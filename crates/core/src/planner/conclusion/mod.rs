@@ -1,4 +1,8 @@
-//! What follows from the findings: overrides are applied, errors block their steps, and the plan says what is left of it.
+//! The last stage of planning, which acts on the findings and completes the steps. Start at `conclude`.
+//!
+//! `overrides` turns the errors that the operator allowed into warnings, and the remaining errors block their steps.
+//! `notes` then describes each step's side effects, with help from `builds` (the two images), `overwrites` (what is
+//! lost) and `duration` (time estimates). `members` reports database members that restart without a gate.
 
 mod builds;
 mod duration;
@@ -19,7 +23,7 @@ use crate::world::World;
 
 pub(super) fn conclude(input: &Inputs<'_>, draft: &mut Draft<'_>) {
     overrides::apply(input, &mut draft.findings);
-    // A step that an error blocks still says what it would do.
+    // Remember which steps were active, because a blocked step still shows what it would have done.
     let planned: Vec<bool> = draft.steps.iter().map(|step| step.action.is_active()).collect();
     block(input, draft);
     keep_blocked_pins(input, draft);
@@ -39,22 +43,23 @@ fn block(input: &Inputs<'_>, draft: &mut Draft<'_>) {
             // Each request to the control plane builds on the one before, so none can be left out.
             error.services.clear();
         }
-        // The services of an update move together.
+        // The services in one update of a refresh are updated together or not at all.
         blocks_all |= error.services.is_empty() || input.is_refresh;
         blocked.extend(&error.services);
     }
     for step in &mut draft.steps {
-        // Nothing is removed unless all the rest works.
+        // A service is only removed if no other step is blocked.
         let lacks_rest = step.removes_service() && !blocked.is_empty();
         if step.action.is_active() && (blocks_all || lacks_rest || blocked.contains(&step.name)) {
             step.action = StepAction::Blocked;
-            // What comes after a job counts on it.
+            // The steps after a job depend on that job.
             blocks_all |= step.expects.workload == crate::timeline::Workload::Job;
         }
     }
 }
 
-/// If the other steps can be applied, a blocked service keeps its pin along with its image.
+/// Reverts the pin edits of blocked services if other steps can still be applied, so that a blocked service keeps both
+/// its image and its pin.
 fn keep_blocked_pins(input: &Inputs<'_>, draft: &mut Draft<'_>) {
     let blocked: Vec<&String> =
         draft.steps.iter().filter(|step| step.action == StepAction::Blocked).map(|step| &step.name).collect();
@@ -68,7 +73,7 @@ fn keep_blocked_pins(input: &Inputs<'_>, draft: &mut Draft<'_>) {
     draft.pins_after = draft.pins_after.as_ref().map(|text| pins_without(input, text, edited));
 }
 
-/// Marks the steps whose images no registry confirms: they need an acknowledgement of their own.
+/// Marks the steps whose image no registry could verify. Such a step needs a separate acknowledgement.
 pub(crate) fn mark_unverified(input: &Inputs<'_>, draft: &mut Draft<'_>) {
     let found =
         draft.findings.iter().filter(|finding| finding.is(Code::NotVerified) && finding.severity != Severity::Info);
@@ -81,7 +86,6 @@ pub(crate) fn mark_unverified(input: &Inputs<'_>, draft: &mut Draft<'_>) {
     }
 }
 
-/// Adds a finding if the plan would otherwise be empty.
 fn say_if_idle(input: &Inputs<'_>, draft: &mut Draft<'_>) {
     if draft.wants.is_empty()
         && draft.steps.iter().all(|step| step.action == StepAction::None)
@@ -108,7 +112,7 @@ fn say_if_idle(input: &Inputs<'_>, draft: &mut Draft<'_>) {
     }
 }
 
-/// Returns whether no task of the service runs now, so that nothing is stopped.
+/// True if the service is known to have no running task, so that an update interrupts nothing.
 fn runs_none(world: &World, service: &Service) -> bool {
     world.health(&service.id).is_some_and(|health| health.running == 0)
 }

@@ -1,5 +1,5 @@
-//! The notes of a step, that is its effects besides the new image: restarts by node, downtime, the engine's
-//! reaction to a failure, credentials, update order, and what a later rollback would do.
+//! Adds the notes that describe a step's side effects: restarts on each node, downtime, Docker's reaction to a failure,
+//! registry credentials, the update order, and what a later rollback would do.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -26,7 +26,8 @@ use crate::swarm::{EditableFields, FailureAction, PORTS, Service, ServiceMode, T
 use crate::timeline::{RunVerdict, Workload};
 use crate::world::World;
 
-/// Gives the steps that were `planned` before any was blocked their notes and their times.
+/// Adds notes and time estimates to the steps. `planned[i]` is true if step `i` was active before errors blocked any
+/// steps.
 pub(super) fn annotate(input: &Inputs<'_>, draft: &mut Draft<'_>, planned: &[bool]) {
     let unknown = super::duration::of_unknown_length(input, draft);
     let mut steps = std::mem::take(&mut draft.steps);
@@ -67,7 +68,7 @@ fn note_effects(input: &Inputs<'_>, draft: &Draft<'_>, step: &mut Step, others_f
     image.changes_data = (jumps && !image.keeps_image()) || image.no_way_back == Some(NoWayBack::Data);
     let image = image.clone();
     let Some(service) = input.world.services.get(&image.service) else { return };
-    // The row of a deploy says what it does with a job or a periodic service.
+    // For a job or a periodic service, the step's row already describes the effect.
     if step.expects.workload != Workload::Server {
         return;
     }
@@ -81,18 +82,18 @@ fn note_effects(input: &Inputs<'_>, draft: &Draft<'_>, step: &mut Step, others_f
     if step.probe().is_some() && image.health_check == Some(false) && step.effect.restarts > 0 {
         step.note(Note::RequestsBeforeProbe);
     }
-    // In a pipeline it would come with every release.
+    // Stack files do not get this note, because a CI pipeline would print it on every deploy.
     if !is_rollback && step.canary().is_none() && !image.keeps_image() && !input.deploys_file() {
         step.add_notes(unchecked_risk(draft.subject(service), step.effect.restarts, image.health_check));
     }
-    // The release of a canary overwrites the previous spec, and tasks keep no copy of these.
+    // Promoting a canary overwrites the previous spec, and tasks keep no copy of ports and service labels.
     let changes = image.rewrite.iter().flat_map(|rewrite| &rewrite.changes);
     let outer = changes.filter(|change| [PORTS, "/Labels"].contains(&change.key.path.as_str()));
     let lost = PartChange::join(outer);
     if step.canary().is_some() && !lost.is_empty() {
         step.note(Note::CanaryLosesParts(lost));
     }
-    // The rollback of a rollback is never automatic.
+    // A rollback is never undone automatically.
     if !is_rollback && others_follow && !step.is_job() && image.why_kept().is_some() && image.no_way_back.is_none() {
         step.note(Note::KeptAfterOthersFail { is_whole_spec: image.rewrite.is_some() });
     }
@@ -112,10 +113,10 @@ fn note_rollout(input: &Inputs<'_>, draft: &Draft<'_>, step: &mut Step, image: &
         step.note(downtime_note(input, service, target, starts_first));
     }
     let end = if effect.restarts > 0 { one_shot::forecast(subject, tasks, effect.restarts) } else { None };
-    // The others serve while a canary starts, and the canary while they do.
+    // The other tasks serve while the canary starts, and the canary serves while they restart.
     let is_split = step.canary().is_some_and(|canary| canary.tasks < effect.restarts);
     let stops_all = effect.stays == 0 && batches(&subject.policy, effect.restarts) == 1 && !starts_first && !is_split;
-    // The cluster of a member goes on serving; a finding says if it cannot.
+    // A cluster keeps serving while one member restarts. If it cannot, a separate finding reports that.
     let has_others = step.role().is_some() || step.labelled_members().any(|rule| rule.others().next().is_some());
     let serves_alone = !has_others && end.is_none() && !service.mode.is_job() && !is_down(input.world, service);
     if input.options.rollback.all_at_once
@@ -143,7 +144,7 @@ fn note_rollout(input: &Inputs<'_>, draft: &Draft<'_>, step: &mut Step, image: &
     }
     match end {
         Some(end) => step.note(end),
-        // The engine's rollback is off during a hold.
+        // Docker's automatic rollback is turned off while a canary is held.
         None if step.canary().is_some() && service.policy.on_failure == FailureAction::Rollback => {}
         None => step.add_notes(failure_policy(subject, effect.restarts).map(Note::FailurePolicy)),
     }
@@ -151,13 +152,13 @@ fn note_rollout(input: &Inputs<'_>, draft: &Draft<'_>, step: &mut Step, image: &
     step.add_notes(credentials_note(input, image));
 }
 
-/// A task of a crash loop runs for a moment, and serves nobody.
+/// True if the service serves no requests. A task in a crash loop does not count, because it only runs for a moment.
 fn is_down(world: &World, service: &Service) -> bool {
     let has_lasting_task = || world.timeline(service).runs.iter().any(|run| run.is_running() && run.has_lasted);
     runs_none(world, service) || (has_own_trouble(world, service) && !has_lasting_task())
 }
 
-/// Notes what happens if a step fails.
+/// Adds a note that describes what is rolled back, if anything, when the step fails.
 fn note_undo(input: &Inputs<'_>, step: &mut Step, service: &Service, others_follow: bool) {
     if input.is_rollback() {
         return step.note(Note::RollbackFailure { others_follow });
@@ -220,7 +221,8 @@ fn tasks_note(world: &World, service: &Service, target: &EditableFields, all: &[
         names.dedup();
         names
     };
-    // Between two tries of a crash loop some tasks have no node: the others would read as all of them.
+    // Between two attempts of a crash loop, some tasks have no node. List no nodes then, because a partial list would
+    // look complete.
     let restarting_on = if go.len() as u64 == effect.restarts { hosts(&go) } else { Vec::new() };
     Note::Restarts { effect, restarting_on, staying_on: hosts(&stay) }
 }
@@ -242,10 +244,11 @@ fn downtime_note(input: &Inputs<'_>, service: &Service, target: &EditableFields,
     }
 }
 
-/// Returns what comes of the order that the operator asked for, if the service has the other one.
+/// Describes the result of the update order (start-first or stop-first) that the operator asked for. `None` if the
+/// service's policy is unaffected by the request.
 fn order_effect(input: &Inputs<'_>, service: &Service, starts_first: bool) -> Option<OrderEffect> {
     match (input.options.replacing, service.policy.start_first) {
-        // The rollback stops first by its own pace, and the policy stays.
+        // The rollback uses stop-first only temporarily, and the service keeps its policy.
         (UpdateOrderOption::StopFirst, true) if input.restores_release() || (starts_first && input.is_rollback()) => {
             None
         }
@@ -286,7 +289,8 @@ fn delay_of(input: &Inputs<'_>, draft: &Draft<'_>, step: &Step) -> Option<Rollou
     let service = draft.subject(input.world.services.get(&step.image()?.service)?);
     let policy = &service.policy;
     let batches = batches(policy, step.effect.restarts);
-    // A change does not wait for the delay after the last batch. The end of a one-shot cuts the monitor time short.
+    // A change does not wait for the delay after the last batch. The monitor period ends early when a one-off service
+    // exits.
     let waits = batches.saturating_sub(1);
     let is_one_shot = input.world.timeline(service).has_finished();
     let monitor = if is_one_shot { Duration::ZERO } else { policy.monitor };
@@ -295,7 +299,8 @@ fn delay_of(input: &Inputs<'_>, draft: &Draft<'_>, step: &Step) -> Option<Rollou
     is_delayed.then_some(RolloutDelay { each: policy.delay, waits, least })
 }
 
-/// Returns what the engine does on a failure. Of the tasks, so many restart.
+/// Describes how Docker reacts if an update that restarts `restarts` tasks fails. `None` for a job or a stopped
+/// service.
 fn failure_policy(service: &Service, restarts: u64) -> Option<FailurePolicy> {
     let tasks = match service.mode {
         ServiceMode::Replicated(0) | ServiceMode::ReplicatedJob(_) | ServiceMode::GlobalJob => return None,
@@ -311,11 +316,12 @@ fn failure_policy(service: &Service, restarts: u64) -> Option<FailurePolicy> {
     })
 }
 
-/// Returns how many tasks a bad image without a health check can take down before the engine reacts; `None` if only the first ones.
+/// Returns how many tasks a broken image can take down before Docker pauses or rolls back the update, if the service
+/// has no health check. `None` unless that is more than the first batch.
 fn lost_unnoticed(service: &Service, restarts: u64) -> Option<u64> {
     let policy = &service.policy;
-    // The engine stops the next task as soon as the new one runs, whatever the monitor time (observed on
-    // Docker Engine 20.10).
+    // Docker stops the next task as soon as the new task runs, regardless of the monitor period (observed on Docker
+    // Engine 20.10).
     let is_late = policy.parallelism > 0
         && restarts > policy.parallelism
         && policy.delay.is_zero()
@@ -325,7 +331,8 @@ fn lost_unnoticed(service: &Service, restarts: u64) -> Option<u64> {
     is_late.then(|| (2 * policy.parallelism).min(restarts))
 }
 
-/// Returns the risk of a new image that nothing checks. `health_check` is `None` if it is not known whether the image has one.
+/// Returns a note if a broken image could replace several tasks because there is no health check. `health_check` is
+/// `None` if it is unknown whether the image has a health check.
 fn unchecked_risk(service: &Service, restarts: u64, health_check: Option<bool>) -> Option<Note> {
     if health_check == Some(true) || service.mode.is_job() {
         return None;
@@ -336,11 +343,11 @@ fn unchecked_risk(service: &Service, restarts: u64, health_check: Option<bool>) 
 
 #[derive(Clone, Copy)]
 struct RolloutDelay {
-    /// The wait after each batch of tasks.
+    /// The update delay after each batch of tasks.
     each: Duration,
-    /// How often the change waits for it.
+    /// The number of update delays that the change waits for: one fewer than the number of batches.
     waits: u32,
-    /// The time that the rollout takes without any pull, stop or start.
+    /// The minimum duration of the update, without the time to pull, stop or start tasks.
     least: Duration,
 }
 
@@ -378,7 +385,7 @@ mod tests {
             let step = plan(&goal, &PlanOptions::default(), &world, &facts, sample::NOW).plan.steps.remove(0);
             step.notes.into_iter().find(|note| note.code == "task-downtime").map(|note| note.text).unwrap_or_default()
         };
-        // It may have been pending for most of the ten minutes since its creation.
+        // The task may have been pending for most of the ten minutes since its creation.
         assert_eq!(away(TaskState::Running, 5), "downtime: up to 10s to stop, then a pull if not cached, then startup");
         away(TaskState::Starting, 42);
         assert!(away(TaskState::Running, 5).ends_with("then startup (37s last time)"));

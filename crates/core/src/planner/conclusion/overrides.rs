@@ -1,4 +1,5 @@
-//! The edits of findings, made once after all checks: the errors that the operator allowed, and the remedies for a stack file.
+//! Adjusts the findings once all checks have run. Errors that the operator allowed become warnings, and hints are
+//! rewritten to suit a stack file or a release.
 
 use crate::finding::{Code, Finding, Guess, Severity};
 use crate::plan::{ProposedService, ServiceFate};
@@ -8,8 +9,8 @@ use crate::text::Hint;
 use crate::text::command::Command;
 use crate::text::command::Flag;
 
-/// The errors that rest on a guess from names, or on a risk that only the operator can weigh. They may be allowed, on the
-/// record.
+/// The errors that the operator may override with `--allow`, because they rest on a guess from names, or on a risk that
+/// only the operator can judge. An override is recorded with the change.
 pub const GUESSES: [Code; 8] = [
     Code::DatabaseReplicas,
     Code::DatabaseStartFirst,
@@ -46,7 +47,8 @@ pub(super) fn apply(input: &Inputs<'_>, findings: &mut Vec<Finding>) {
     }
 }
 
-/// Fits them to a release, whose policies would overwrite a remedy by hand, and cannot be edited.
+/// Rewrites hints for the restore of a release. The usual advice to edit the update policy does not apply: the restore
+/// would overwrite a manual edit, and a release cannot be edited.
 fn fit_to_release(input: &Inputs<'_>, findings: &mut Vec<Finding>) {
     const OF_POLICIES: [Code; 2] = [Code::DatabaseStartFirst, Code::DangerousPolicy];
     for finding in findings.iter_mut().filter(|finding| OF_POLICIES.iter().any(|code| finding.is(*code))) {
@@ -73,7 +75,8 @@ fn fit_to_release(input: &Inputs<'_>, findings: &mut Vec<Finding>) {
     }
 }
 
-/// Fits the findings of the checks that all plans share to a stack file, which would overwrite a remedy by hand.
+/// Rewrites hints to suggest an edit of the stack file, because the deploy would overwrite a manual fix. Also drops the
+/// findings that do not apply to a stack file.
 fn fit_to_file(findings: &mut Vec<Finding>) {
     const REMEDIES: [(Code, &str); 6] = [
         (Code::DatabaseStartFirst, "set `order: stop-first` under the service's `update_config` and `rollback_config`"),
@@ -95,7 +98,7 @@ fn fit_to_file(findings: &mut Vec<Finding>) {
              to its `deploy.labels`",
         ),
     ];
-    // A file changes a job in order to run it, which its row says.
+    // A stack file changes a job in order to run it, and the job's row already shows that.
     findings.retain(|finding| !finding.is(Code::WillBeOverwritten) && !finding.is(Code::WillRunAgain));
     for finding in findings {
         if let Some((_, remedy)) = REMEDIES.iter().find(|(code, _)| finding.is(*code) && !finding.hint.is_empty()) {

@@ -1,4 +1,4 @@
-//! The notes about what a step overwrites: a pin that somebody set by hand, or the last copy of a revision.
+//! Notes about what a step overwrites: a pin that was set by hand, or the last copy of a revision.
 
 use crate::finding::Code;
 use crate::history::{RollbackTarget, only_in_previous_spec, pinned_by};
@@ -14,7 +14,8 @@ pub(super) fn notes(input: &Inputs<'_>, draft: &Draft<'_>, step: &Step) -> Vec<N
     replaced_pin(input, step, service).into_iter().chain(last_copy(input, draft, step, service)).collect()
 }
 
-/// Whoever edits the pins sees them. A stack file changes them on the side.
+/// Returns a note if deploying a stack file replaces a pin that was set by hand. Other changes need no note, because an
+/// operator who edits the pins can see them.
 fn replaced_pin(input: &Inputs<'_>, step: &Step, service: &Service) -> Option<Note> {
     let image = &step.image().filter(|_| input.deploys_file() && !input.restores_release())?.to.image;
     let (_, pin) = input.pins.effective(input.group, service)?;
@@ -39,7 +40,7 @@ fn last_copy(input: &Inputs<'_>, draft: &Draft<'_>, step: &Step, service: &Servi
         return None;
     }
     let revision = only_in_previous_spec(&input.past(service))?;
-    // A scaling leaves its tasks running, and another step may bring it back.
+    // Scaling leaves the revision's tasks running, and an image step may restore the revision.
     let stays = step.image().map_or(revision.running > 0, |image| match image.revisions() {
         Some([_, result]) => revision.is(&image.to.image, &SpecCopy { outer: None, ..result.clone() }),
         None => same(&image.to.image, &revision.editable_fields.image) && service.previous_template.is_none(),

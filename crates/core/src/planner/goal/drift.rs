@@ -1,4 +1,5 @@
-//! The two ends of drift: the service returns to its pin, or the pin follows the service.
+//! Plans the resolution of drift, which means that a service's image differs from its pin. Either the service returns
+//! to the pinned image, or the pin is changed to the service's image.
 
 use std::collections::BTreeSet;
 
@@ -60,7 +61,8 @@ pub(crate) fn resolve_drift(input: &Inputs<'_>, draft: &mut Draft<'_>, scope: &S
     }
 }
 
-/// Accepts what the services of a scope have again although it was rolled back.
+/// Accepts the current revision of each service in `scope` that has returned to a revision which was rolled back
+/// earlier.
 fn accept_returned(input: &Inputs<'_>, draft: &mut Draft<'_>, scope: &Scope) {
     let world = input.world;
     let found = crate::history::returned::in_group(world, input.group);

@@ -1,4 +1,4 @@
-//! The step that finishes an update which Docker has paused.
+//! Plans the step that resumes an update which Docker has paused.
 
 use crate::finding::{Code, Severity};
 use crate::plan::{Note, ObjectStep};

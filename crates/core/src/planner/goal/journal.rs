@@ -1,4 +1,5 @@
-//! What every goal needs of the journal: the changes of its group, the pins in force, and a hold that stands in its way.
+//! Requests what every plan needs from the journal: the group's changes, its current pins, and any held change that is
+//! in the way.
 
 use crate::finding::{Code, Finding, Severity};
 use crate::image::registry::FactQuery;
@@ -22,7 +23,7 @@ pub(super) fn require_journal(input: &Inputs<'_>, draft: &mut Draft<'_>) {
     }
 }
 
-/// Warns if the pins in force cannot be read: the plan then starts from none.
+/// Reports that the journal record with the current pins is missing or unreadable. The plan then starts without pins.
 fn unreadable_pins(input: &Inputs<'_>) -> Option<Finding> {
     let history = input.history;
     let entry = history.in_force().filter(|entry| entry.record.is_none() && history.is_gone(entry))?;
@@ -42,7 +43,7 @@ fn unreadable_pins(input: &Inputs<'_>) -> Option<Finding> {
         }
         None => format!("{repair} restores the record if this machine has a copy"),
     };
-    // Edited pins would replace pins that nobody could read; a way back must not wait for that.
+    // A pin edit would overwrite the unreadable pins, so it is blocked. A rollback must not be held up by that.
     let severity =
         if unreadable.is_some() && input.kind == PlanKind::Pin { Severity::Error } else { Severity::Warning };
     let change = entry.ticket.name();
@@ -52,7 +53,8 @@ fn unreadable_pins(input: &Inputs<'_>) -> Option<Finding> {
 }
 
 impl EndedHold {
-    /// Returns the hold in which a group's change waits for a decision.
+    /// Finds the group's unfinished change that is held for an operator's decision, as after a canary. `None` if no
+    /// change is held.
     pub fn of(world: &World, group: &GroupKey) -> Option<Self> {
         let ticket = &world.history(group).unfinished()?.ticket;
         ticket.held_unit()?;
@@ -62,7 +64,8 @@ impl EndedHold {
         Some(Self { change: ticket.change.clone(), service: name, stands: service.is_some_and(Service::is_held) })
     }
 
-    /// Returns whether a rollback of a part of the group means nothing but this hold.
+    /// True if ending this hold is all that a rollback of `scope` has to do, because no other service in the scope
+    /// needs a rollback.
     pub fn is_all_of(&self, world: &World, group: &GroupKey, scope: &Scope) -> bool {
         let mut others = world.members(group).filter(|member| scope.holds(member) && member.name != self.service);
         self.stands && !others.any(|member| *scope != Scope::Group || world.state(&member.id).is_trouble())

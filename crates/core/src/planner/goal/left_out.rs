@@ -1,4 +1,5 @@
-//! The services that the operator leaves out of a plan. They keep their rows, their specs and their pins.
+//! Handles the services that the operator leaves out of a plan. Such a service still has a row in the plan, but keeps
+//! its spec and its pin.
 
 use crate::pins::{self, PinDoc};
 use crate::plan::{Goal, Note, PlanKind, Step, StepAction};
@@ -7,7 +8,7 @@ use crate::planner::{Draft, Inputs};
 use crate::swarm::Service;
 
 impl Goal {
-    /// Returns whether a plan of this goal and kind can be made without the step.
+    /// True if the operator may leave `step` out of a plan with this goal and kind.
     pub fn can_leave_out(&self, kind: PlanKind, step: &Step) -> bool {
         match self {
             Self::Scale { .. } => true,
@@ -25,7 +26,7 @@ impl Goal {
     }
 }
 
-/// Returns whether the service is left out, and gives it an idle step if so.
+/// If the operator left `service` out, adds a step that changes nothing and returns true.
 pub(crate) fn leave_out(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Service) -> bool {
     let is_left_out = input.options.left_out.contains(&service.name);
     if is_left_out {
@@ -34,7 +35,8 @@ pub(crate) fn leave_out(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Ser
     is_left_out
 }
 
-/// Takes the edits back that would make these services drift, because they are left out or blocked.
+/// Returns the pin text `edited` with the edits for the named services reverted. These services are left out or
+/// blocked, so a new pin would show up as drift.
 pub(crate) fn pins_without<'a>(
     input: &Inputs<'_>,
     edited: &str,

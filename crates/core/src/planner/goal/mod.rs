@@ -1,4 +1,9 @@
-//! The first stage: a goal becomes steps.
+//! The first stage of planning, which turns a goal into steps. Start at `draft_steps`.
+//!
+//! Each kind of goal has its own module: `pins`, `redeploy`, `deploy`, `rollback`, `drift`, `scale`, `finish` and
+//! `node`. `image` builds the step that most of them use. `journal` and `releases` request the history that a plan
+//! needs, and `left_out` handles the services that the operator skips. Finally, `control_plane` may hand the steps to
+//! pgEdge's control plane.
 
 mod control_plane;
 pub(super) mod deploy;
@@ -64,13 +69,12 @@ fn add_steps(input: &Inputs<'_>, draft: &mut Draft<'_>) {
     }
 }
 
-/// Creates the step of a service that exists.
 fn service_step(world: &World, service: &Service, action: StepAction, kind: StepKind) -> Step {
     let hosts = world.all_hosts(service).join(",");
     Step { member: member_of(service), hosts, ..Step::new(&service.name, action, kind) }
 }
 
-/// Describes the edit from a service's present fields to those of a target.
+/// Builds the spec edits that change the service's current image and related fields to `target`.
 fn image_step(input: &Inputs<'_>, service: &Service, target: &EditableFields) -> ImageStep {
     let past = evidence(input.world, service, service.image());
     let is_job = input.world.timeline(service).workload == Workload::Job;

@@ -1,4 +1,4 @@
-//! The steps for an edit of the pins.
+//! Plans the image updates that follow from an edit of a group's pins.
 
 use std::collections::BTreeSet;
 
@@ -18,7 +18,7 @@ use crate::world::World;
 use crate::{pinning, pins};
 
 impl Goal {
-    /// Returns the edit of the pins in force that an update of a refresh is; `None` for any other goal.
+    /// Converts a `Goal::Refresh` into the equivalent edit of the group's current pins. `None` for any other goal.
     pub fn as_edit(&self, world: &World) -> Option<Self> {
         let Self::Refresh { group, images, .. } = self else { return None };
         let in_force = world.pins(group).ok().flatten().unwrap_or_default();
@@ -26,7 +26,8 @@ impl Goal {
     }
 }
 
-/// Plans the services whose effective pin differs between the edited document and the one in force.
+/// Plans a step for each service whose effective pin differs between the edited pins in `text` and the current pins, or
+/// whose pin key is in `set`.
 pub(crate) fn edit_pins(input: &Inputs<'_>, draft: &mut Draft<'_>, text: &str, set: &BTreeSet<PinScope>) {
     let before = &input.pins;
     let text = pins_without(input, text, &input.options.left_out);
@@ -58,8 +59,8 @@ pub(crate) fn edit_pins(input: &Inputs<'_>, draft: &mut Draft<'_>, text: &str, s
     draft.findings.extend(pinning::edit_findings(input.group, before, &after, set, input.world));
 }
 
-/// Plans a service whose effective image differs from that of the document in force, or that is no
-/// longer pinned.
+/// Adds the step that gives `service` the image that `doc` pins for it. The step changes nothing if the service already
+/// has that image, or is no longer pinned.
 pub(crate) fn pin(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Service, doc: &PinDoc) {
     let effective = effective(input.group, doc, &input.pins, service, input.world, input.facts);
     let floating = doc.rules_for(input.group, service).floating.unwrap_or(false);
@@ -99,7 +100,7 @@ pub(crate) fn pin(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Service, 
         return keep(input, draft, service, StepAction::None, vec![reason, Note::HasImage]);
     }
     if let Fact::Known { via: FactSource::Registry, .. } = fact {
-        // Nodes pull as the engine does, so the engine's answer counts as well.
+        // Nodes pull images the way Docker Engine does, so ask the engine about the image as well.
         draft.want(input, FactQuery::Engine(image.text.clone()));
     }
     let platforms = known.and_then(|fact| fact.platforms.as_deref());
@@ -111,10 +112,10 @@ pub(crate) fn pin(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Service, 
         draft.want_all(input, check::local_images::queries(&case, service));
         let as_local = case.each(|service| check::local_images::assess(&case, service));
         is_blocked = as_local.is_empty();
-        // The images of edited pins are checked with their document.
+        // For a pin edit, the images are already checked along with the pin document.
         draft.findings.extend(as_local.into_iter().filter(|_| input.kind != PlanKind::Pin));
     }
-    // Only the way back to a pin after drift is a rollback: an edit of the pins is an update, whatever ran before.
+    // Only the return to a pin after drift counts as a rollback. A pin edit is an update, even if the image ran before.
     let action = match (is_blocked, ran && input.is_rollback()) {
         (true, _) => StepAction::Blocked,
         (false, true) => StepAction::Rollback,
@@ -123,9 +124,11 @@ pub(crate) fn pin(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Service, 
     push_step(input, draft, service, &target, action, vec![reason], None);
 }
 
-/// Returns the target with the platforms that the previous spec had, if tasks of that spec still run with the target's
-/// image, and the target's platforms refuse no node. Only then does the engine surely keep these tasks: with other
-/// platforms it also compares credentials, which no client can read.
+/// Gives `target` the platforms of the previous spec, if that lets Docker keep tasks that still run the target image,
+/// and if the target's own platforms exclude no node.
+///
+/// Only identical platforms guarantee that Docker keeps these tasks. Otherwise Docker also compares the registry
+/// credentials, which no client can read.
 fn keep_tasks(input: &Inputs<'_>, service: &Service, target: EditableFields) -> EditableFields {
     let Some(previous) = service.previous.as_ref().filter(|previous| previous.image == target.image) else {
         return target;
@@ -136,7 +139,7 @@ fn keep_tasks(input: &Inputs<'_>, service: &Service, target: EditableFields) -> 
     if stays(&restored) > stays(&target) && nodes.all(|node| admits(&target, node)) { restored } else { target }
 }
 
-/// Returns whether two documents agree on all that decides which image a service runs.
+/// True if two pin documents agree on every setting that decides which image `service` runs.
 fn pins_alike(one: &PinDoc, other: &PinDoc, group: &GroupKey, service: &Service) -> bool {
     let [one, other] = [one, other].map(|doc| {
         let (_, image) = doc.effective(group, service)?;
@@ -147,7 +150,8 @@ fn pins_alike(one: &PinDoc, other: &PinDoc, group: &GroupKey, service: &Service)
     one == other
 }
 
-/// Returns the edit that lets a service's pin name its new image. A service without a pin gets none.
+/// Returns the pin edit that makes the service's pin match `image`. `None` if the pin already matches, or if the
+/// service has no pin.
 pub(crate) fn following_pin<'i>(
     input: &Inputs<'_>,
     doc: &PinDoc,

@@ -1,4 +1,4 @@
-//! The steps that restart services with the images that they have.
+//! Plans a redeploy, which restarts services with their current image or with the newest build of their tag.
 
 use crate::finding::{Code, Severity};
 use crate::history::past_queries;
@@ -46,7 +46,7 @@ fn redeploy_service(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Service
     if by != RedeployImage::Tag && rebuilt::restart(input, draft, service) {
         return;
     }
-    // Each node resolves a bare tag on its own: a redeploy pins the digest.
+    // Each node resolves a bare tag separately, so a redeploy adds the digest.
     let asks = by == RedeployImage::Tag || image.digest.is_none();
     let named = if asks { ImageRef::parse(image.without_digest()).unwrap_or(image.clone()) } else { image.clone() };
     let kept = if asks && by != RedeployImage::Tag { build_to_keep(input, draft, service, &image) } else { None };
@@ -90,7 +90,7 @@ fn redeploy_service(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Service
         }
     }
     if fact.failed().is_some() && !needs_registry {
-        // Without the registry's answer, the service's history says where the image is.
+        // Without an answer from the registry, the service's history shows which nodes have the image.
         draft.wants.extend(past_queries(input.world, input.group, service));
     }
     let action = if is_blocked { StepAction::Blocked } else { StepAction::Update };
@@ -104,7 +104,7 @@ fn redeploy_service(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Service
     }
 }
 
-/// Updates the pins that name other images, so that they do not contradict the redeploy.
+/// Updates the pins to match the redeployed images, so that the redeploy does not show up as drift.
 fn pin_along(input: &Inputs<'_>, draft: &mut Draft<'_>) {
     let mut edits = Vec::new();
     for step in draft.steps.iter().filter(|step| step.action != StepAction::None).filter_map(Step::image) {

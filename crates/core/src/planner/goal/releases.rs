@@ -1,4 +1,4 @@
-//! The releases that a plan has to know, and those that it has to do without.
+//! Requests the stored releases that a plan needs, and reports releases that cannot be read.
 
 use crate::finding::{Code, Severity};
 use crate::plan::{Goal, Note, PlanKind, Scope, Step};
@@ -7,7 +7,8 @@ use crate::planner::{Draft, Inputs};
 use crate::text::clean;
 use crate::text::command::Command;
 
-/// A way back may lead to a release. Any other plan of a group in trouble has to say whether one is left.
+/// Requests the group's releases if the plan needs them. A rollback may use a release as its target, and any other plan
+/// for a failing group has to state whether a release is left to return to.
 pub(super) fn require_releases(input: &Inputs<'_>, draft: &mut Draft<'_>) {
     let goes_back = matches!(input.goal, Goal::Back { .. }) || input.restores_release();
     if goes_back || input.members().any(|service| input.world.is_unsettled(service)) {
@@ -24,7 +25,8 @@ pub(super) fn require_releases(input: &Inputs<'_>, draft: &mut Draft<'_>) {
     }
 }
 
-/// Refuses a rollback after which none of its services would exist, and names the release that has them.
+/// Refuses a rollback whose services have all been removed, unless the plan recreates one. The hint names a release
+/// that can restore them.
 pub(super) fn require_service(input: &Inputs<'_>, draft: &mut Draft<'_>) {
     let scope = match (input.goal, input.proposal.and_then(|proposal| proposal.release.as_ref())) {
         (Goal::Back { scope, .. }, _) if input.kind != PlanKind::Nodes => scope,

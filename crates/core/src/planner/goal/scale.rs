@@ -1,4 +1,4 @@
-//! Plans that set the number of replicas, and plans that take such a change back.
+//! Plans scaling a service, and rolling back an earlier scale change.
 
 use std::collections::BTreeMap;
 
@@ -18,17 +18,16 @@ use crate::swarm::{ChangeId, NodeLoads, REPLICAS, Service, ServiceMode, Task, me
 use crate::text::clean;
 use crate::text::command::Command;
 
-/// The new number of replicas of a service.
 struct NewNumber {
-    /// The value in the spec; `None` removes it, which the engine takes as 1.
+    /// The JSON value to write to the spec. `None` removes the field, which Docker treats as 1 replica.
     value: Option<Value>,
-    /// The number that the value means.
+    /// The effective number of replicas after the step.
     count: u64,
     action: StepAction,
     reason: Note,
 }
 
-/// Plans the numbers of replicas of services, by their names.
+/// Adds a scale step for each service in `wanted`, which maps service names to replica counts.
 pub(crate) fn scale(input: &Inputs<'_>, draft: &mut Draft<'_>, wanted: &BTreeMap<String, ReplicaTarget>) {
     let mut loads = input.world.loads();
     for (name, target) in wanted {
@@ -47,7 +46,8 @@ pub(crate) fn scale(input: &Inputs<'_>, draft: &mut Draft<'_>, wanted: &BTreeMap
     }
 }
 
-/// Plans the numbers of replicas from before a change, for the services that still have the number that it set.
+/// Plans the rollback of the scale steps in `change`. A service that has been scaled to a different count since then
+/// gets an error.
 pub(crate) fn unscale(input: &Inputs<'_>, draft: &mut Draft<'_>, scope: &Scope, change: &ChangeId) {
     let world = input.world;
 
@@ -79,7 +79,8 @@ pub(crate) fn unscale(input: &Inputs<'_>, draft: &mut Draft<'_>, scope: &Scope, 
     }
 }
 
-/// Returns the present number of replicas; adds an error if the service has none.
+/// Returns the service's current replica count. If the service is not in replicated mode, adds an error and returns
+/// `None`.
 fn scalable(draft: &mut Draft<'_>, service: &Service) -> Option<u64> {
     let ServiceMode::Replicated(now) = service.mode else {
         let why = forbids_scaling(service).unwrap_or("it has no replica count");
@@ -91,7 +92,8 @@ fn scalable(draft: &mut Draft<'_>, service: &Service) -> Option<u64> {
     Some(now)
 }
 
-/// Returns the number that a stopped service had, and where it is known from. Records are read one at a time.
+/// Finds the replica count that a stopped service had before it was stopped, with a note about the source. Searches the
+/// journal one record at a time, and falls back to 1.
 fn before_stop(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Service, now: u64) -> (u64, Note) {
     if now > 0 {
         return (now, Note::Starts(StartCount::NotStopped));
@@ -109,7 +111,6 @@ fn before_stop(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Service, now
     (1, Note::Starts(StartCount::Unknown))
 }
 
-/// Adds the step that sets the number of replicas of a service, with its findings.
 fn set_replicas<'a>(
     input: &Inputs<'a>,
     draft: &mut Draft<'_>,
@@ -162,7 +163,8 @@ fn set_replicas<'a>(
     draft.steps.push(step);
 }
 
-/// Describes the new tasks, with the nodes that have room for them, and warns if some fit nowhere.
+/// Returns the notes for scaling a service up, and the nodes that have room for the new tasks. Warns if some tasks fit
+/// on no node.
 fn growth<'a>(
     input: &Inputs<'a>,
     draft: &mut Draft<'_>,
@@ -203,7 +205,8 @@ pub fn forbids_scaling(service: &Service) -> Option<&'static str> {
     }
 }
 
-/// Returns the number of replicas that a service had in a change, other than 0: the one that it set, else the one before.
+/// Returns the service's last non-zero replica count in a change: the count that the change set, or else the count
+/// before the change.
 fn last_number(entry: &ChangeEntry, service: &Service) -> Option<u64> {
     let steps = entry.record.iter().flat_map(|record| record.plan.steps.iter().enumerate());
     let mut set = steps.filter(|(_, step)| step.is_on(&service.id));
@@ -214,8 +217,8 @@ fn last_number(entry: &ChangeEntry, service: &Service) -> Option<u64> {
     })
 }
 
-/// Counts the tasks that another number of replicas starts and ends, and those that stay. Only a task that is `running` can end
-/// or stay.
+/// Counts the tasks that start, end and stay when a service is scaled from `now` to `to` replicas. `running` is the
+/// number of running tasks; if it is 0, no task ends or stays.
 fn impact(running: u64, now: u64, to: u64) -> TaskImpact {
     TaskImpact {
         stays: running.min(to),
@@ -225,7 +228,8 @@ fn impact(running: u64, now: u64, to: u64) -> TaskImpact {
     }
 }
 
-/// Describes which tasks end when a service is scaled down. `tasks` is its task history, and `running` the number that runs.
+/// Describes which tasks end when a service is scaled down. `tasks` is the service's task history, and `running` is the
+/// number of running tasks.
 fn shrinkage(tasks: &[Task], service: &Service, running: u64, now: u64, to: u64) -> Vec<Note> {
     if running == 0 {
         return vec![Note::NoTaskRuns, Note::RemovesLogs(0)];
@@ -280,7 +284,6 @@ mod tests {
         world
     }
 
-    /// Adds a service with a running task for each replica.
     fn put(world: &mut World, service: Service) {
         let ServiceMode::Replicated(count) = service.mode else {
             world.apply(Observation::Services(vec![service]), sample::NOW);
@@ -427,7 +430,7 @@ mod tests {
         carry_out(&mut world, &stop, ChangeState::Done, StepState::Done);
         let start = draft(&world, &to(ReplicaTarget::Start)).plan;
         assert_eq!((start.steps[0].replicas(), start.steps[0].label()), (Some(Replicas { from: 0, to: 3 }), "start"));
-        // Without a change that names it, nothing is guessed.
+        // If no change in the journal mentions the service, the earlier count is not guessed.
         let mut unknown = self::world(|service| service.mode = ServiceMode::Replicated(0));
         let start = draft(&unknown, &to(ReplicaTarget::Start)).plan;
         assert!(

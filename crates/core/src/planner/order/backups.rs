@@ -1,4 +1,4 @@
-//! Gives an update the gate for its service's `pinnace.backup` command.
+//! Adds the gate that runs a service's `pinnace.backup` command before an update.
 
 use std::time::Duration;
 
@@ -10,7 +10,8 @@ use crate::text::duration;
 
 const USUAL_TIMEOUT: Duration = Duration::from_secs(600);
 
-/// A rollback never waits for a backup, and neither does the repair of a service that is failing.
+/// Adds a backup gate to each image update of a service that has a backup command. A rollback never waits for a backup,
+/// and neither does the repair of a failing service.
 pub(super) fn back_up_first(input: &Inputs<'_>, draft: &mut Draft<'_>) {
     if input.is_rollback() || input.restores_release() {
         return;

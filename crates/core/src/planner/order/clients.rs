@@ -1,4 +1,5 @@
-//! Who may suffer from a step of a deploy: a changed service gets time for what it uses, and an unchanged one is checked at the end.
+//! Accounts for the services that depend on what a deploy changes. A changed service gets time to wait for its
+//! dependencies, and an unchanged client is checked at the end of the deploy.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -34,7 +35,7 @@ pub(super) fn watch_clients(input: &Inputs<'_>, draft: &mut Draft<'_>) {
         if is_client && input.world.is_serving(&party.service.id) {
             watches.push(watch_step(party.service, WatchReason::Client));
         }
-        // A database often has a variable with the name of its application.
+        // A database often has an environment variable with its application's name, which does not make it a client.
         let is_needed = |at: &usize| may_restart[*at] && (parties[*at].is_disturbed() || !parties[*at].is_database());
         let used: BTreeSet<usize> = party.used().filter(is_needed).collect();
         needs.insert(party.service.name.clone(), used.into_iter().map(|at| needed(input, &parties[at])).collect());
@@ -42,7 +43,8 @@ pub(super) fn watch_clients(input: &Inputs<'_>, draft: &mut Draft<'_>) {
     let head_starts = head_starts(input, &parties);
     let checked = parties.iter().filter(|party| !party.is_job()).map(|party| needed(input, party));
     let checked: BTreeSet<String> = checked.filter(|need| need.is_checked).map(|need| need.name).collect();
-    // The health check of an image says whether its clients need time, and whether the deploy can be estimated.
+    // An image's health check decides whether the service's clients need extra time, and whether the deploy's duration
+    // can be estimated.
     let started =
         parties.iter().filter(|party| party.is_disturbed() && party.service.health_check == HealthCheck::Inherited);
     let builds: BTreeSet<String> = started.filter_map(|party| new_build(party.step?, party.service)).collect();
@@ -54,13 +56,17 @@ pub(super) fn watch_clients(input: &Inputs<'_>, draft: &mut Draft<'_>) {
             step.expects.needs_head_start = true;
             step.note(Note::HeadStart);
         }
-        // A member that does not come back stops the update of its cluster.
+        // A member that does not come back stops the update of its cluster, even if the member was already failing.
         step.expects.was_failing &= !step.is_member();
     }
     draft.steps.extend(watches);
 }
 
-/// Plain Docker may run such a job against the old server. Here it would meet one that is still starting, with each new try.
+/// Returns the restarted databases that need a head start, because nothing checks their readiness and a job without
+/// retries uses them.
+///
+/// With plain Docker, such a job may still reach the old database task. pinnace runs the job after the restart, so
+/// every attempt would meet a database that is still starting.
 fn head_starts(input: &Inputs<'_>, parties: &[Party<'_>]) -> BTreeSet<String> {
     let jobs = parties.iter().filter(|party| party.is_job() && party.service.restart == RestartCondition::None);
     let used = jobs.flat_map(Party::used).map(|at| &parties[at]);

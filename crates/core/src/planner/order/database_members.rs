@@ -1,12 +1,12 @@
-//! The order in which the members of a database are updated.
+//! Sorts the members of a database by their role labels, so that the primary is updated last.
 
 use crate::plan::Step;
 use crate::planner::{Draft, Inputs};
 use crate::swarm::{Database, GroupKind, MemberRole, Service};
 use crate::world::exposure::Exposure;
 
-/// Sorts the steps: the members of a database by the label of their role, the primary last; then the services that the operator
-/// ordered are moved to the front.
+/// Sorts the members of each database by their role label, with the primary last. Then moves the services that the
+/// operator listed in `--order` to the front.
 pub(crate) fn sort_steps(input: &Inputs<'_>, draft: &mut Draft<'_>) {
     if draft.is_delegated() {
         return;
@@ -15,10 +15,10 @@ pub(crate) fn sort_steps(input: &Inputs<'_>, draft: &mut Draft<'_>) {
         draft.steps.sort_by_cached_key(|step| (step.member.clone(), step.hosts.clone(), step.name.clone()));
     }
     if input.is_refresh {
-        // A job on the image of its servers is likely their migration.
+        // A job that shares its image with long-running services is likely their migration.
         draft.steps.sort_by_key(|step| !step.is_job());
     }
-    // The members change places with each other; all other services keep theirs.
+    // Only the members swap positions. All other services keep theirs.
     for places in databases(input, draft, |_| true) {
         let mut members: Vec<Step> = places.iter().map(|at| draft.steps[*at].clone()).collect();
         members.sort_by_key(|step| input.service(step).map_or(MemberRole::Unknown, MemberRole::of));
@@ -30,7 +30,8 @@ pub(crate) fn sort_steps(input: &Inputs<'_>, draft: &mut Draft<'_>) {
     }
 }
 
-/// Returns the places of the chosen steps for each database of which several are members.
+/// Groups the indexes of the chosen steps by the database that their services belong to. Databases with fewer than two
+/// such steps are omitted.
 pub(crate) fn databases(input: &Inputs<'_>, draft: &Draft<'_>, is_chosen: impl Fn(&Step) -> bool) -> Vec<Vec<usize>> {
     let mut all: Vec<(Vec<&Service>, Vec<usize>)> = Vec::new();
     for (at, step) in draft.steps.iter().enumerate().filter(|(_, step)| step.image().is_some() && is_chosen(step)) {

@@ -1,10 +1,11 @@
-//! Who waits for whom. The time for all of it is linear in the number of entries and edges.
+//! A dependency graph for ordering steps. Entries are numbered from 0, and an edge points from an entry to one that it
+//! depends on. Cycles are allowed. Traversals take time linear in the number of entries and edges.
 
 #[derive(Clone, Copy)]
 pub(super) struct Edge {
     pub from: usize,
     pub to: usize,
-    /// Set if `from` begins after `to` is done. Otherwise it only begins no earlier.
+    /// True if `from` starts only after `to` is done. False if `from` may also start at the same time as `to`.
     pub waits: bool,
 }
 
@@ -26,7 +27,7 @@ impl Graph {
         }
     }
 
-    /// Adds those edges that close no circle against the order so far.
+    /// Adds low-priority edges, but skips any edge that would form a cycle and contradict the existing order.
     pub(super) fn add_weaker(&mut self, edges: Vec<Edge>) {
         let depths = self.depths();
         let mut with_all = self.clone();
@@ -39,12 +40,14 @@ impl Graph {
         );
     }
 
-    /// Marks these entries, and all that they follow.
+    /// Returns a flag for each entry in the graph: true for `entries` and for everything that they depend on, directly
+    /// or indirectly.
     pub(super) fn before(&self, entries: impl IntoIterator<Item = usize>) -> Vec<bool> {
         self.reach(entries, |at| self.outgoing[at].iter().map(|edge| edge.to))
     }
 
-    /// Marks these entries, and all that follow them.
+    /// Returns a flag for each entry in the graph: true for `entries` and for everything that depends on them, directly
+    /// or indirectly.
     pub(super) fn behind(&self, entries: impl IntoIterator<Item = usize>) -> Vec<bool> {
         self.reach(entries, |at| self.incoming[at].iter().copied())
     }
@@ -64,7 +67,8 @@ impl Graph {
         reached
     }
 
-    /// Returns for each entry the length of the longest chain that it waits for. Those in a circle have the same.
+    /// Returns, for each entry, the length of the longest chain of entries that it waits for. Entries in a cycle share
+    /// one depth.
     pub(super) fn depths(&self) -> Vec<u32> {
         let circles = self.circles();
         let mut edges: Vec<&Edge> =
@@ -78,7 +82,8 @@ impl Graph {
         circles.into_iter().map(|circle| depths[circle]).collect()
     }
 
-    /// Numbers the strongly connected components by Kosaraju's method, so that each follows only lower numbers.
+    /// Returns the number of each entry's strongly connected component, using Kosaraju's algorithm. A component only
+    /// depends on components with lower numbers.
     fn circles(&self) -> Vec<usize> {
         let count = self.outgoing.len();
         let mut finished = Vec::new();
@@ -110,7 +115,7 @@ impl Graph {
 mod tests {
     use super::*;
 
-    /// `a>b` waits, and `a=b` begins no earlier.
+    /// Parses edges: `a>b` means that `a` waits for `b`, and `a=b` means that `a` starts no earlier than `b`.
     fn edges(text: &str) -> Vec<Edge> {
         let edge =
             |word: &[u8]| Edge { from: (word[0] - b'a').into(), to: (word[2] - b'a').into(), waits: word[1] == b'>' };

@@ -1,22 +1,23 @@
-//! A service that a deploy removes goes last, unless another one takes its port.
+//! Hands a published port from a removed service to its successor. A deploy normally removes services last, but has to
+//! remove one earlier if another service takes its port.
 
 use crate::plan::{ObjectStep, Step, StepKind};
 use crate::planner::{Draft, Inputs};
 use crate::swarm::Service;
 
-/// Returns whether a service gets a port that only the other one has now.
+/// True if the plan gives the service named `taker` a port that `holder` currently publishes and `taker` does not.
 pub(super) fn takes_port(input: &Inputs<'_>, draft: &Draft<'_>, taker: &str, holder: &Service) -> bool {
     let own = input.world.service_named(taker).map(Service::port_claims).unwrap_or_default();
     let mut claimed = draft.claimed_ports.get(taker).into_iter().flatten();
     claimed.any(|(port, _)| holder.port_claims().contains_key(port) && !own.contains_key(port))
 }
 
-/// Iterates over the services that the deploy removes.
 pub(super) fn removed<'a>(input: &Inputs<'a>, draft: &Draft<'_>) -> impl Iterator<Item = &'a Service> {
     draft.steps.iter().filter(|step| step.removes_service()).filter_map(|step| input.world.service_named(&step.name))
 }
 
-/// Moves such a removal just before the step that needs it, so that the port is closed as briefly as can be.
+/// Moves the removal of a service to just before the step that takes over its port, so that the port is closed as
+/// briefly as possible.
 pub(super) fn free_ports(input: &Inputs<'_>, draft: &mut Draft<'_>) {
     for holder in removed(input, draft).collect::<Vec<_>>() {
         let is_taker = |step: &Step| step.changes_service() && takes_port(input, draft, &step.name, holder);

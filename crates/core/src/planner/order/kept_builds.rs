@@ -1,4 +1,5 @@
-//! The steps whose image exists only on their node, where the next build may delete it.
+//! Marks the steps whose image exists only on their node. Such an image gets an extra tag, because the next build could
+//! otherwise delete it.
 
 use crate::history::rebuilt::is_bound_here;
 use crate::plan::kept_build::{KEPT_REPOSITORY, kept_tag};
@@ -22,7 +23,8 @@ pub(super) fn keep_local_builds(input: &Inputs<'_>, draft: &mut Draft<'_>) {
     }
 }
 
-/// Returns the id or tag that a step gives to a service which can run only on the connected node.
+/// Returns the image id or tag that the step deploys, if the image has no digest and the service can only run on the
+/// current node.
 fn local_image(input: &Inputs<'_>, draft: &Draft<'_>, step: &Step) -> Option<String> {
     let image = step.new_image().filter(|image| step.action.is_active() && !image.contains('@'))?;
     let proposed = draft.proposed(input).find(|proposed| proposed.after.name == step.name);

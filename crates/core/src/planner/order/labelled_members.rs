@@ -1,4 +1,5 @@
-//! The members of clusters with the labels `pinnace.ready` and `pinnace.step-down` in a plan: their gates, and what stands in their way.
+//! Adds gates and findings for cluster members that have a `pinnace.ready` or `pinnace.step-down` label. Each label
+//! holds a command: the first checks that a member is ready, and the second runs before a member stops.
 
 use crate::finding::{Code, Finding, Severity};
 use crate::plan::{PlannedGate, Step, StepAction};
@@ -12,14 +13,16 @@ use crate::text::name_list::join_names;
 use crate::world::World;
 use crate::world::exposure::Exposure;
 
-/// Returns a service's cluster, among the services of its group with the same command.
+/// Returns the members of the service's cluster, which are found among the group's services with the same
+/// `pinnace.ready` command. A service without that label is a cluster of one.
 fn members<'a>(world: &'a World, service: &'a Service) -> Vec<&'a Service> {
     let Some(command) = service.member_command(READY_LABEL) else { return vec![service] };
     let group = GroupKey::of(service);
     cluster_members(service, world.members(&group).filter(|other| other.member_command(READY_LABEL) == Some(command)))
 }
 
-/// States the gates of a member. The words are the same for each member of a cluster, so the plan says them once.
+/// Returns an info finding that describes a cluster member's gates. The text is the same for every member of the
+/// cluster, so the plan shows it only once.
 fn rule_in_words(one: &Interruption<'_>, cluster: &[&Service], [asks, steps_down]: [bool; 2]) -> Finding {
     let names: Vec<String> = cluster.iter().map(|member| member_of(member)).collect();
     let rules = [
@@ -36,7 +39,8 @@ fn rule_in_words(one: &Interruption<'_>, cluster: &[&Service], [asks, steps_down
     Finding::new(Severity::Info, Code::MemberOrder, member_of(one.service), message)
 }
 
-/// Gives the steps that stop members their gates. Members that are down go first, unless the operator chose the order.
+/// Adds the `pinnace.ready` and `pinnace.step-down` gates to the steps that stop cluster members. Members that are
+/// already down go first, unless the operator chose the order.
 pub(crate) fn guard_labelled_members(input: &Inputs<'_>, draft: &mut Draft<'_>) {
     let world = input.world;
     if input.options.order.is_empty() && !draft.is_delegated() {
@@ -48,7 +52,7 @@ pub(crate) fn guard_labelled_members(input: &Inputs<'_>, draft: &mut Draft<'_>) 
     let mut all = interruptions(input, draft);
     all.retain(|interruption| interruption.stops_member() && draft.steps[interruption.at].via().is_none());
     for one in &all {
-        // An update has said so already.
+        // For an update, `add_precautions` has already reported these labels.
         if one.how != How::Restart {
             let name = &draft.steps[one.at].name;
             draft.findings.extend(ignored_labels(one.service, Severity::Info).map(|found| found.on([name.clone()])));
@@ -62,7 +66,7 @@ pub(crate) fn guard_labelled_members(input: &Inputs<'_>, draft: &mut Draft<'_>) 
         let stays = |member: &&Service| {
             Exposure::of(world, member).runs() && !all.iter().any(|other| other.service.id == member.id)
         };
-        // Who stops all members does not expect the cluster to go on.
+        // An operator who stops all members does not expect the cluster to keep working.
         if one.how != How::Restart && asks && !cluster.iter().any(stays) {
             continue;
         }
@@ -80,7 +84,8 @@ pub(crate) fn guard_labelled_members(input: &Inputs<'_>, draft: &mut Draft<'_>) 
     }
 }
 
-/// Reports the stop of a member that runs while others are known to be down then. Whether those that run are ready shows later.
+/// Reports that a step stops a running cluster member while other members are known to be down. Whether the running
+/// members are ready is only checked when the change runs.
 fn absent_members(
     input: &Inputs<'_>,
     step: &Step,
@@ -104,7 +109,8 @@ fn absent_members(
     let others = cluster.iter().filter(|member| member.id != one.service.id);
     let absent: Vec<String> = others.filter(is_absent).map(|member| member_of(member)).collect();
     absent.first()?;
-    // It may fail too, and then its restart is a repair. Only its command can tell.
+    // This member may be failing too, which would make its restart a repair. Only its `pinnace.ready` command can show
+    // that.
     if one.how == How::Restart && !input.allows(Code::ClusterNotWhole) {
         let message = format!(
             "with {} down, this member restarts only if it fails `{READY_LABEL}` too",

@@ -1,4 +1,12 @@
-//! The second stage: the steps get their order and their gates.
+//! The second stage of planning, which sorts the steps and gives them gates. A *gate* is a condition that the executor
+//! checks before or after a step. Start at `arrange`, which applies the rules in turn.
+//!
+//! - `database_members`, `patroni`, `patroni_start`, `replication` and `labelled_members` protect clusters.
+//! - `precautions`, `backups` and `kept_builds` add pulls, probes, canaries, backups and tags for local images.
+//! - `no_way_back` marks the updates that must not be rolled back automatically.
+//! - `waves` sorts services by their dependencies, which `uses` finds and `graph` resolves.
+//! - `clients` watches the services that depend on a changed service.
+//! - `handover` frees a port before another service takes it.
 
 mod backups;
 mod clients;
@@ -18,10 +26,11 @@ mod waves;
 use crate::plan::{EndedHold, PlannedGate, Step};
 use crate::planner::{Draft, Inputs};
 
-/// Each rule refines the order that the earlier ones left, and the waves depend on all gates.
+/// Sorts the draft's steps and adds their gates. The sequence of calls matters: each rule refines the order that the
+/// earlier rules left, and the waves depend on all gates.
 pub(super) fn arrange(input: &Inputs<'_>, draft: &mut Draft<'_>) {
     database_members::sort_steps(input, draft);
-    // The end of a hold takes its service back, so the plan has nothing else to do or to say about that one.
+    // Ending the hold already rolls its service back, so the plan needs no other step or finding for that service.
     if let Some(EndedHold { service, stands: true, .. }) = &input.ends_hold {
         draft.steps.retain(|step| step.name != *service);
         draft.findings.retain(|finding| finding.services != std::slice::from_ref(service));
@@ -39,7 +48,8 @@ pub(super) fn arrange(input: &Inputs<'_>, draft: &mut Draft<'_>) {
     handover::free_ports(input, draft);
 }
 
-/// Adds a gate of a cluster. Its member has to be back before the next one stops, also in a rollback.
+/// Adds gates to a cluster member's step, and makes the step run on its own. A member must be back before the next one
+/// stops, even in a rollback.
 fn add_member_gate(step: &mut Step, gates: impl IntoIterator<Item = PlannedGate>) {
     if let Some(pace) = step.image_mut().and_then(|image| image.pace.as_mut()) {
         pace.together = false;

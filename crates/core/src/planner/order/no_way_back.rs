@@ -1,4 +1,5 @@
-//! Updates that nothing may take back automatically.
+//! Marks the database updates that must not be rolled back automatically, because the old version cannot read the new
+//! version's data.
 
 use crate::finding::{Code, Severity};
 use crate::plan::{NoWayBack, Note};
@@ -10,7 +11,8 @@ use crate::swarm::Service;
 use crate::text::command::Command;
 use crate::text::{Hint, quoted};
 
-/// Marks the steps after which the older server refuses the data. Their warning leaves time for a backup.
+/// Marks the steps after which the old database version can no longer read the data, and warns the operator to take a
+/// backup first.
 pub(crate) fn mark_one_way_updates(input: &Inputs<'_>, draft: &mut Draft<'_>) {
     if input.is_rollback() {
         return;
@@ -27,7 +29,7 @@ pub(crate) fn mark_one_way_updates(input: &Inputs<'_>, draft: &mut Draft<'_>) {
                 format!("if {newer} fails, Docker rolls back to {older}, which may no longer be able to read the data");
             Some((message, Hint::from("back up the data first, and ") + stop_dockers_rollback(input, service)))
         } else if service.keeps_data() && data_step::check(&case, service).is_none() {
-            // A step that changes the format of the data has a finding that says more.
+            // If the step changes the data format, another finding already gives more detail.
             Some((
                 format!("{product} {older} cannot read the data once {newer} has started"),
                 "back up the data first".into(),
@@ -46,7 +48,8 @@ pub(crate) fn mark_one_way_updates(input: &Inputs<'_>, draft: &mut Draft<'_>) {
     }
 }
 
-/// A stack file or a release would overwrite an edit by hand.
+/// Returns a hint on how to turn off Docker's automatic rollback. The advice differs for a stack file or a release,
+/// because either would overwrite a manual edit.
 fn stop_dockers_rollback(input: &Inputs<'_>, service: &Service) -> Hint {
     let name = quoted(&service.name);
     if input.restores_release() {

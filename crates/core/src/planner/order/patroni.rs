@@ -1,4 +1,7 @@
-//! The members of Patroni clusters in a plan: their rules, their order, and what stands in their way.
+//! Protects Patroni clusters when a plan stops their members. Start at `guard_members`.
+//!
+//! Each such step gets a gate with a `MemberRule`, and the steps are sorted so that a working primary stops last. The
+//! module also predicts what each gate will decide, so that the plan can report problems before the change starts.
 
 use std::collections::BTreeSet;
 
@@ -17,15 +20,16 @@ use crate::swarm::{GroupKey, Service, ServiceId, ServiceMode, member_of};
 use crate::text::command::Flag;
 use crate::text::join_names;
 
-/// A member that a step stops.
+/// A Patroni member that one of the plan's steps stops or restarts.
 struct Stopped<'a> {
-    /// The step's index in the plan.
+    /// The index of the step that stops this member.
     at: usize,
     service: ServiceId,
     member: &'a Member,
 }
 
-/// Returns what Patroni says in a group, if one of the chosen services may be a member.
+/// Returns Patroni's report on the group, and the services that may be members. `None` if `is_chosen` matches none of
+/// those services, or if the report is not available. Adds an error if the report could not be obtained.
 pub(crate) fn survey<'a>(
     input: &Inputs<'a>,
     draft: &mut Draft<'_>,
@@ -44,7 +48,7 @@ pub(crate) fn survey<'a>(
     }
 }
 
-/// Gives the steps that stop members their rules, and puts them in order.
+/// Adds a Patroni gate to each step that stops a cluster member, and sorts those steps by role.
 pub(crate) fn guard_members(input: &Inputs<'_>, draft: &mut Draft<'_>) {
     let all = interruptions(input, draft).into_iter();
     let stopped = all.filter(|interruption| {
@@ -77,8 +81,10 @@ pub(crate) fn guard_members(input: &Inputs<'_>, draft: &mut Draft<'_>) {
     sort_members(input, draft);
 }
 
-/// Lets the members change places with each other, whatever order the operator chose. A db node is finished before the next one
-/// begins, and a broken one goes first. Db nodes that are down are the exception: each gets its primary back before any replica starts.
+/// Sorts the steps of Patroni members among themselves, overriding any order that the operator chose.
+///
+/// Each db node is finished before the next one begins, and a broken db node goes first. The exception is db nodes that
+/// are down: each gets its primary back before any replica starts.
 fn sort_members(input: &Inputs<'_>, draft: &mut Draft<'_>) {
     fn rule(step: &Step) -> Option<&MemberRule> {
         step.members().next().filter(|_| step.node().is_none())
@@ -88,7 +94,7 @@ fn sort_members(input: &Inputs<'_>, draft: &mut Draft<'_>) {
         let own = rule(step)?;
         let is_peer = |other: &MemberRule| other.db_node() == own.db_node();
         let works = rules.iter().filter(|other| is_peer(other)).all(|peer| peer.role >= PlannedRole::Replica);
-        // The requests to the control plane have their order.
+        // Requests to the control plane are already in order.
         let works = works || step.via().is_some();
         let ends_outage =
             !works && !stops_for_good(input) && (own.role == PlannedRole::LastPrimary || own.cluster.len() == 1);
@@ -96,7 +102,8 @@ fn sort_members(input: &Inputs<'_>, draft: &mut Draft<'_>) {
     });
 }
 
-/// Returns whether the members that the plan stops do not start again.
+/// True if the plan scales services or changes nodes, so that the members that it stops are not expected to start
+/// again.
 fn stops_for_good(input: &Inputs<'_>) -> bool {
     matches!(input.kind, PlanKind::Nodes | PlanKind::Scale)
 }
@@ -126,7 +133,7 @@ fn guard_cluster(
             PlannedRole::LastPrimary if services.len() == 1 => PlannedRole::Broken,
             role => role,
         };
-        // A member without replicas is none any more.
+        // A member that an earlier step scaled to zero no longer belongs to the cluster.
         let is_gone = |id: Option<&ServiceId>| {
             input.kind == PlanKind::Scale && members[..nth].iter().any(|earlier| Some(&earlier.service) == id)
         };
@@ -172,8 +179,8 @@ fn guard_cluster(
     }
 }
 
-/// Names the database in a message about a db node, because a drain can affect an `n1` of several databases.
-/// The subject of the finding stays as it is, because `--ack` takes it.
+/// Adds the database's name to a message about a db node, because a drain can affect the `n1` of several databases. The
+/// finding's subject is left unchanged, because operators pass it to `--ack`.
 fn with_database(input: &Inputs<'_>, cluster: &PatroniCluster, service: &ServiceId, message: &str) -> String {
     match input.world.services.get(service) {
         Some(service) if input.kind == PlanKind::Nodes && cluster.db_node.is_some() => {
@@ -183,7 +190,7 @@ fn with_database(input: &Inputs<'_>, cluster: &PatroniCluster, service: &Service
     }
 }
 
-/// Warns if the restart of these members may let one lead that lacks rows.
+/// Warns if restarting members of a leaderless cluster may promote a member that is missing rows.
 fn stale_start(
     input: &Inputs<'_>,
     draft: &Draft<'_>,
@@ -212,7 +219,8 @@ fn stale_start(
     Some(finding.hint(hint).on(members.iter().map(|taken| draft.steps[taken.at].name.clone())))
 }
 
-/// Adds the findings about a member as the executor would meet it, after the steps of the members `before` it.
+/// Predicts what the Patroni gate will decide for a member, once the members in `before` have had their steps. Adds the
+/// resulting findings, and records in `rule` whether a switchover is needed.
 fn foresee(
     input: &Inputs<'_>,
     draft: &mut Draft<'_>,
@@ -242,7 +250,7 @@ fn foresee(
     };
     let mut way = then.way(rule, &situation);
     if is_tolerant && !goes_back && !is_drain {
-        // What was allowed is on the record as the finding that it overrides.
+        // Add the error although the operator allowed it, so that the override is recorded.
         if let Way::Blocked(code @ Code::ClusterNotWhole, problem) = cluster.way(rule, &situation) {
             draft.findings.push(about(Severity::Error, code, &problem.why));
         }
@@ -260,7 +268,7 @@ fn foresee(
         _ => return,
     };
     draft.findings.push(if cluster.db_node.is_some() && cluster.members.len() == 1 && rule.stopped == 0 {
-        // pgEdge is made for that: its other db nodes take writes.
+        // pgEdge is designed for this, because the other db nodes keep accepting writes.
         about(
             Severity::Info,
             Code::WritesStop,
@@ -323,7 +331,8 @@ fn rule_in_words(
     Finding::new(Severity::Info, Code::MemberOrder, subject, message)
 }
 
-/// Returns the place of a member in the order of a plan. The one with the newest rows stops last, also if it takes no writes.
+/// Returns the sort key for a member's step. When scaling down, the last primary stops last because it has the newest
+/// rows, even if it accepts no writes.
 fn place(kind: PlanKind, role: PlannedRole) -> PlannedRole {
     if kind == PlanKind::Scale && role == PlannedRole::LastPrimary { PlannedRole::Primary } else { role }
 }

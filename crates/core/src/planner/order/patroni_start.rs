@@ -1,5 +1,7 @@
-//! The start of a stopped Patroni cluster. Patroni promotes the first member that starts, so that has to be the one that led last.
-//! The engine removes tasks and logs with the replicas, so only the journal knows which one that was.
+//! Orders the start of a stopped Patroni cluster. Start at `start_members`.
+//!
+//! Patroni promotes the first member that starts, so the last primary has to start first. Docker removes tasks and
+//! their logs when a service is scaled to zero, so only the journal records which member that was.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -19,7 +21,7 @@ pub(super) const STALE_START: &str =
 pub(super) const FIND_LAST_LEADER: &str =
     "run `pg_controldata` on each member's data, and start only the member with the latest checkpoint first";
 
-/// A step that a change has begun.
+/// A step from the journal that an earlier change started, whether or not the step finished.
 #[derive(Clone, Copy)]
 struct Taken<'a> {
     entry: &'a ChangeEntry,
@@ -29,11 +31,12 @@ struct Taken<'a> {
 
 struct LastLeader {
     service: ServiceId,
-    /// Why that may be wrong.
+    /// A reason why this service may not have been the last primary. `None` if there is no doubt.
     doubt: Option<&'static str>,
 }
 
-/// Lets the member that led last start first, and warns if another one may be promoted.
+/// Makes the last primary of a stopped Patroni cluster start first, and warns if another member may be promoted
+/// instead.
 pub(crate) fn start_members(input: &Inputs<'_>, draft: &mut Draft<'_>) {
     if input.kind != PlanKind::Scale {
         return;
@@ -57,7 +60,8 @@ pub(crate) fn start_members(input: &Inputs<'_>, draft: &mut Draft<'_>) {
     order_around_members(input, draft);
 }
 
-/// Returns the steps in the group's journal that were begun, the newest first.
+/// Returns the steps in the group's journal that were started, newest first. Requests the records that have not been
+/// read yet.
 fn taken_steps<'a>(input: &Inputs<'a>, draft: &mut Draft<'_>) -> Vec<Taken<'a>> {
     let history = input.history;
     let mut taken = Vec::new();
@@ -73,12 +77,13 @@ fn taken_steps<'a>(input: &Inputs<'a>, draft: &mut Draft<'_>) -> Vec<Taken<'a>> 
     taken
 }
 
-/// Returns the member that was stopped as the last one of its cluster, if nothing has started since.
+/// Finds the last primary of a stopped cluster in the journal: the member that was stopped last. `None` if a member has
+/// been started since, or if the member that was stopped last was not the primary.
 fn last_leader(input: &Inputs<'_>, cluster: &[&MemberService], taken: &[Taken<'_>]) -> Option<LastLeader> {
     let is_member = |taken: &&Taken<'_>| cluster.iter().any(|member| taken.step.is_on(&member.id));
     let stop = taken.iter().filter(is_member).find(|taken| taken.is_done && taken.step.replicas().is_some())?;
     let rule = stop.step.members().next().filter(|rule| rule.cluster.len() == 1)?;
-    // The versions of services and of the journal's configs come from one sequence.
+    // Services and the journal's configs share one sequence of version indexes, so their versions can be compared.
     let is_touched = |member: &&MemberService| {
         let last = taken.iter().find(|taken| taken.step.is_on(&member.id)).unwrap_or(stop);
         input.world.services.get(&member.id).is_some_and(|service| service.index > last.entry.ticket.index)
@@ -140,7 +145,7 @@ fn start_cluster(draft: &mut Draft<'_>, cluster: &[&MemberService], last: Option
     }
 }
 
-/// Lets an etcd start before the members and stop after them: without it nobody leads.
+/// Makes etcd start before the Patroni members and stop after them, because Patroni cannot elect a leader without etcd.
 fn order_around_members(input: &Inputs<'_>, draft: &mut Draft<'_>) {
     let is_gate = |gate: &PlannedGate| matches!(gate, PlannedGate::Patroni(_) | PlannedGate::Leader { .. });
     if !draft.steps.iter().any(|step| step.gates.iter().any(is_gate)) {
@@ -152,10 +157,11 @@ fn order_around_members(input: &Inputs<'_>, draft: &mut Draft<'_>) {
     });
 }
 
-/// Returns the members of a service's cluster: those that a change has named with it, and those that surely run Patroni and that
-/// no change has named. Empty if the service is none of them.
+/// Returns the members of the Patroni cluster that the service `id` belongs to. These are the services that earlier
+/// changes recorded in the same cluster, plus any service that certainly runs Patroni and that no change recorded.
+/// Empty if the service itself is not among them.
 fn cluster_of<'m>(id: &ServiceId, candidates: &'m [MemberService], taken: &[Taken<'_>]) -> Vec<&'m MemberService> {
-    // Each named service, with one member that stands for its cluster.
+    // Maps each service that a change recorded to one member that represents its cluster.
     let mut named: BTreeMap<&ServiceId, &ServiceId> = BTreeMap::new();
     for rule in taken.iter().rev().flat_map(|taken| taken.step.members()) {
         let first = rule.cluster.iter().find_map(|member| named.get(&member.id).copied()).unwrap_or(&rule.service);

@@ -1,4 +1,5 @@
-//! Which steps pull first, have a canary and are probed.
+//! Decides which steps pull their image first, start with a canary, or are checked by a probe. Start at
+//! `add_precautions`.
 
 use crate::finding::{Code, Finding, Severity};
 use crate::plan::{Canary, NoWayBack, PlannedGate, Pull, Replaced, SpecImage, Step, StepAction};
@@ -10,7 +11,7 @@ use crate::swarm::{Database, HealthCheck, NodeId, Probe, Service, TaskState, adm
 use crate::text::plural;
 use crate::timeline::Workload;
 
-/// Returns why a step can have no canary of so many tasks.
+/// Returns the reason why the step cannot use a canary of `tasks` tasks. `None` if a canary is possible.
 pub fn forbids_canary(step: &Step, service: &Service, tasks: u64) -> Option<String> {
     Some(match step.effect.restarts {
         _ if step.action == StepAction::Rollback => "a rollback does not use a canary".to_owned(),
@@ -35,7 +36,6 @@ pub fn forbids_canary(step: &Step, service: &Service, tasks: u64) -> Option<Stri
     })
 }
 
-/// Reports the mistakes in a service's labels that `is_chosen` selects.
 pub fn label_findings(
     service: &Service,
     severity: Severity,
@@ -47,7 +47,7 @@ pub fn label_findings(
     })
 }
 
-/// Reports the labels that were meant to guard a change of a service, and do not.
+/// Returns a finding for each label that should protect changes to the service, but has no effect because of a mistake.
 pub(crate) fn ignored_labels(service: &Service, severity: Severity) -> impl Iterator<Item = Finding> {
     label_findings(service, severity, |mistake| mistake.warns_in_plans)
 }
@@ -60,9 +60,9 @@ pub(crate) fn add_precautions(input: &Inputs<'_>, draft: &mut Draft<'_>) {
     for step in draft.steps.iter_mut().filter(|step| step.action.is_active() && step.image().is_some()) {
         let Some(present) = input.service(step) else { continue };
         let subject = draft.projected.get(&present.id).unwrap_or(present);
-        // The labels, ports and networks of a new spec count.
+        // If the step writes a new spec, use that spec's labels, ports and networks.
         let service = if step.rewrite().is_some() { subject } else { present };
-        // A label does not hold up a rollback.
+        // A mistake in a label must not hold up a rollback.
         let severity = if input.is_rollback() { Severity::Info } else { Severity::Warning };
         draft.findings.extend(ignored_labels(service, severity));
         let pull = pull(input, step, service).unwrap_or_default();
@@ -77,7 +77,8 @@ pub(crate) fn add_precautions(input: &Inputs<'_>, draft: &mut Draft<'_>) {
         }
 
         if let Some(image) = step.image_mut() {
-            // The engine's rollback would return to the hold, so it is off meanwhile.
+            // Docker's automatic rollback would return to the spec with the canary's hold, so it is turned off during a
+            // canary.
             image.engine_rolls_back &= canary.is_none();
             image.health_check = health_check;
         }
@@ -94,7 +95,8 @@ pub(crate) fn add_precautions(input: &Inputs<'_>, draft: &mut Draft<'_>) {
     draft.findings.extend(refusals.into_iter().map(|finding| Finding { severity, ..finding }.hint(hint)));
 }
 
-/// Returns the pull before a step, if one is wanted; or why there can be none.
+/// Returns the gate that pulls the new image before the step, or `None` if no pull is wanted. The error explains why a
+/// wanted pull is skipped.
 pub(crate) fn pull(input: &Inputs<'_>, step: &Step, service: &Service) -> Result<Option<Pull>, &'static str> {
     let Some(image) = step.image() else { return Ok(None) };
     let chosen = input.options.care.pull_first;
@@ -123,7 +125,8 @@ pub(crate) fn pull(input: &Inputs<'_>, step: &Step, service: &Service) -> Result
     Ok(Some(Pull { nodes: nodes.map(|node| node.id.clone()).collect(), is_required: chosen.is_some() }))
 }
 
-/// Returns the probe of a step, or reports why it cannot be made. A label does not hold up a rollback.
+/// Returns the step's probe, from `--probe` or else from the service's `pinnace.probe` label. Adds a finding if the
+/// probe cannot be run. A rollback ignores the label, so that the label cannot hold it up.
 pub(crate) fn probe(input: &Inputs<'_>, step: &Step, service: &Service, findings: &mut Vec<Finding>) -> Option<Probe> {
     let chosen = input.options.care.probe.as_deref();
     let text = if input.is_rollback() { chosen } else { chosen.or(service.safety_label(PROBE_LABEL)) }?;
@@ -147,7 +150,8 @@ pub(crate) fn probe(input: &Inputs<'_>, step: &Step, service: &Service, findings
     None
 }
 
-/// Returns whether the new tasks of a step have a health check, of the spec or of the image; `None` if that is not known.
+/// Returns whether the step's new tasks have a health check, from either the spec or the image. `None` if that is not
+/// known.
 pub(crate) fn has_health_check(input: &Inputs<'_>, step: &Step, service: &Service) -> Option<bool> {
     if service.health_check != HealthCheck::Inherited {
         return Some(service.health_check != HealthCheck::Disabled);
@@ -156,7 +160,7 @@ pub(crate) fn has_health_check(input: &Inputs<'_>, step: &Step, service: &Servic
     Some(info.config.health.first().is_some_and(|kind| kind != "NONE"))
 }
 
-/// Returns the image that a service has after its step, by its digest.
+/// Returns a reference by digest to the image that the service has after the step. `None` if the digest is unknown.
 pub(super) fn new_build(step: &Step, service: &Service) -> Option<String> {
     let to = step.image().map_or_else(|| SpecImage::new(service.image()), |image| image.to.clone());
     Some(ImageRef::parse(&to.image).ok()?.by_digest(&to.digest?))

@@ -1,5 +1,5 @@
-//! What a pgEdge database adds to the rules of its Patroni clusters: its db nodes have to replicate again before the next one stops,
-//! and no task of the control plane goes on behind a rollback.
+//! Adds the gates that a pgEdge database needs on top of Patroni's. Replication between the db nodes must recover
+//! before the next instance stops, and a rollback must cancel any update that the control plane is still running.
 
 use std::collections::BTreeSet;
 
@@ -43,7 +43,8 @@ pub(super) fn guard_database(input: &Inputs<'_>, draft: &mut Draft<'_>) {
     }
 }
 
-/// Warns if an instance gets an image that is new to it, and with which another one does not work.
+/// Warns if a step gives a pgEdge instance an image that has never run there, while another instance is failing with
+/// that image.
 fn spreads_trouble(input: &Inputs<'_>, step: &Step) -> Option<Finding> {
     let world = input.world;
     let service = input.service(step).filter(|service| is_postgres(service) && step.tries_build())?;
@@ -60,7 +61,7 @@ fn spreads_trouble(input: &Inputs<'_>, step: &Step) -> Option<Finding> {
     Some(about(service, Severity::Warning, Code::FailedHere, message).hint(hint))
 }
 
-/// Says what the change will not wait for.
+/// Reports the Spock replication that the change will not wait for, because it is already down or cannot be checked.
 fn describe(input: &Inputs<'_>, managed: Option<&ManagedDatabase>, restarted: &BTreeSet<String>) -> Option<Finding> {
     let mut db_nodes = input.members().filter(|service| is_postgres(service)).map(member_of);
     let first = db_nodes.next()?;

@@ -1,4 +1,5 @@
-//! Which services of a plan use which. It also has those of a stack file that get no step, since others are reached through them.
+//! Finds the dependencies between the services of a plan. Start at `parties`. Services in a stack file that have no
+//! step are included too, because a dependency may lead through them.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -10,14 +11,15 @@ use crate::planner::{Draft, Inputs};
 use crate::swarm::{Database, GroupKind, Service};
 
 pub(super) struct Party<'a> {
-    /// As it is afterwards.
+    /// The service as it is after the change.
     pub service: &'a Service,
     pub step: Option<&'a Step>,
-    /// The parties in its `depends_on`.
+    /// The indexes of the services that this service lists in `depends_on`.
     pub declared: Vec<usize>,
-    /// The servers whose names are in its variables or arguments.
+    /// The indexes of the long-running services whose host names appear in this service's environment variables or
+    /// arguments.
     pub named: Vec<usize>,
-    /// Set if it takes the port of a service that is removed, as after a rename.
+    /// True if this service takes over the port of a removed service, as happens after a rename.
     is_successor: bool,
 }
 
@@ -43,14 +45,15 @@ impl Party<'_> {
     }
 }
 
-/// Docker does not keep `depends_on`, so other changes take it from the last deploy of a stack file.
+/// Returns the record of the group's last stack file deploy. Docker does not store `depends_on`, so other changes read
+/// the dependencies from this record.
 fn last_file<'a>(input: &Inputs<'a>) -> Option<&'a DeploySource> {
     let mut sources =
         input.history.newest_first().take(CHANGES).filter_map(|entry| entry.record.as_ref()?.plan.deploy.as_ref());
     sources.find(|source| !source.files.is_empty() && source.release.is_none())
 }
 
-/// Returns the queries for the records in which [`last_file`] is looked for.
+/// Returns queries for the unread journal records that [`last_file`] searches.
 pub(super) fn unread_dependencies(input: &Inputs<'_>) -> BTreeSet<FactQuery> {
     if input.group.kind == GroupKind::Stack {
         unread(input.history, input.history.newest_first().take(CHANGES)).into_iter().collect()
@@ -59,7 +62,8 @@ pub(super) fn unread_dependencies(input: &Inputs<'_>) -> BTreeSet<FactQuery> {
     }
 }
 
-/// Periodic services come last whatever they use, so their steps are left out.
+/// Returns the plan's services, sorted by name, each with its step and dependencies. The steps of periodic services are
+/// omitted, because they run last regardless of dependencies.
 pub(super) fn parties<'a>(input: &Inputs<'a>, draft: &'a Draft<'_>) -> Vec<Party<'a>> {
     let proposed: BTreeMap<_, _> = draft.proposed(input).map(|proposed| (&proposed.after.name, proposed)).collect();
     let mut all: BTreeMap<_, _> = proposed.iter().map(|(name, proposed)| (*name, (&proposed.after, None))).collect();

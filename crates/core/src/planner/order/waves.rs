@@ -1,6 +1,9 @@
-//! The order of services, and which are updated together. One that uses another waits for it, so that the other's restart is not taken for its failure.
+//! Sorts services by their dependencies, and groups them into *waves* that are updated in parallel. Start at
+//! `form_waves`.
 //!
-//! `depends_on` counts most, then that jobs come before the servers that exist, and last the names in variables.
+//! A service waits for the services that it uses, so that their restart is not mistaken for its own failure. If the
+//! rules conflict, `depends_on` has the highest priority. Next comes the rule that jobs run before existing
+//! long-running services are updated. Host names in environment variables have the lowest priority.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -12,7 +15,8 @@ use crate::swarm::{Database, Service};
 use crate::timeline::Workload;
 use crate::world::exposure::{Exposure, Voters};
 
-/// Puts each step behind those that it waits for. In a parallel change, those of one depth form a wave, unless they go alone.
+/// Sorts each step after the steps that it depends on. In a parallel change, the steps at the same dependency depth
+/// form a wave, except for steps that have to run alone.
 pub(crate) fn form_waves(input: &Inputs<'_>, draft: &mut Draft<'_>) {
     let is_parallel = input.options.parallel || input.proposal.is_some() || draft.undoes_deploy;
     let restarts = draft.steps.iter().filter(|step| step.action != StepAction::None && step.image().is_some()).count();
@@ -37,7 +41,7 @@ pub(crate) fn form_waves(input: &Inputs<'_>, draft: &mut Draft<'_>) {
 
     let depths = graph.depths();
     let last_wave = depths.iter().max().map_or(1, |depth| depth + 1);
-    // Within a circle too, a port is given up before it is taken.
+    // Even within a dependency cycle, a port is released before another service takes it.
     let takers: BTreeSet<usize> = ports.iter().map(|edge| edge.from).filter(|at| !alone[*at]).collect();
     let places: BTreeMap<String, usize> = parties.iter().map(|party| party.service.name.clone()).zip(0..).collect();
     let place = |step: &Step| places.get(&step.name).copied().filter(|_| step.stage() == Stage::Services);
@@ -59,7 +63,8 @@ pub(crate) fn form_waves(input: &Inputs<'_>, draft: &mut Draft<'_>) {
     }
 }
 
-/// Puts each job behind what it needs, and before all other servers that exist. Returns who has to work before a job.
+/// Orders each job after the services that it needs, and before all other existing long-running services. Returns a
+/// flag for each service that is true if the service has to work before a job runs.
 fn place_jobs(graph: &mut Graph, parties: &[Party<'_>]) -> Vec<bool> {
     let those =
         |is_meant: fn(&Party<'_>) -> bool| (0..parties.len()).filter(|at| is_meant(&parties[*at])).collect::<Vec<_>>();
@@ -74,13 +79,14 @@ fn place_jobs(graph: &mut Graph, parties: &[Party<'_>]) -> Vec<bool> {
             waits: parties[to].is_disturbed(),
         }));
     };
-    // A migration often shares the variables of its application, so the other names in them mean little.
+    // A migration often shares its application's environment variables, so only the databases named there count as
+    // dependencies.
     for &job in &jobs {
         let databases = parties[job].named.iter().filter(|at| parties[**at].is_database());
         follow(graph, job, databases.chain(&new_databases).copied().collect());
     }
     let precedes_job = graph.before(jobs.iter().copied());
-    // Migrations first: a smoke test needs more of the application.
+    // Run migrations first. A smoke test can be told apart because it needs more of the application.
     jobs.sort_by_cached_key(|job| {
         let before = graph.before([*job]);
         servers.iter().filter(|at| before[**at] && !parties[**at].is_database()).count()
@@ -93,7 +99,8 @@ fn place_jobs(graph: &mut Graph, parties: &[Party<'_>]) -> Vec<bool> {
     precedes_job
 }
 
-/// New services may need each other in ways that no spec shows, so a name does not make one wait for another.
+/// Returns the dependencies implied by host names in environment variables and arguments. Two new services do not wait
+/// for each other, because they may need each other in ways that no spec shows.
 fn named_edges(parties: &[Party<'_>]) -> Vec<Edge> {
     let mut edges = Vec::new();
     for (from, party) in parties.iter().enumerate().filter(|(_, party)| party.step.is_some() && !party.is_job()) {
@@ -103,7 +110,8 @@ fn named_edges(parties: &[Party<'_>]) -> Vec<Edge> {
     edges
 }
 
-/// Joins the steps that go alone in a circle, in which they keep their order. A job may come between databases and canaries.
+/// Links the steps that run alone into a cycle, so that they share one depth and keep their order. If the plan has
+/// jobs, canaries get a separate cycle, so that a job can run between the databases and the canaries.
 fn one_at_a_time(parties: &[Party<'_>], alone: &[bool]) -> Vec<Edge> {
     let has_jobs = parties.iter().any(Party::is_job);
     let (canaries, others): (Vec<usize>, Vec<usize>) = (0..parties.len())
@@ -129,7 +137,7 @@ fn goes_alone(input: &Inputs<'_>, step: &Step, service: &Service) -> bool {
             || step.canary().is_some_and(|canary| canary.release_after != Some(0)))
 }
 
-/// Lets a service wait for the one whose port it takes.
+/// Returns the edges that make a service wait for another service to release a port that it needs.
 fn port_edges(input: &Inputs<'_>, draft: &Draft<'_>, parties: &[Party<'_>]) -> Vec<Edge> {
     let mut holders: BTreeMap<_, Vec<_>> = BTreeMap::new();
     for (at, party) in parties.iter().enumerate() {

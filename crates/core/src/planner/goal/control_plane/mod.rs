@@ -1,4 +1,11 @@
-//! Plans for the databases of pgEdge's control plane: the warning while it is at work, and steps that it carries out itself.
+//! Plans changes to databases that pgEdge's control plane manages. Start at `ask_control_plane`.
+//!
+//! A direct update gets a warning while the control plane is busy. Alternatively, the steps are replaced by requests
+//! that the control plane carries out itself. `targets` decides which images the database spec should have, `requests`
+//! splits the edit into requests, and `obstacles` finds what would go wrong.
+//!
+//! A *db node* is one writable part of a pgEdge database, such as `n1`, and is not a Swarm node. Each of its PostgreSQL
+//! *instances* is a Swarm service. The *manifest* is pgEdge's list of default images for each version.
 
 mod obstacles;
 mod requests;
@@ -24,7 +31,8 @@ fn direct() -> Hint {
     Flag::ViaDirect + " updates the Swarm services directly"
 }
 
-/// Asks the control plane about the plan's database, and hands the steps to it if the operator wants that.
+/// Requests the control plane's report on the plan's database, and delegates the steps to the control plane if the
+/// operator chose that.
 pub(crate) fn ask_control_plane<'a>(input: &Inputs<'a>, draft: &mut Draft<'a>) -> Result<(), Problem> {
     let none = BTreeSet::new();
     let is_database = input.group.kind == GroupKind::Database;
@@ -80,7 +88,8 @@ pub(crate) fn ask_control_plane<'a>(input: &Inputs<'a>, draft: &mut Draft<'a>) -
     Ok(())
 }
 
-/// Says that an edit of the pins which updates no service leaves another image in the spec. A step would say that itself.
+/// Reports that the control plane's spec still has a different image, after a pin edit that updates no service. If a
+/// service is updated, its step carries this finding instead.
 fn unchanged_spec(input: &Inputs<'_>, draft: &Draft<'_>, managed: &ManagedDatabase) -> Option<Finding> {
     if !matches!(input.goal, Goal::Pins { .. }) || draft.steps.iter().any(|step| step.action.is_active()) {
         return None;
@@ -91,7 +100,8 @@ fn unchanged_spec(input: &Inputs<'_>, draft: &Draft<'_>, managed: &ManagedDataba
     Some(input.finding(Severity::Info, Code::WillBeOverwritten, message).hint(hint))
 }
 
-/// Replaces the steps by those that the control plane takes: one request for each db node, unless it upgrades.
+/// Replaces the draft's steps with requests to the control plane: one request for each db node, or a single request to
+/// `/upgrade`.
 fn delegate(
     input: &Inputs<'_>,
     draft: &mut Draft<'_>,

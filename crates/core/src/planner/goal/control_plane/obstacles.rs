@@ -1,4 +1,4 @@
-//! What the control plane would refuse, lose or break, found out before anything is posted.
+//! Detects what pgEdge's control plane would refuse, lose or break, before any request is sent.
 
 use std::collections::BTreeSet;
 
@@ -13,7 +13,8 @@ use crate::swarm::member_of;
 use crate::text::command::Command;
 use crate::text::{Hint, Problem, join_names};
 
-/// Each host of a database validates an update, which waits five minutes for one that does not answer.
+/// Refuses the update if the control plane cannot reach one of the database's hosts. Every host has to validate an
+/// update, and the control plane waits five minutes for a host that does not answer.
 pub(super) fn check_hosts(managed: &ManagedDatabase) -> Result<(), Problem> {
     if managed.unreachable.is_empty() {
         return Ok(());
@@ -22,7 +23,7 @@ pub(super) fn check_hosts(managed: &ManagedDatabase) -> Result<(), Problem> {
     Err(Problem::new(why + ", and an update needs all hosts", "start that server again; " + direct()))
 }
 
-/// Refuses requests that would keep an image in the spec, or put one there, with which a service fails.
+/// Refuses requests that would leave or put an image in the database spec while a service is failing with that image.
 pub(super) fn check_failing(input: &Inputs<'_>, targets: &Targets, requests: &[Request]) -> Result<(), Problem> {
     let mut posted = requests.iter().flat_map(|(parts, _)| parts).map(|part| &targets.parts[part]);
     let kept = posted.find_map(|target| Some((target.failing.as_ref()?, target)));
@@ -34,8 +35,8 @@ pub(super) fn check_failing(input: &Inputs<'_>, targets: &Targets, requests: &[R
     Err(Problem::new(why, "fix the service first, or roll back with " + Command::rollback(&input.group.to_string())))
 }
 
-/// Warns if the next task may deploy the image of a failed update once more. Only the first instance of the spec is spared that,
-/// which is a replica if there is one.
+/// Warns if the control plane's next task may deploy the image of a failed update again. Only the first instance in the
+/// spec is safe from that, and the first instance is a replica if there is one.
 pub(super) fn note_retry(input: &Inputs<'_>, draft: &mut Draft<'_>, managed: &ManagedDatabase) {
     let Some(failed) = &managed.failed else { return };
     let db_nodes = failed_db_nodes(managed);
@@ -55,7 +56,8 @@ pub(super) fn note_retry(input: &Inputs<'_>, draft: &mut Draft<'_>, managed: &Ma
     draft.findings.push(finding);
 }
 
-/// Warns of the services without a step that have something of a direct update: any task of the control plane takes that away.
+/// Warns about services that have no step, but may restart anyway. A direct update left a digest, platforms or a
+/// force-update counter in their specs, and any control plane task removes those.
 pub(super) fn note_others(input: &Inputs<'_>, draft: &mut Draft<'_>, targets: &Targets) {
     let mut names = BTreeSet::new();
     for service in input.members() {
@@ -77,7 +79,7 @@ pub(super) fn note_others(input: &Inputs<'_>, draft: &mut Draft<'_>, targets: &T
     }
 }
 
-/// Explains why the spec names the manifest's image, although the operator asked for no pin.
+/// Explains why the database spec has to pin the manifest's image, although the operator asked for no pin.
 pub(super) fn needed_pin(input: &Inputs<'_>, targets: &Targets) -> Option<Finding> {
     let mut wanted = targets.parts.values().map(|target| &target.wanted);
     let (runs, earlier) = wanted.find_map(|entry| Some((short(&entry.runs), short(entry.prevents.as_ref()?))))?;
@@ -86,7 +88,10 @@ pub(super) fn needed_pin(input: &Inputs<'_>, targets: &Targets) -> Option<Findin
     Some(input.finding(Severity::Info, Code::PinStays, message).hint(hint))
 }
 
-/// Checks that posting the spec loses nothing; otherwise returns the image with which `/upgrade` does the same.
+/// Checks that the database spec can be sent back without losing the settings that the control plane does not return.
+///
+/// Returns `None` if the spec is complete, possibly with help from a spec file. Otherwise returns the image with which
+/// the `/upgrade` endpoint makes the same change, or an error if there is no such image.
 pub(super) fn completes(
     input: &Inputs<'_>,
     draft: &mut Draft<'_>,
@@ -124,7 +129,7 @@ pub(super) fn completes(
         }
         Some(Err(why)) => Err(Problem::new(format!("the spec file cannot be used: {why}"), hint)),
         None => {
-            // An upgrade cannot put a db node first.
+            // `/upgrade` cannot start with a particular db node, as a retry after a failed update must.
             if is_plain
                 && managed.failed.is_none()
                 && let Some(image) = managed.upgrades.iter().find(fits)
@@ -137,7 +142,8 @@ pub(super) fn completes(
     }
 }
 
-/// The control plane refuses another major of Spock, and a version that its manifest lacks, even with a pinned image.
+/// Refuses the versions that the control plane would reject even with a pinned image: a different major version of
+/// Spock, or a PostgreSQL version that is not in the manifest.
 pub(super) fn check_versions(managed: &ManagedDatabase, layout: &ImageLayout) -> Result<(), Problem> {
     let spock = &layout.spock_version;
     let mut majors = layout.nodes.keys().filter_map(|name| Some(tag(layout.of_node(name).0?)?.spock.major()));

@@ -1,12 +1,15 @@
-//! The requests that lead a spec to its targets: one for each db node that gets another image, so that a bad one stops at the first.
+//! Splits an edit of a pgEdge database spec into one request for each db node that gets a new image. A broken image
+//! then affects only the first db node.
 
 use super::targets::{Entry, Part, Targets, tag};
 use crate::swarm::databases::control_plane::{ImageLayout, ManagedDatabase};
 
-/// A layout to post, with the parts that it is about, in the order in which the control plane takes them.
+/// One request to the control plane: the db nodes and supporting services that it updates, in the control plane's
+/// order, and the images to send.
 pub(super) type Request = (Vec<Part>, ImageLayout);
 
-/// Returns the db nodes at which an update has failed, and that the next task may give that image again.
+/// Returns the db nodes on which an update has failed. The control plane's next task may deploy the failed image to
+/// them again.
 pub(super) fn failed_db_nodes(managed: &ManagedDatabase) -> Vec<&str> {
     let has_failed = |id: &String| managed.failed.as_ref().is_some_and(|failed| failed.contains(id));
     let failed = managed.instances.iter().filter(|instance| has_failed(&instance.id));
@@ -24,8 +27,10 @@ fn put(layout: &mut ImageLayout, part: &Part, entry: &Entry, asked: Option<&Stri
     }
 }
 
-/// Returns the layouts to post one after another. The first also has the parts that only keep their images, and all that are
-/// broken; it leaves the others as they run. The last sets the database's pin. `order` is the operator's.
+/// Returns the requests to send to the control plane, in order. `order` is the operator's preferred order.
+///
+/// The first request also covers every db node or service that is broken or keeps its image, and leaves the others on
+/// their running images. The last request sets the database-wide pin.
 pub(super) fn requests(managed: &ManagedDatabase, targets: &Targets, order: &[Part]) -> Vec<Request> {
     let (now, parts, failed) = (&managed.layout, &targets.parts, failed_db_nodes(managed));
     let apply = |layout: &mut ImageLayout, part: &Part| {

@@ -1,5 +1,7 @@
-//! What each db node and each supporting service is to have in the spec. Each update of the control plane brings all services to
-//! the spec, so those that the plan is not about are kept as they run.
+//! Decides which image each db node and supporting service should have in a pgEdge database spec. Start at `find`.
+//!
+//! Every control plane update applies the spec to all services. The spec must therefore also keep the services outside
+//! the plan on their running images.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -16,21 +18,23 @@ use crate::swarm::{SERVICE_ID, Service, is_postgres, member_of};
 use crate::text::Problem;
 use crate::text::command::Flag;
 
-/// A db node, or a supporting service by its id. Db nodes come first.
+/// A part of a pgEdge database that has its own image: a db node by name, or a supporting service by id. Db nodes sort
+/// first.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Part {
     Node(String),
     Service(String),
 }
 
-/// An image as the spec has it.
+/// The image setting of one db node or supporting service in a pgEdge database spec.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Entry {
-    /// `None` leaves it to the manifest.
+    /// The image to write to the database spec. `None` lets the control plane choose from its version manifest.
     pub pin: Option<String>,
-    /// The image that the services are expected to run then.
+    /// The image that the services are expected to run with this setting.
     pub runs: String,
-    /// The build that the control plane would return to, if the pin is only there to prevent that.
+    /// The earlier build that the control plane would deploy without a pin. Only set if the pin exists just to prevent
+    /// that.
     pub prevents: Option<String>,
 }
 
@@ -43,35 +47,36 @@ impl Entry {
 #[derive(Clone, Debug)]
 pub(super) struct PartTarget {
     pub wanted: Entry,
-    /// What keeps it as it runs, until its turn has come.
+    /// The setting that keeps this part on its running image until its own request is sent.
     pub kept: Entry,
-    /// Set if a service gets another image.
+    /// True if at least one service of this part gets a different image.
     pub is_changed: bool,
-    /// Unset if it is broken, or its instances differ: no request can then leave it as it runs.
+    /// True if this part can wait for a later request. False if the part is failing or its instances run different
+    /// images, because no request can then leave it unchanged.
     pub may_wait: bool,
-    /// The name of a service that fails with the wanted image.
+    /// The name of a service that already has the wanted image and is failing, if any.
     pub failing: Option<String>,
 }
 
-/// What one service of a part is to have.
+/// The wanted image of a single Swarm service, before the instances of a db node are merged into one target.
 struct ServiceTarget<'a> {
     service: &'a Service,
     wanted: Entry,
     kept: Entry,
-    /// Set if a pin or its removal says so. Otherwise it is only kept as it runs.
+    /// True if setting or clearing a pin decided the wanted image. False if the service just keeps its running image.
     is_chosen: bool,
     fails: bool,
 }
 
 pub(super) struct Targets {
     pub parts: BTreeMap<Part, PartTarget>,
-    /// The pin that the spec's database is to have.
+    /// The database-wide image to write to the spec. `None` if the spec should have no database-wide pin.
     pub shared: Option<String>,
-    /// The version that the pins ask for.
     pub postgres_version: Option<String>,
 }
 
-/// The pins before and after the plan, those that the operator named, and the images in the control plane's spec.
+/// Everything needed to translate a pin edit into a database spec: the pins before and after the plan, the pin keys
+/// that the operator named, and the spec's current images.
 struct PinEdit<'a, 'b> {
     input: &'a Inputs<'b>,
     steps: &'a [Step],
@@ -92,7 +97,8 @@ pub(super) fn part_of(service: &Service) -> Option<Part> {
     }
 }
 
-/// Returns whether a service has an image as the control plane chooses one: without a digest, and with a tag of pgEdge's.
+/// True if the service's image looks like the control plane's own choice: it has no digest and, for PostgreSQL, a tag
+/// in pgEdge's format.
 fn looks_chosen(service: &Service) -> bool {
     digest_of(service.image()).is_none() && (tag(service.image()).is_some() || !is_postgres(service))
 }
@@ -127,8 +133,10 @@ pub(super) fn find(
     Ok(Targets { parts, shared, postgres_version: edit.after.postgres_version })
 }
 
-/// Gives the instances of a db node one image. Where they differ unasked, as after half a rollback, it is that of one which works, and
-/// has left the spec.
+/// Merges the targets of a db node's instances, because the spec allows only one image for each db node.
+///
+/// If the instances differ and no pin decides, as after a partial rollback, a working instance wins, preferably one
+/// whose image differs from the spec.
 fn join(services: &[ServiceTarget<'_>], layout: &ImageLayout) -> Result<PartTarget, Problem> {
     let follows_spec = |target: &ServiceTarget<'_>| target.kept.pin.as_deref() == layout.pin(target.service);
     let rank = |target: &&ServiceTarget<'_>| (!target.is_chosen, target.fails, follows_spec(target));
@@ -155,7 +163,8 @@ fn join(services: &[ServiceTarget<'_>], layout: &ImageLayout) -> Result<PartTarg
     })
 }
 
-/// An instance that was rolled back may have the digest of the tag that its peers run.
+/// True if two settings mean the same image. One may have a digest and the other only the tag, as when a single
+/// instance was rolled back.
 fn is_same_pin(one: &Entry, other: &Entry) -> bool {
     one.pin == other.pin || pins::means(&one.runs, &other.runs) || pins::means(&other.runs, &one.runs)
 }
@@ -165,7 +174,6 @@ impl PinEdit<'_, '_> {
         !self.after.pins.contains_key(key) && (self.input.pins.pins.contains_key(key) || self.named.contains(key))
     }
 
-    /// Returns the image that a service has after the steps so far.
     fn planned_image<'s>(&'s self, service: &'s Service) -> &'s str {
         let step = self.steps.iter().filter_map(Step::image).find(|step| step.service == service.id);
         step.map_or(service.image(), |step| &step.to.image)
@@ -175,7 +183,8 @@ impl PinEdit<'_, '_> {
         image_of_manifest(doc, service, self.input.world, self.input.facts)
     }
 
-    /// Returns the pin that the edit gives the spec's database.
+    /// Returns the database-wide image that the spec should have after the pin edit. `None` if there should be no such
+    /// pin.
     fn shared_pin(&self) -> Option<String> {
         let Some(pin) = self.after.pins.get(&PinScope::Group) else {
             return if self.clears(&PinScope::Group) { None } else { self.layout.image.clone() };
@@ -184,7 +193,8 @@ impl PinEdit<'_, '_> {
         (pin != MANIFEST).then(|| images.find(|image| pins::means(pin, image)).unwrap_or(pin).to_owned())
     }
 
-    /// Replaces a pin of the database that no db node is to have by that of its heirs: a wrong pin is corrected where it was set.
+    /// Replaces a database-wide pin that no db node should run with the pin of the db nodes that inherit it. A wrong
+    /// pin is thus corrected at the level where it was set.
     fn followed_pin(&self, shared: Option<String>, parts: &BTreeMap<Part, PartTarget>) -> Option<String> {
         let Inputs { world, group, .. } = *self.input;
         let instances = || self.input.members().filter(|service| is_postgres(service));
@@ -205,7 +215,8 @@ impl PinEdit<'_, '_> {
         heir.and_then(wanted).unwrap_or(shared)
     }
 
-    /// Returns the pin with which the control plane leaves a service as it runs, in the fewest words.
+    /// Returns the simplest pin that makes the control plane leave the service on its running image. `None` if no pin
+    /// is needed.
     fn keeping_pin(&self, service: &Service) -> Option<String> {
         let (image, stored) = (service.image(), self.layout.pin(service));
         let shared = self.layout.image.as_deref().filter(|_| is_postgres(service));
@@ -218,7 +229,8 @@ impl PinEdit<'_, '_> {
         (!needs_none).then(|| image.to_owned())
     }
 
-    /// Returns what gives a service the image of the manifest.
+    /// Returns the spec setting that gives the service the version manifest's image. The setting only has a pin if the
+    /// control plane would otherwise deploy an earlier build.
     fn of_manifest(&self, service: &Service) -> Result<Entry, Problem> {
         let runs = self.manifest_image(&self.after, service).ok_or_else(|| {
             let why = format!("the version manifest has no known image for {}", member_of(service));
@@ -229,8 +241,10 @@ impl PinEdit<'_, '_> {
         Ok(Entry { prevents: Some(remembered), ..Entry::new(Some(pin), pin) })
     }
 
-    /// Returns the other build that the control plane would deploy in place of an image of the manifest. The control plane keeps the
-    /// build that it first chose for a version, even beneath a pin. Its API does not show that build, but the service's past does.
+    /// Returns the build that the control plane would deploy instead of the manifest's image, if any.
+    ///
+    /// The control plane remembers the first build that it chose for a version, even while a pin overrides that build.
+    /// Its API does not show the remembered build, but the service's history does.
     fn remembered_build(&self, service: &Service, of_manifest: &str) -> Option<String> {
         let (wanted, past) = (tag(of_manifest)?, Past::of(self.input.world, service));
         let was_chosen = |image: &&str| {
@@ -248,7 +262,7 @@ impl PinEdit<'_, '_> {
         let pinned = |pin: &str| Entry::new(Some(pin), pin);
         let kept = self.keeping_pin(service).map_or_else(|| Entry::new(None, image), |pin| pinned(&pin));
         let is_edited = self.steps.iter().any(|step| step.is_on(&service.id));
-        // A pin that only the spec has stays when a weaker one is cleared.
+        // A db node's own pin in the spec is kept when the database-wide pin is cleared.
         let has_own = self.layout.nodes.get(&member_of(service)).is_some_and(|node| node.has_options);
         let keys = pins::keys_of(group, service);
         let is_cleared = keys.iter().any(|key| self.clears(key) && !(has_own && *key == PinScope::Group));

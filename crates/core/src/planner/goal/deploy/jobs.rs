@@ -1,4 +1,4 @@
-//! What a deploy does with jobs and periodic services.
+//! Decides how a deploy treats jobs, which run once, and periodic services, which run on a schedule.
 
 use super::tasks::wanted_tasks;
 use crate::finding::{Code, Finding, Severity};
@@ -14,11 +14,13 @@ use crate::swarm::{HealthCheck, PartsHash, RestartCondition, Service};
 use crate::timeline::limits::RECENT;
 use crate::timeline::{JobState, Run, RunState, Workload};
 
-/// Returns what a service is with a proposed spec. Where that does not tell, it stays what it was.
+/// Classifies a service with the proposed spec `after` as long-running, a job or periodic. If the spec is ambiguous,
+/// the existing service's task history decides.
 pub(super) fn workload(input: &Inputs<'_>, draft: &mut Draft<'_>, after: &Service) -> Workload {
     let by_spec = Workload::of_spec(after);
     let present = input.world.services.get(&after.id).filter(|_| by_spec != Some(Workload::Server));
-    // Before a run has completed, only a delay that no server could afford shows a schedule.
+    // Until a run has completed, the only sign of a schedule is a restart delay that is too long for a long-running
+    // service.
     let has_period = after.restart == RestartCondition::Any && after.restart_delay >= RECENT;
     let untried = if has_period { Workload::Periodic } else { Workload::Server };
     let Some(service) = present else { return by_spec.unwrap_or(untried) };
@@ -32,7 +34,8 @@ pub(super) fn workload(input: &Inputs<'_>, draft: &mut Draft<'_>, after: &Servic
     })
 }
 
-/// Returns whether a service whose spec would fit a job too has shown that it is a server.
+/// True if a service whose spec could also be a job's has proven to be long-running: its last deploy succeeded, and a
+/// task has stayed up.
 pub(super) fn has_served(input: &Inputs<'_>, service: &Service, after: &Service) -> bool {
     Workload::of_spec(after).is_none()
         && after.restart == RestartCondition::OnFailure
@@ -40,7 +43,7 @@ pub(super) fn has_served(input: &Inputs<'_>, service: &Service, after: &Service)
         && input.world.timeline(service).survivors().next().is_some()
 }
 
-/// Warns of a new service that may be a job.
+/// Warns that a new service may be a job, because it has no health check and is never restarted.
 pub(super) fn doubt(service: &Service) -> Option<Finding> {
     let has_check = matches!(service.health_check, HealthCheck::Defined { .. });
     (service.restart == RestartCondition::None && Workload::of_spec(service).is_none() && !has_check).then(|| {
@@ -51,13 +54,14 @@ pub(super) fn doubt(service: &Service) -> Option<Finding> {
     })
 }
 
-/// Returns whether the proposed job has completed before a newer one did, or began. An old migration fails on a newer schema.
+/// True if the proposed version of a job has already completed, and a newer version has completed or started since.
+/// Running an old migration on a newer schema would fail.
 pub(super) fn is_outdated(input: &Inputs<'_>, service: &Service, proposed: &ProposedService) -> bool {
     let template = PartsHash::of(&proposed.content.template.parts);
     let is_proposed = |image: &str, parts: &PartsHash| same(image, proposed.after.image()) && *parts == template;
     let timeline = input.world.timeline(service);
     let is_running = timeline.job_state() == JobState::Running;
-    // Each with its time, and whether it had the proposed spec.
+    // The time of each run, and whether the run had the proposed spec.
     let mut runs = Vec::new();
     for run in &timeline.runs {
         if let Some(own) = &run.task.parts
@@ -66,7 +70,8 @@ pub(super) fn is_outdated(input: &Inputs<'_>, service: &Service, proposed: &Prop
             runs.push((run.task.created, is_proposed(&run.task.image, &PartsHash::of(&own.parts))));
         }
     }
-    // The tasks of a job that was removed are gone, and its database may be too.
+    // Only read the changes to this service id. If the job was removed and recreated, its old tasks are gone, and its
+    // database may be too.
     for change in input.history.updates_of(&service.id) {
         let Some(rewrite) = change.step.rewrite() else { continue };
         if rewrite.origin_worked == Some(true) {
@@ -91,7 +96,8 @@ pub(super) fn leave_alone(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &S
     }
 }
 
-/// Returns whether an unchanged job has failed, and only a write can help. Docker's retries do not get a new login.
+/// True if an unchanged job has failed and must be updated to run again. That includes a job that Docker retries after
+/// a failed pull, because the retries do not get new registry credentials.
 pub(super) fn is_due_again(input: &Inputs<'_>, service: &Service) -> bool {
     let timeline = input.world.timeline(service);
     let last_failure = timeline.runs.iter().filter(|run| run.has_failed()).max_by_key(|run| run.task.created);
@@ -112,7 +118,8 @@ pub(super) fn run_again(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Ser
     draft.steps.push(Step { effect, ..service_step(input.world, service, StepAction::Update, StepKind::Image(image)) });
 }
 
-/// Says what the write of a step does to the runs of its service.
+/// Returns a note on how the step affects the runs of a job or periodic service, for example that it stops the current
+/// run.
 pub(super) fn run_note(input: &Inputs<'_>, step: &Step) -> Option<Note> {
     let timeline = input.service(step).map(|service| input.world.timeline(service));
     let is_running = timeline.as_ref().is_some_and(|timeline| timeline.runs.iter().any(Run::is_running));

@@ -1,5 +1,7 @@
-//! What `--with-registry-auth` does to a service whose tasks would otherwise stay. A login is a part of the task's spec, which the
-//! engine ignores only for a task that runs and differs in nothing else.
+//! Plans the effect of `--with-registry-auth` on a service whose tasks would otherwise keep running.
+//!
+//! Registry credentials are part of a task's spec. Docker only ignores new credentials for a task that is running and
+//! differs in nothing else.
 
 use crate::finding::{Code, Severity};
 use crate::plan::{Note, ObjectStep, ProposedService, TaskImpact};
@@ -62,20 +64,21 @@ pub(super) fn send(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Service,
     draft.steps.push(step);
 }
 
-/// Counts the tasks that Docker starts once it can pull: those that are missing, and the old ones of an update that goes on.
+/// Counts the tasks that Docker starts once it can pull the image: the missing tasks, and the replacements for old
+/// tasks if an update resumes.
 fn retried_tasks(input: &Inputs<'_>, service: &Service) -> TaskImpact {
     let missing = input.world.health(&service.id).map_or(0, |health| health.desired.saturating_sub(health.running));
     TaskImpact { starts: missing, ..continued_update(&input.world.timeline(service)) }
 }
 
-/// Returns whether its last failure is one that a login can mend.
+/// True if the service is failing and its last failure was an image pull, which registry credentials may fix.
 fn fails_to_pull(input: &Inputs<'_>, service: &Service) -> bool {
     let timeline = input.world.timeline(service);
     let last = timeline.runs.iter().filter(|run| run.is_current && run.has_failed()).max_by_key(|run| run.task.since);
     input.world.state(&service.id).is_trouble() && last.is_some_and(|run| Reason::of(&run.task.error) == Reason::Pull)
 }
 
-/// Returns whether a new login would start a task that is meant to end.
+/// True if sending new registry credentials would make Docker run a job or one-off service again.
 pub(super) fn would_rerun(input: &Inputs<'_>, service: &Service) -> bool {
     let timeline = input.world.timeline(service);
     let has_ended = timeline.slots().any(|slot| slot[0].task.state.is_over());
@@ -84,7 +87,8 @@ pub(super) fn would_rerun(input: &Inputs<'_>, service: &Service) -> bool {
     is_meant_to_end && service.mode != ServiceMode::Replicated(0)
 }
 
-/// Adds the tasks that another login replaces. Nobody can read whether it is another one.
+/// Adds to `effect` the tasks that new registry credentials would restart: those whose placement or platforms differ
+/// from the proposed spec. The tasks may also stay, because no client can read whether the credentials have changed.
 pub(super) fn add_restarts(
     input: &Inputs<'_>,
     service: &Service,

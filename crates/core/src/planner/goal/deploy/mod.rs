@@ -1,4 +1,22 @@
-//! The planning of a proposal: the steps that a stack file, a release or a hotfix needs.
+//! Plans the steps for a *proposal*, which describes what a stack file, a release or a hotfix would make of a group.
+//! Start at `deploy`.
+//!
+//! The engine crate (`docker::proposed`) captures the writes of the user's own `docker stack deploy` and compares them
+//! with the swarm. The values stay in the client's memory, and the planner only gets names and hashes.
+//!
+//! A changed service gets an ordinary image step with a `Rewrite`, so that checks, gates and evidence need no second
+//! kind of step. The step's `Expectation` names the service's workload and the services that it needs. An unchanged
+//! service that has to work gets a step that only watches (`unchanged`), and so does a site that has to respond
+//! (`sites`).
+//!
+//! The other modules:
+//!
+//! - `jobs` handles jobs and periodic services.
+//! - `logins` sends registry credentials.
+//! - `resources` creates networks, secrets and configs.
+//! - `tasks` and `side_effects` predict the effects of a new spec.
+//! - `release` adds the findings for restoring a release.
+//! - `undo` helps to roll a deploy back.
 
 mod jobs;
 mod logins;
@@ -62,7 +80,7 @@ pub(crate) fn deploy(input: &Inputs<'_>, draft: &mut Draft<'_>, proposal: &Propo
         }
         let workload = jobs::workload(input, draft, &proposed.after);
         workloads.insert(name, workload);
-        // It may have looked like a server when the release was stored.
+        // The job may have looked like a long-running service when the release was stored.
         if workload == Workload::Job && input.restores_release() {
             source.skipped.push(name.clone());
             continue;
@@ -89,7 +107,7 @@ pub(crate) fn deploy(input: &Inputs<'_>, draft: &mut Draft<'_>, proposal: &Propo
             }
             _ => {
                 source.unchanged.push(name.clone());
-                // A hotfix that only sends a login is meant to mend what fails.
+                // A hotfix that only sends registry credentials is meant to fix the failing service.
                 if (input.deploys_file() || !proposed.has_login)
                     && unchanged::look_after(input, draft, service, workload)
                 {
@@ -145,7 +163,8 @@ fn removed<'a>(input: &Inputs<'a>, proposal: &Proposal) -> impl Iterator<Item = 
     services.filter(|service| !input.options.left_out.contains(&service.name))
 }
 
-/// Returns the service that a proposal is for, unless it cannot be made to that service.
+/// Returns the existing service that `proposed` updates. If the update is impossible, for example because it changes
+/// the service's mode, adds an error and returns `None`.
 fn proposed_for<'a>(input: &Inputs<'a>, draft: &mut Draft<'_>, proposed: &ProposedService) -> Option<&'a Service> {
     let after = &proposed.after;
     let before = if let ServiceFate::Changed { before, .. } = &proposed.fate { before } else { after };
@@ -252,7 +271,7 @@ fn push_rewrite(
 fn check_replicas(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Service, from: u64, to: u64) {
     let world = input.world;
     let mut findings = replicas::check(input.group, service, from, to, world);
-    // A file that asks for both replicas and a mount means them to go together.
+    // A stack file that has both replicas and a mount is assumed to combine them on purpose.
     for finding in findings.iter_mut().filter(|finding| input.deploys_file() && finding.is(Code::SharedStorage)) {
         finding.severity = Severity::Info;
     }
@@ -274,7 +293,8 @@ fn create(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Service, spec: &s
     draft.findings.extend(stakes::data_at_stake_later(input.world, service));
     step.note(Note::CreatedStays);
     draft.findings.extend(ignored_labels(service, Severity::Warning));
-    // A global service that no node satisfies starts no task either, but nobody has asked for that.
+    // Only 0 replicas means that no task is wanted. A global service that fits no node starts no task either, but not
+    // on purpose.
     let wants_tasks = service.mode != ServiceMode::Replicated(0);
     if let Some(nowhere) = planned_update::unplaceable(service, None, &input.world.nodes).filter(|_| wants_tasks) {
         draft.findings.push(Finding { severity: Severity::Warning, ..nowhere.about(&[service], input.world) });
@@ -284,7 +304,8 @@ fn create(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Service, spec: &s
     draft.steps.push(step);
 }
 
-/// Lets the pins in force name the file's images. It makes none that nobody asked for.
+/// Updates the existing pins to the stack file's images, and drops the pins of removed services. A service without a
+/// pin does not get one.
 pub(super) fn pin_file_images(input: &Inputs<'_>, draft: &mut Draft<'_>, proposal: &Proposal) {
     let doc = &input.pins;
     let mut edits: Vec<_> = draft

@@ -1,4 +1,5 @@
-//! What the restore of a release leaves as it is, and what it lacks. Its steps are those of any deploy.
+//! Reports what the restore of a release leaves unchanged or cannot bring back. The steps themselves are planned like
+//! those of any deploy.
 
 use crate::finding::{Code, Finding, Severity};
 use crate::history::{self, CandidateSource, RollbackTarget, returned};
@@ -19,10 +20,10 @@ use crate::text::command::Flag;
 use crate::text::{clean, join_names, quoted};
 use crate::timeline::Workload;
 
-/// The most services or runs that a finding names.
+/// The maximum number of services or job runs that one finding lists by name.
 const NAMED: usize = 10;
 
-/// Adds the findings about a restore, and returns the services of the release that it leaves out.
+/// Adds the findings about restoring a release, and returns the names of the release's services that are not restored.
 pub(super) fn explain(
     input: &Inputs<'_>,
     draft: &mut Draft<'_>,
@@ -47,7 +48,7 @@ pub(super) fn explain(
         let service = &proposed.after;
         if proposed.fate != ServiceFate::Unchanged {
             if input.world.state(&service.id).is_trouble() && !input.world.knows_service_events() {
-                // They show whether a deploy since the release has worked.
+                // Docker's events show whether a deploy since the release has worked.
                 draft.wants.insert(FactQuery::EngineEvents);
             }
             draft.findings.extend(doubts(input, proposed, restored.choice.number));
@@ -95,7 +96,8 @@ pub(super) fn explain(
     left_out
 }
 
-/// Warns of what has become known against a spec since its release.
+/// Warns about problems with a service's spec that appeared after release `number` was stored, such as a changed
+/// password or a crash loop.
 fn doubts(input: &Inputs<'_>, proposed: &ProposedService, number: u64) -> Vec<Finding> {
     let service = &proposed.after;
     let releases = input.world.releases(input.group);
@@ -118,7 +120,8 @@ fn doubts(input: &Inputs<'_>, proposed: &ProposedService, number: u64) -> Vec<Fi
     found
 }
 
-/// Gives the steps the age of their release. Networks that get any free subnet come last, so that they take none of the others'.
+/// Adds the release's age to each step that changes a service. Also moves the networks that need a new subnet behind
+/// the other networks, so that they cannot take a subnet that is about to be restored.
 pub(super) fn finish_steps(input: &Inputs<'_>, draft: &mut Draft<'_>, restored: &ProposedRelease) {
     draft
         .steps
@@ -130,7 +133,7 @@ pub(super) fn finish_steps(input: &Inputs<'_>, draft: &mut Draft<'_>, restored: 
     }
 }
 
-/// Returns whether a release has what a rollback took out of a service.
+/// True if the release brings back an image or settings that an earlier rollback removed from the service.
 pub(super) fn undoes_rollback(input: &Inputs<'_>, service: &Service, proposed: &ProposedService) -> bool {
     let Inputs { world, group, .. } = *input;
     let image = proposed.after.image();
@@ -138,7 +141,8 @@ pub(super) fn undoes_rollback(input: &Inputs<'_>, service: &Service, proposed: &
         || returned::brought_back(world, group, service, image, &proposed.content).is_some()
 }
 
-/// Returns the pace of a server, which is that of any rollback. A canary's hold and release have policies of their own.
+/// Returns how fast a restore replaces the tasks of a long-running service, which is the same as for any rollback.
+/// `None` if no task restarts, or if a canary is used, because a canary has its own update policies.
 pub(super) fn pace(input: &Inputs<'_>, service: &Service, after: &Service, effect: TaskImpact) -> Option<Pace> {
     let care = &input.options.care;
     if effect.restarts == 0 || care.canary.or(care.canary_for).is_some() {
@@ -148,7 +152,8 @@ pub(super) fn pace(input: &Inputs<'_>, service: &Service, after: &Service, effec
     Some(Pace::toward(service, after.policy.orders(), choice)?.with_means(after, || false))
 }
 
-/// Holds a database that comes back against the last version that ran: its volume has outlived the service.
+/// Checks the image of a removed database against the last version that ran. The database's volume has outlived the
+/// service, and may hold data in a newer format.
 fn newer_data(input: &Inputs<'_>, service: &Service) -> Option<Finding> {
     let is_removed = !input.world.services.contains_key(&service.id);
     let (_, last) = input.world.releases(input.group).passed(&service.name).next().filter(|_| is_removed)?;
@@ -158,7 +163,8 @@ fn newer_data(input: &Inputs<'_>, service: &Service) -> Option<Finding> {
     Some(data_step::check(&case, &removed)?.about(&[service], input.world))
 }
 
-/// Names the jobs with their images, from later releases and from the tasks that Docker still has.
+/// Lists the jobs that have run since `release`, each with its image. The runs are found in later releases and in
+/// Docker's task history.
 fn jobs_since(input: &Inputs<'_>, draft: &mut Draft<'_>, release: &Release) -> Vec<String> {
     let mut runs = Vec::new();
     for later in input.world.releases(input.group).kept.iter().filter(|later| later.number > release.number) {
@@ -183,7 +189,7 @@ fn jobs_since(input: &Inputs<'_>, draft: &mut Draft<'_>, release: &Release) -> V
 fn lost_resource(input: &Inputs<'_>, lost: &LostResource) -> Option<Finding> {
     let word = lost.resource.word();
     let name = quoted(&lost.name);
-    // Without it, the next deploy of the stack would not take a network for its own.
+    // Without the stack label, the next deploy would not recognize the network as part of the stack.
     let mut label = match input.group.kind {
         GroupKind::Stack if lost.name.starts_with(&format!("{}_", input.group.name)) => {
             format!(" --label {}", quoted(&format!("{STACK}={}", input.group.name)))

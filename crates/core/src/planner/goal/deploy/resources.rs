@@ -1,14 +1,16 @@
-//! The networks, secrets and configs of a deploy, and the rules for what cannot be read beforehand.
+//! Plans the networks, secrets and configs of a deploy. Also reports what Docker would refuse, and how secrets are
+//! compared although they cannot be read.
 
 use crate::finding::{Code, Finding, Severity};
 use crate::plan::{Proposal, ProposedService, Resource, ServiceFate, Step, StepAction, StepKind};
 use crate::planner::{Draft, Inputs};
 use crate::text::{clean, join_names};
 
-/// The most that a finding names.
+/// The maximum number of secrets or configs that one finding lists by name.
 const NAMED: usize = 4;
 
-/// The engine refuses a new service whose name differs from another one's only in upper and lower case.
+/// Returns an error if a new service's name differs from another service's name only in case. Docker refuses to create
+/// such a service.
 fn name_clash(input: &Inputs<'_>, proposal: &Proposal, proposed: &ProposedService) -> Option<Finding> {
     let ServiceFate::Created(_) = proposed.fate else { return None };
     let name = &proposed.after.name;

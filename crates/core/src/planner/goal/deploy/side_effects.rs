@@ -1,11 +1,12 @@
-//! What a new spec does that its difference does not show.
+//! Notes about effects of a new spec that are not obvious from the diff, such as losing contact with the services on a
+//! network.
 
 use crate::image::registry::FactQuery;
 use crate::plan::{Note, PartEdit, Rewrite};
 use crate::planner::{Draft, Inputs};
 use crate::swarm::{Database, MOUNTS, Service};
 
-/// The variables by which the images of databases get a password when they first make their data.
+/// The environment variables that set a database's password only when its image first initializes the data directory.
 const INITIAL_PASSWORDS: [&str; 7] = [
     "POSTGRES_PASSWORD",
     "MYSQL_ROOT_PASSWORD",
@@ -34,7 +35,7 @@ fn lost_networks(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Service, a
     for id in service.names.networks.iter().filter(|id| !is_in(after, id)) {
         let name = input.world.network_name(id);
         draft.wants.extend(name.is_none().then(|| FactQuery::Network(id.to_owned())));
-        // Those of the file may leave it too, and have their own notes then.
+        // Other services in the file may leave the network too, and then get their own notes.
         let stays = |other: &&Service| {
             let proposed = draft.proposed(input).find(|proposed| proposed.after.id == other.id);
             is_in(other, id) && proposed.is_none_or(|proposed| is_in(&proposed.after, id))

@@ -1,9 +1,10 @@
-//! The sites that have to answer after a deploy.
+//! Plans the steps that verify that sites still respond after a deploy.
 
 use crate::plan::{Note, ObjectStep, ProposedSite, Step, StepAction, StepKind};
 use crate::planner::Draft;
 
-/// A site that has just answered well needs no step if nothing changes.
+/// Adds a step that verifies each site. If the deploy changes nothing, a site that has just responded correctly needs
+/// no step.
 pub(super) fn add(draft: &mut Draft<'_>, sites: &[ProposedSite]) {
     let is_idle = draft.steps.iter().all(|step| step.action == StepAction::None);
     for site in sites.iter().filter(|site| !is_idle || site.fault.is_some()) {

@@ -1,4 +1,4 @@
-//! The prediction of how many tasks a new spec restarts, starts and ends.
+//! Predicts how many tasks a new spec restarts, starts and ends.
 
 use std::collections::BTreeSet;
 
@@ -7,7 +7,7 @@ use crate::planner::Inputs;
 use crate::planner::goal::image::effect;
 use crate::swarm::{Service, ServiceMode, TaskState, admits, candidates};
 
-/// Returns the hosts on which a global service has a task.
+/// Returns the ids of the nodes on which a global service should run a task.
 fn hosts_of_global<'a>(input: &Inputs<'a>, service: &Service) -> BTreeSet<&'a str> {
     let nodes = candidates(service, input.world.nodes.values()).into_iter();
     nodes
@@ -41,7 +41,7 @@ pub(crate) fn effect_of(input: &Inputs<'_>, service: &Service, after: &Service, 
     let restarts = match replaces {
         Replaced::ForPorts => kept,
         Replaced::ForTemplate => kept.saturating_sub(effect(after, &after.editable_fields, tasks).stays),
-        // Any update continues a rollout.
+        // Any update resumes an unfinished rollout.
         _ if is_rolling => kept.saturating_sub(effect(service, &service.editable_fields, tasks).stays),
         Replaced::Misplaced if !is_global => {
             let nodes = candidates(after, input.world.nodes.values());

@@ -1,4 +1,4 @@
-//! The services that have the spec of the file already, but are not known to work with it.
+//! Handles the services that already have the stack file's spec, but are not known to work with that spec.
 
 use crate::finding::{Code, Severity};
 use crate::history::{has_own_trouble, last_deploy_of, revisions};
@@ -11,7 +11,8 @@ use crate::text::hint::Hint;
 use crate::timeline::limits::{UNATTENDED, USUAL_START};
 use crate::timeline::{Health, JobState, RunVerdict, Workload};
 
-/// Waits for a service that is still on its way, and names one that is in trouble. Returns whether its spec never worked.
+/// Adds a watch step for an unchanged service that has yet to prove that it works, or a finding for one that is already
+/// failing. Returns true if the service has never worked with its current spec.
 pub(super) fn look_after(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Service, workload: Workload) -> bool {
     let state = input.world.state(&service.id);
     let deployed = last_deploy_of(input.world, service);
@@ -68,7 +69,7 @@ fn never_worked(input: &Inputs<'_>, service: &Service, deployed: Option<StepStat
     if let Some(state) = deployed {
         return state != StepState::Done;
     }
-    // A crash loop soon pushes out the task that ran for a month.
+    // The task history proves nothing here, because a crash loop soon pushes out even a task that ran for a month.
     let began = world.health(&service.id).and_then(|health| health.since);
     let began_with_it =
         began.zip(service.last_update()).is_some_and(|(began, written)| began.since(written) < UNATTENDED);
@@ -79,7 +80,8 @@ pub(super) fn is_on_trial(input: &Inputs<'_>, service: &Service) -> bool {
     input.world.health(&service.id).is_some_and(Health::is_on_trial)
 }
 
-/// Returns whether the last deploy that looked at a client left it in trouble, and it has been ever since.
+/// True if an earlier deploy broke this service by changing something that it uses, and the service has been failing
+/// ever since.
 fn is_broken_client(input: &Inputs<'_>, service: &Service) -> bool {
     let mut steps = input.history.steps();
     let Some(last) = steps.find(|journaled| journaled.step.action.is_active() && journaled.step.name == service.name)

@@ -1,4 +1,5 @@
-//! What the rollback of a deploy restores beside revisions, and what it cannot.
+//! Rolls back the parts of a deploy that are outside the task template, such as replicas and update policies, and
+//! reports what cannot be restored.
 
 use serde_json::json;
 
@@ -20,7 +21,8 @@ use crate::text::command::Command;
 use crate::text::sanitize::quoted;
 use crate::timeline::Workload;
 
-/// Takes back the scaling of a deploy, and names the services that it created or removed.
+/// Rolls back the scale steps of the deploy in `entry`. Also reports the services that the deploy created or removed,
+/// because a rollback does not undo that.
 pub(crate) fn undo_beside_specs(input: &Inputs<'_>, draft: &mut Draft<'_>, scope: &Scope, entry: &ChangeEntry) {
     let Some(plan) = entry.record.as_ref().map(|record| &record.plan).filter(|plan| plan.deploy.is_some()) else {
         return;
@@ -60,13 +62,14 @@ pub(crate) fn undo_beside_specs(input: &Inputs<'_>, draft: &mut Draft<'_>, scope
     }
 }
 
-/// Lets the last step restore the settings that a deploy changed and nobody changed since, and names what else stays.
+/// Extends the draft's last step to restore the settings that the deploy changed, unless they have been changed again
+/// since. Reports the settings that cannot be restored.
 pub(crate) fn restore_settings(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Service, way: &RollbackTarget) {
     let undone = way.undoes.as_ref().and_then(|change| input.plan_of(change));
     let rewrite = undone.and_then(|plan| plan.image_update(&service.id)?.step.rewrite());
     let Some(rewrite) = rewrite.filter(|_| !input.options.rollback.image_only) else { return };
     let Some(step) = draft.steps.last_mut() else { return };
-    // Its earlier replicas were those of a run, and would start another.
+    // A scheduled service's earlier replica count belonged to a run, so restoring it would start another run.
     let is_left_to_scheduler = |path: &str| rewrite.is_scheduled && path == MODE;
     for setting in rewrite.settings.iter().filter(|setting| !is_left_to_scheduler(&setting.path)) {
         if setting.path == PORTS {
@@ -119,7 +122,8 @@ pub(crate) fn restore_settings(input: &Inputs<'_>, draft: &mut Draft<'_>, servic
     }
 }
 
-/// Lets the last step restore the label in which a stack names the image, if it goes back to a release.
+/// Extends the draft's last step to restore the `com.docker.stack.image` label, if a release has the rollback's target
+/// image.
 pub(crate) fn restore_stack_image(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Service, way: &RollbackTarget) {
     let mut released = input.world.releases(input.group).worked(&service.name);
     let Some((_, spec)) = released.find(|(_, spec)| spec.editable_fields.image == way.editable_fields.image) else {
@@ -146,7 +150,7 @@ fn can_restore(service: &Service, step: &Step, setting: &SpecEdit) -> bool {
         }
         UPDATE_POLICY => {
             let update = Some(SpecField { path: setting.path.clone(), value: setting.before.clone(), alone: false });
-            // An earlier policy does not come back if it would let two tasks clash.
+            // Do not restore an earlier start-first policy if two tasks of the service must not run at once.
             if has_start_first(&EditableFields { update, ..service.editable_fields.clone() }) == Some(true)
                 && !service.policy.start_first
                 && forbids_start_first(service).is_some()

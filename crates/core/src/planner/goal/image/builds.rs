@@ -1,4 +1,5 @@
-//! The build that a service runs by its tag alone, which a restart keeps.
+//! Identifies the running build of a service whose image has no digest, so that a restart can keep that build even if
+//! the tag has moved.
 
 use crate::finding::{Code, Severity};
 use crate::image::registry::FactQuery;
@@ -6,7 +7,8 @@ use crate::planner::{Draft, Inputs, about};
 use crate::reference::{Digest, ImageRef};
 use crate::swarm::{Service, Task, TaskState};
 
-/// Returns the tasks that have a service's image: those that run, else the last that ran.
+/// Returns the running tasks that have the service's current image. If there are none, returns the newest task that had
+/// that image.
 fn witnesses<'a>(input: &Inputs<'a>, service: &Service) -> Vec<&'a Task> {
     let tasks = input.world.tasks(&service.id).iter();
     let tasks = tasks.filter(|task| *task.image == *service.image() && task.had_its_image());
@@ -19,14 +21,16 @@ fn near_witness<'a>(input: &Inputs<'a>, service: &Service) -> Option<&'a Task> {
     tasks.filter(|task| task.node.as_ref() == Some(&input.world.engine.node)).max_by_key(|task| task.created)
 }
 
-/// Returns the digests that the build of a service without a digest is known to have in its repository.
+/// Returns the known registry digests of the running build, for a service whose spec has no digest. Only a task on the
+/// current node can be inspected.
 fn running_digests(input: &Inputs<'_>, service: &Service, image: &ImageRef) -> Vec<Digest> {
     let names = near_witness(input, service).and_then(|task| input.facts.build(&task.id).known());
     let names = names.into_iter().flat_map(|build| &build.names).filter_map(|name| ImageRef::parse(name).ok());
     names.filter(|name| name.same_repository(image)).filter_map(|name| name.digest).collect()
 }
 
-/// Returns the reference under which the registry has the build that a service runs by its tag alone; else it warns.
+/// Returns a registry reference to the running build of a service whose spec has only a tag. `None` while facts are
+/// missing. If the build is unknown or not in the registry, adds a warning and returns `None`.
 pub(crate) fn build_to_keep(
     input: &Inputs<'_>,
     draft: &mut Draft<'_>,

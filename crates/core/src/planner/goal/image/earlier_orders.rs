@@ -1,11 +1,13 @@
-//! Whether a service was start-first when it had an earlier image. Tasks keep no copy of policies.
+//! Finds out whether a service used start-first when it had an earlier image. Tasks keep no copy of update policies, so
+//! the answer comes from the previous spec, releases or the journal.
 
 use crate::journal::ServiceChange;
 use crate::reference::same;
 use crate::swarm::{GroupKey, Service, StartFirst, UPDATE_POLICY};
 use crate::world::World;
 
-/// Returns the orders of the last earlier spec with an image. Without a copy of that, the oldest known ones since then stand for them.
+/// Returns the update and rollback orders that the service last had with `image`. If no copy of that spec is left,
+/// returns the oldest orders that are known since then.
 pub(super) fn earlier_orders(world: &World, group: &GroupKey, service: &Service, image: &str) -> StartFirst {
     let mut orders = service.previous_orders.unwrap_or_else(|| service.policy.orders());
     if service.has_new_revision() && service.previous.as_ref().is_some_and(|previous| same(&previous.image, image)) {

@@ -1,4 +1,5 @@
-//! The end of a hold's delay that no change owns. Every step that replaces tasks removes it, or it would stand still too.
+//! Removes a *leftover hold*: the endless update delay of a canary that no change will end. Every step that replaces
+//! tasks has to remove the delay, or the step would stall too.
 
 use std::time::Duration;
 
@@ -12,7 +13,8 @@ use crate::planner::{Draft, Inputs, about};
 use crate::swarm::{EditableFields, HealthState, Service, SpecField, UpdatePolicy};
 use crate::text::command::Flag;
 
-/// Plans nothing but the end of such delays, if they are all that is wrong in a scope; returns whether they are.
+/// Plans only the removal of endless update delays that earlier canaries left behind, if nothing else is wrong in
+/// `scope`. Returns true if it did so.
 pub(crate) fn end_leftover_holds(input: &Inputs<'_>, draft: &mut Draft<'_>, scope: &Scope) -> bool {
     let world = input.world;
     let (held, others): (Vec<&Service>, Vec<&Service>) = input
@@ -28,7 +30,8 @@ pub(crate) fn end_leftover_holds(input: &Inputs<'_>, draft: &mut Draft<'_>, scop
     true
 }
 
-/// Returns a target without that delay, with the policy that its tasks then go by; `None` if the service has none.
+/// Returns `target` without the endless update delay that an earlier canary left behind, and the update policy that
+/// applies instead. `None` if the service has no such delay.
 pub(crate) fn without_leftover_hold(
     input: &Inputs<'_>,
     draft: &mut Draft<'_>,

@@ -1,4 +1,9 @@
-//! The step that gives a service an image, whatever the goal: its edits, credentials, pace and effect.
+//! Builds the step that gives a service an image, for any goal: its spec edits, registry credentials, pace and effect
+//! on tasks. Start at `push_step`.
+//!
+//! The *pace* is how fast, and in which order, a rollback replaces tasks. `earlier_orders` finds the update order that
+//! an earlier image had. `builds` identifies the running build of an image without a digest, `rebuilt` handles images
+//! that were rebuilt on their node, and `leftover_hold` cleans up after an abandoned canary.
 
 pub(super) mod builds;
 mod earlier_orders;
@@ -27,12 +32,13 @@ use crate::swarm::{
     UntouchedHash,
 };
 
-/// Adds a step that leaves the spec as it is.
+/// Adds a step that keeps the service's current image, so that the plan can show the reasons in `why`.
 pub(super) fn keep(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Service, action: StepAction, why: Vec<Note>) {
     push_step(input, draft, service, &service.editable_fields, action, why, None);
 }
 
-/// Adds a step. Its notes, and its findings about nodes and policy, are added once all steps are known.
+/// Adds the step that changes a service to `target`. The step only gets `reasons` here: the other notes, and the
+/// findings about nodes and policies, are added once all steps are known.
 pub(crate) fn push_step(
     input: &Inputs<'_>,
     draft: &mut Draft<'_>,
@@ -58,7 +64,8 @@ pub(crate) fn push_step(
     draft.wants.extend(workload_queries(input.world, service));
     let mut image = ImageStep { credentials, lands, parts, ..super::image_step(input, service, &replaced) };
     for edit in image.edits.iter_mut().filter(|edit| edit.path == UPDATE_POLICY) {
-        // The way back replaces tasks as well, and would be the clash that this edit prevents.
+        // A rollback keeps this edit. It replaces tasks too, and would otherwise cause the clash that the edit
+        // prevents.
         edit.kept = input.switches_to_stop_first(service) || freed.is_some();
     }
 
@@ -80,7 +87,7 @@ pub(crate) fn push_step(
         effect(subject, target, &tasks_for(input, service, &image))
     };
     if action.is_active() && effect.stays > 0 {
-        // Only with the history is it known whether the rest of the tasks' specs is that of the service.
+        // Only the task history shows whether the tasks also match the rest of the service's spec.
         draft.want_history(input, service);
     }
     draft.targets.insert(service.id.clone(), target.clone());
@@ -89,8 +96,8 @@ pub(crate) fn push_step(
     draft.steps.push(step);
 }
 
-/// Returns the tasks of a service as a step meets them. One with other ports than the step leaves is replaced whatever its
-/// template is, so that counts as another one.
+/// Returns the service's tasks, for predicting which of them a step keeps. Docker replaces any task whose published
+/// ports differ from the step's result, so such a task is marked as having a different template.
 pub(crate) fn tasks_for<'a>(input: &Inputs<'a>, service: &Service, step: &ImageStep) -> Cow<'a, [Task]> {
     let tasks = input.world.tasks(&service.id);
     if !service.previous_differs.iter().any(|part| part.path == PORTS) {
@@ -119,7 +126,7 @@ fn pace(
         _ => None,
     };
     let choice = PaceChoice { all_at_once: input.options.rollback.all_at_once, start_first };
-    // A one-shot that has run has no tasks to replace.
+    // A one-off service that has finished has no tasks to replace.
     if input.world.timeline(service).has_finished() {
         return None;
     }
@@ -128,9 +135,10 @@ fn pace(
         earlier_orders::earlier_orders(input.world, input.group, service, &target.image),
         choice,
     )?;
-    // See `Task::AWAITED_STOP`.
+    // Docker's own rollback waits a minute for a task that has no node. See `Task::AWAITED_STOP`.
     let is_slow = input.world.tasks(&service.id).iter().any(Task::waits_for_node);
-    // The engine's rollback brings back the credentials of the previous spec, which matters unless none are needed.
+    // Docker's own rollback restores the registry credentials of the previous spec, which matters unless the image
+    // needs none.
     let mut keeps_login = || match (step.credentials, ImageRef::parse(&target.image)) {
         (CredentialOrigin::Previous, _) => true,
         (CredentialOrigin::Stored, Ok(image)) => {
@@ -144,20 +152,20 @@ fn pace(
     }))
 }
 
-/// Returns whether a start-first update finds no node. Its rollback may find no room either, and can make some while other tasks serve.
+/// True if a start-first update is stuck because no node has room, and a stop-first rollback can make room while other
+/// tasks keep serving.
 fn can_free_stalled_update(input: &Inputs<'_>, service: &Service) -> bool {
     let running = input.world.running_tasks(&service.id).count() as u64;
     let keeps_serving = (1..running).contains(&service.policy.rollback.parallelism);
     service.policy.start_first && keeps_serving && input.world.tasks(&service.id).iter().any(Task::waits_for_node)
 }
 
-/// Returns the nodes that the step's tasks may run on; empty before the service's task history is
-/// known.
+/// Returns the nodes on which the service's new tasks may run. Empty until the service's task history is known.
 fn lands(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Service, image: &str) -> Vec<CandidateNode> {
     if !input.world.knows_history(&service.id) {
         return Vec::new();
     }
-    // Finding all images costs about as much as finding ten, one by one.
+    // Indexing the locations of all images costs about as much as looking up ten images one by one.
     let nodes = if draft.steps.len() < 10 {
         landings(input.world, input.group, service, image)
     } else {
@@ -171,12 +179,12 @@ fn lands(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Service, image: &s
     check::local_images::confirmed(nodes, input.world, input.facts, image)
 }
 
-/// Returns the target with the chosen update order.
+/// Returns `target` with the update order (start-first or stop-first) that the service should have after the step.
 fn replaced(input: &Inputs<'_>, service: &Service, target: &EditableFields) -> EditableFields {
     if input.switches_to_start_first(service) {
         return with_order(target, "start-first");
     }
-    // An earlier policy does not come back if it would let two tasks clash.
+    // Do not restore an earlier start-first policy if two tasks of the service must not run at once.
     let clashes = has_start_first(target) == Some(true) && forbids_start_first(service).is_some();
     let own = if input.world.has_leftover_hold(service) { target } else { &service.editable_fields };
     let present = EditableFields { update: own.update.clone(), ..target.clone() };
@@ -187,7 +195,8 @@ fn replaced(input: &Inputs<'_>, service: &Service, target: &EditableFields) -> E
     }
 }
 
-/// Returns the source of the registry credentials for an update.
+/// Chooses the registry credentials for an update to `target`: the operator's, the previous spec's, or those stored
+/// with the service.
 pub(crate) fn credentials(
     input: &Inputs<'_>,
     draft: &mut Draft<'_>,
@@ -201,8 +210,7 @@ pub(crate) fn credentials(
     let previous = service.previous.as_ref().and_then(|previous| ImageRef::parse(&previous.image).ok());
     match (input.options.sending, input.kind) {
         (CredentialPolicy::Operator, _) if draft.has_login(input, &to.host) => CredentialOrigin::Operator,
-        // A rollback never needs the operator's credentials: the engine keeps those of the previous
-        // spec.
+        // A rollback never needs the operator's credentials, because Docker keeps those of the previous spec.
         (_, PlanKind::Rollback) if moves && previous.is_some_and(|previous| previous.host == to.host) => {
             CredentialOrigin::Previous
         }
@@ -213,7 +221,8 @@ pub(crate) fn credentials(
     }
 }
 
-/// Returns whether a step gives a service exactly the engine's previous spec.
+/// True if the step's result is exactly the service's previous spec, so that Docker's own rollback would have the same
+/// effect.
 fn is_previous_spec(service: &Service, target: &EditableFields, step: &ImageStep) -> bool {
     let Some(previous) = &service.previous else { return false };
     let text = service.compared.as_ref().map_or(&service.template, |specs| &specs.previous.text);
@@ -229,12 +238,13 @@ fn is_previous_spec(service: &Service, target: &EditableFields, step: &ImageStep
         && step.edits.iter().all(|edit| edit.path != UPDATE_POLICY)
 }
 
-/// Counts the tasks that restart and that stay: a task stays if it runs and matches the target.
+/// Counts the tasks that an update to `target` restarts and keeps. A task is kept if it is running and already matches
+/// the target.
 pub(crate) fn effect(service: &Service, target: &EditableFields, tasks: &[Task]) -> TaskImpact {
     let wanted: Vec<_> = tasks.iter().filter(|task| task.desired == TaskState::Running).collect();
     let count = match service.mode {
         ServiceMode::Replicated(replicas) => replicas,
-        // The engine does not count the tasks of a global service that wait for their restart.
+        // Docker's count of desired tasks omits the tasks of a global service that are waiting to restart.
         ServiceMode::Global => {
             let nodes: BTreeSet<_> =
                 tasks.iter().filter(|task| task.desired <= TaskState::Running).map(|task| &task.node).collect();
@@ -254,11 +264,11 @@ pub(crate) fn effect(service: &Service, target: &EditableFields, tasks: &[Task])
     }
 }
 
-/// What a rollback does to a service of which more than the image differs.
+/// The settings that a rollback restores, for a service that differs from its target in more than the image.
 pub(crate) struct ChosenParts {
     pub parts: StepParts,
-    /// The image, the platforms and the force counter that it gets.
+    /// The image, platforms and force-update counter that the service has after the rollback.
     pub editable_fields: EditableFields,
-    /// The service with the template that it gets, as far as checks and notes look at it.
+    /// The service as it is after the rollback. Only the fields that checks and notes read are updated.
     pub result: Service,
 }

@@ -1,4 +1,5 @@
-//! The steps to and from an image that its node has built again under the same tag.
+//! Plans updates and rollbacks for a local image that was rebuilt on its node under the same tag. Such an image has no
+//! digest, so the steps refer to it by image id.
 
 use super::{keep, push_step};
 use crate::finding::{Code, Severity};
@@ -9,7 +10,8 @@ use crate::planner::{Draft, Inputs, about};
 use crate::reference::{ImageRef, is_equivalent, short_named};
 use crate::swarm::{Service, with_image};
 
-/// Plans the build that a tag names on the node of a service, if the service runs one of that tag; returns whether it did.
+/// Plans an update to the local build that `tag` points to, if the service runs a local build of that tag. Returns true
+/// if a step was added.
 pub(crate) fn update(
     input: &Inputs<'_>,
     draft: &mut Draft<'_>,
@@ -34,7 +36,8 @@ pub(crate) fn update(
     true
 }
 
-/// Plans a restart with the build that runs, if its tag names a later one by now; returns whether it did.
+/// Plans a restart that keeps the running local build, if the service's tag has since been rebuilt. Returns true if a
+/// step was added.
 pub(crate) fn restart(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Service) -> bool {
     let Inputs { world, facts, .. } = *input;
     draft.want_all(input, Rebuilt::queries(service, world, facts));
@@ -64,7 +67,8 @@ pub(crate) fn restart(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Servi
     true
 }
 
-/// Gives the step to a new build its way back, or says that it has none.
+/// Marks the draft's last step as an update to a rebuilt local image. Also records the earlier build for a rollback, or
+/// notes that Docker no longer has that build.
 pub(crate) fn mark_last_step(input: &Inputs<'_>, draft: &mut Draft<'_>, rebuilt: &Rebuilt) {
     let Some(step) = draft.steps.last_mut() else { return };
     let Some(image) = step.image_mut().filter(|image| !image.keeps_image()) else { return };
@@ -82,7 +86,8 @@ pub(crate) fn mark_last_step(input: &Inputs<'_>, draft: &mut Draft<'_>, rebuilt:
     draft.want(input, FactQuery::Local(earlier));
 }
 
-/// Returns the id that a rollback needs in place of a tag which names a later build by now.
+/// Returns the image id that a rollback must use instead of `tag`, because the tag has since been rebuilt. Adds an
+/// error if Docker no longer has that image.
 pub(crate) fn earlier_build(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Service, tag: &str) -> Option<String> {
     let id = id_behind(input.world, input.group, service, tag)?.to_owned();
     draft.want(input, FactQuery::Local(id.clone()));

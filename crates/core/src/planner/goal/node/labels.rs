@@ -1,7 +1,7 @@
-//! The plan that edits the labels of a node, with the tasks that go and come.
+//! Plans an edit of a node's labels, and predicts which tasks leave and arrive as a result.
 //!
-//! After a write of an active node, the engine rejects each task there whose service's constraints the node does not satisfy
-//! (swarmkit's `constraintenforcer` package). The restart policy then replaces it like a task that failed.
+//! After any update of an active node, Docker rejects each task on the node whose constraints are no longer met (see
+//! swarmkit's `constraintenforcer` package). The restart policy then replaces the task as if it had failed.
 
 use std::collections::BTreeSet;
 
@@ -53,7 +53,7 @@ pub(crate) fn label_node(input: &Inputs<'_>, draft: &mut Draft<'_>, id: &NodeId,
     draft.steps.push(step);
 }
 
-/// Warns if a pending task would start here although its predecessor wrote to the disk of another node.
+/// Warns if a pending task would start on `node`, although the slot's previous task stored its data on another node.
 fn note_data_elsewhere(input: &Inputs<'_>, draft: &mut Draft<'_>, node: &Node, task: &TaskForecast) {
     let world = input.world;
     let Some(service) = world.services.get(&task.service_id) else { return };
@@ -64,7 +64,7 @@ fn note_data_elsewhere(input: &Inputs<'_>, draft: &mut Draft<'_>, node: &Node, t
     draft.want_history(input, service);
     let placed = world.tasks(&service.id).iter().filter(|other| other.slot == task.slot && other.node.is_some());
     let Some(last) = placed.max_by_key(|other| other.created).and_then(|other| other.node.as_ref()) else { return };
-    // A machine that joined again has another id, and the same disk.
+    // Compare host names, because a machine that rejoined the swarm has a new id but the same disk.
     let host = world.nodes.get(last).map_or("a node that was removed", |last| &last.hostname);
     if host != node.hostname {
         let message =
@@ -75,7 +75,8 @@ fn note_data_elsewhere(input: &Inputs<'_>, draft: &mut Draft<'_>, node: &Node, t
     }
 }
 
-/// Warns of the tasks that a paused node keeps only until it is active: the plan of that activation does not name them.
+/// Warns about tasks that no longer fit a paused node's labels, and stop as soon as the node is activated. The plan for
+/// that activation does not list them.
 fn later_evictions(world: &World, labelled: &Node) -> Option<Finding> {
     let evicted = tasks_on(world, &labelled.id).filter(|(service, _)| !satisfies(labelled, service));
     let names = Vec::from_iter(evicted.map(|(service, _)| clean(&service.name)).collect::<BTreeSet<_>>());
@@ -89,10 +90,10 @@ fn later_evictions(world: &World, labelled: &Node) -> Option<Finding> {
     )
 }
 
-/// Returns the pending and global tasks that a node accepts only with its new labels.
+/// Returns the pending and global tasks that can start on a node only because of its new labels.
 fn arrivals(world: &World, node: &Node, labelled: &Node) -> Vec<TaskForecast> {
     let fitting = || world.services.values().filter(|service| satisfies(labelled, service));
-    // What is evicted frees its room.
+    // Evicted tasks free their resources, so only the services that still fit count.
     let loads = NodeLoads::new(fitting().map(|service| (service, world.tasks(&service.id))));
     let mut waiting: Vec<(&Service, Option<u64>)> = Vec::new();
     for service in fitting().filter(|service| !satisfies(node, service)) {

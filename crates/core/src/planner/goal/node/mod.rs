@@ -1,4 +1,5 @@
-//! Plans that change nodes: whether they take tasks, or their role.
+//! Plans changes to nodes: their availability, their role, and their removal. Start at `nodes`, or at `nodes_back` for
+//! a rollback. `labels` plans edits of node labels.
 
 pub(super) mod labels;
 
@@ -24,10 +25,9 @@ use crate::text::clean;
 use crate::text::hint::Hint;
 use crate::world::rejections::Rejections;
 
-/// The planned change of one node.
 pub(crate) type NodeTarget<'a> = (&'a Node, NodeAction);
 
-/// Plans an action on nodes, given by their ids.
+/// Adds the steps that apply `action` to each node in `ids`. An unknown id gets an error.
 pub(crate) fn nodes(input: &Inputs<'_>, draft: &mut Draft<'_>, ids: &[NodeId], action: NodeAction) {
     let mut targets = Vec::new();
     for id in ids {
@@ -39,7 +39,7 @@ pub(crate) fn nodes(input: &Inputs<'_>, draft: &mut Draft<'_>, ids: &[NodeId], a
     change_nodes(input, draft, &targets);
 }
 
-/// Plans the way back from a change of nodes: each gets the availability, the role and the labels that it had before.
+/// Plans the rollback of a node change, which restores each node's earlier availability, role and labels.
 pub(crate) fn nodes_back(input: &Inputs<'_>, draft: &mut Draft<'_>, to: Option<&RollbackChoice>) {
     let history = input.history;
     let entry = match to {
@@ -72,7 +72,7 @@ pub(crate) fn nodes_back(input: &Inputs<'_>, draft: &mut Draft<'_>, to: Option<&
             label_node(input, draft, &step.node, &labels);
             continue;
         }
-        // Of several edits of a node, the first has the value from before the change.
+        // If a node was edited several times, the first edit has the value from before the change.
         if !seen.insert(&step.node) {
             continue;
         }
@@ -110,7 +110,7 @@ fn change_nodes(input: &Inputs<'_>, draft: &mut Draft<'_>, targets: &[NodeTarget
     if !leaving.is_empty() {
         draft.wants.extend(queries(input.world, &leaving));
     }
-    // No node may take the tasks of another one that is drained before it.
+    // Pause all nodes first, so that no task moves to a node that is drained next.
     let pauses =
         |node: &Node| leaving.len() > 1 && leaving.contains(&node.id) && node.availability == Availability::Active;
     for (node, _) in open.iter().filter(|(node, _)| pauses(node)) {
@@ -140,7 +140,7 @@ fn change_nodes(input: &Inputs<'_>, draft: &mut Draft<'_>, targets: &[NodeTarget
     }
 }
 
-/// Corrects the fate of a task whose successor may find no image: no node can pull it, and no other node is known to have it.
+/// Marks a moving task as possibly stranded if its image cannot be pulled and no other node is known to have the image.
 pub(crate) fn miss_image(input: &Inputs<'_>, draft: &mut Draft<'_>, task: &mut TaskForecast, node: &Node) {
     let world = input.world;
     let Some(service) = world.services.get(&task.service_id) else { return };
@@ -153,7 +153,7 @@ pub(crate) fn miss_image(input: &Inputs<'_>, draft: &mut Draft<'_>, task: &mut T
         ("its image can no longer be pulled", landings(world, &task.group, service, service.image()))
     } else if rejections::lacks_credentials(input.facts, &rejected) && world.running_tasks(&service.id).next().is_some()
     {
-        // Docker keeps few ended tasks, so not every node's rejection is still listed.
+        // Docker keeps only a few ended tasks, so some nodes' rejections may no longer be listed.
         ("its registry credentials do not work", nodes_by_text(world, &task.group, service, service.image()))
     } else {
         return;
@@ -177,10 +177,10 @@ pub(crate) fn edit_step(input: &Inputs<'_>, node: &Node, edits: Vec<SpecEdit>, t
     Step { member: input.node_name(node), effect, ..step }
 }
 
-/// Returns the effects of an action on a node, the most important first.
+/// Returns notes on the effects of a node action, the most important first.
 fn node_notes(input: &Inputs<'_>, node: &Node, action: NodeAction) -> Vec<Note> {
     match action {
-        // A drain leaves a manager its vote.
+        // A drained manager keeps its vote.
         NodeAction::Drain if node.reachability.is_some() => {
             vec![Note::StaysManager(ManagerVotes::new(input.world.nodes.values()).after_stop(node))]
         }
@@ -206,7 +206,8 @@ fn note_drain(input: &Inputs<'_>, step: &mut Step, node: &Node, leaving: &BTreeS
     }
 }
 
-/// Describes what starts on a node once it is active. Nothing that runs elsewhere comes back.
+/// Lists the services that may start tasks on a node once the node is active. Tasks that run elsewhere do not move
+/// back.
 fn activation_notes(input: &Inputs<'_>, node: &Node) -> Vec<Note> {
     let active = Node { availability: Availability::Active, ..node.clone() };
     let loads = input.world.loads();
@@ -230,10 +231,11 @@ fn activation_notes(input: &Inputs<'_>, node: &Node) -> Vec<Note> {
     notes
 }
 
-/// The most services or labels that a note names.
+/// The maximum number of services or labels that one note lists by name.
 pub(super) const NAMED: usize = 5;
 
-/// Returns what the swarm forgets with a node, the most important first.
+/// Returns notes on what is lost when a node is removed, such as tasks, local data and labels. The most important note
+/// comes first.
 fn removal_notes(input: &Inputs<'_>, node: &Node) -> Vec<Note> {
     if removal_obstacle(node).is_some() {
         return Vec::new();
@@ -284,7 +286,7 @@ mod tests {
 
     const GB: u64 = 1_000_000_000;
 
-    /// Returns a world of three nodes with 4 GB each, and these services with tasks on the named nodes.
+    /// Returns a world of three nodes with 4 GB each. Each service has tasks on the nodes that are listed with it.
     fn world(services: &[(Service, &[&str])]) -> World {
         let mut world = World::default();
         let node = |name: &str| {
@@ -325,7 +327,6 @@ mod tests {
         )
     }
 
-    /// Changes the tasks of a service.
     fn edit(world: &mut World, service: &Service, change: impl Fn(&mut Vec<Task>)) {
         let mut tasks = world.tasks(&service.id).to_vec();
         change(&mut tasks);
@@ -376,7 +377,7 @@ mod tests {
             ("job", (Stays, false, None)),
             ("never", (Lost, false, None)),
             ("used-up", (Lost, false, None)),
-            // One of the two fits on the third node.
+            // Only one of the two services fits on the third node.
             ("big", (MayStrand, true, None)),
             ("also-big", (MayStrand, false, None)),
             ("rolling", (Moves, false, Some("r/a:2"))),
@@ -409,7 +410,8 @@ mod tests {
         assert_eq!(failing.map(|task| task.task.as_str()).collect::<Vec<_>>(), ["next"]);
     }
 
-    /// Lets the only task of a service fail again and again; the next one runs, or still waits for its start.
+    /// Puts the only task of a service into a crash loop. The newest task waits for its start if `is_waiting` is true,
+    /// and runs otherwise.
     fn crash_loop(world: &mut World, service: &Service, is_waiting: bool) {
         edit(world, service, |tasks| {
             let crash = |ago: i64| Task {
@@ -439,7 +441,7 @@ mod tests {
         assert_eq!(told(&between), told(&running));
         let step = &between.steps[0];
         assert!(step.effect_texts()[0].starts_with("up to 2 tasks stop at once"), "{:?}", step.effect_texts());
-        // What the plan says to move is what the change waits for.
+        // The change waits for exactly the tasks that the plan lists as moving.
         let lines = step.forecast_lines();
         let lines: Vec<_> = lines.iter().map(|line| (line.fate, line.tasks.as_str())).collect();
         assert_eq!(lines, [("briefly down", "web"), ("already failing", "crashing")]);
@@ -465,7 +467,7 @@ mod tests {
             ("b", value("pause", "drain")),
         ];
         assert_eq!(steps, wanted);
-        // Alone, it would move to the other one.
+        // If only one node were drained, the task would move to the other node.
         assert_eq!(draft.plan.steps[2].forecast()[0].fate, TaskFate::Stranded);
         assert_eq!(planned(&world, &["a"], NodeAction::Drain).plan.steps[0].forecast()[0].fate, TaskFate::Moves);
     }
@@ -530,7 +532,8 @@ mod tests {
         assert_eq!(wants, [&limited, &single, &job].map(|service| FactQuery::Tasks(service.id.clone())).into());
     }
 
-    /// Returns managers by name, each with whether it is reachable, and workers without.
+    /// Returns a world with the named nodes. A node is a manager if its reachability is given, and a worker if that is
+    /// `None`.
     fn managers(nodes: &[(&str, Option<bool>)]) -> World {
         let mut world = World::default();
         let node = |(name, reachable): &(&str, Option<bool>)| Node {
@@ -650,9 +653,9 @@ mod tests {
         let (hints, line) = told(&world, &["a"]);
         assert_eq!(hints, [also("n1"), down("n2"), also("n3")]);
         assert_eq!(line.tasks, "pg-n1-a (db node n1), pg-n2-a (db node n2, runs nowhere else), pg-n3-a (db node n3)");
-        // The other node leaves as well.
+        // The other node is drained as well.
         assert_eq!(told(&world, &["a", "b"]).0, [down("n1"), down("n2"), also("n3")]);
-        // Another instance that fails is none; one on a node without contact may run.
+        // A failed instance does not count as running. An instance on an unreachable node may still be running.
         edit(&mut world, &instances[1].0, |tasks| tasks[0].state = TaskState::Failed);
         let mut nodes: Vec<Node> = world.nodes.values().cloned().collect();
         nodes.iter_mut().find(|node| node.hostname == "c").unwrap().state = NodeState::Down;
@@ -699,8 +702,8 @@ mod tests {
         assert_ne!(plan.id, removed(&|node| node.availability = Availability::Drain).id, "it was edited meanwhile");
     }
 
-    /// Lets an update replace the only task of a service on node `a`: the one before stops, and the next one waits for that, so that
-    /// no list of running tasks has either.
+    /// Simulates an update of the service's only task on node `a`. The old task is stopping and the new task waits for
+    /// it, so neither is in the list of running tasks.
     fn replaced(world: &mut World, service: &Service, state: &TaskState) {
         edit(world, service, |tasks| {
             tasks.truncate(1);
@@ -742,7 +745,7 @@ mod tests {
         let mut world = world(&[(web.clone(), &["b"]), (api, &["a", "b"])]);
         let before = planned(&world, &["a"], NodeAction::Drain).plan;
         edit(&mut world, &web, |tasks| tasks[0].node = Some("a-id".into()));
-        // It has another task elsewhere, and so only moves.
+        // The service has another task elsewhere, so the drain only moves a task.
         edit(&mut world, &web, |tasks| tasks.push(sample::task("other", &web, "c", TaskState::Running, 60)));
         let now = planned(&world, &["a"], NodeAction::Drain).plan;
         assert_eq!(moved(&before, &now, &world).as_deref(), Some("draining a would now also stop web"));

@@ -1,4 +1,5 @@
-//! Why a rollback leaves services as they are. These findings are on the services that stay down, which decides the exit code.
+//! Explains why a rollback leaves some services unchanged. The findings are attached to the services that stay down,
+//! which decides the command's exit code.
 
 use crate::diagnosis::cause::root_cause;
 use crate::finding::{Code, Finding, Severity};
@@ -13,7 +14,7 @@ use crate::text::command::Command;
 use crate::text::command::Flag;
 use crate::timeline::{RunVerdict, Workload};
 
-/// A part of a rollback's scope that does not go back.
+/// Services that a rollback covers but leaves unchanged, with the reason.
 pub(super) struct DeadEnd {
     pub scope: Scope,
     pub cause: DeadEndCause,
@@ -24,13 +25,14 @@ pub(super) struct DeadEnd {
 pub(super) enum DeadEndCause {
     NoneKnown,
     RolledBackBy(ChangeId),
-    /// The newest deploy is undone already: by itself if it was this change, else by Docker.
+    /// The newest deploy was already rolled back. `Some` is a change that rolled itself back, and `None` means that
+    /// Docker rolled the deploy back.
     TakenBack(Option<ChangeId>),
-    /// The newest deploy gave them no other image.
+    /// The newest deploy did not change the services' images.
     ImageStayed,
-    /// Another service is to blame, which this plan cannot mend.
+    /// The failure is caused by another service, which this plan cannot fix.
     Victim,
-    /// To go back would run it again.
+    /// The service is a one-off service, and a rollback would run it again.
     OneShot,
 }
 
@@ -40,7 +42,8 @@ impl DeadEnd {
     }
 }
 
-/// `others_go` is set if other services have a way back; `offer` is what could be undone instead.
+/// Returns the findings that explain why services are not rolled back. `others_go` is true if the plan does roll back
+/// other services. `offer` is a hint about what could be undone instead.
 pub(crate) fn dead_end_findings(
     input: &Inputs<'_>,
     scope: &Scope,
@@ -50,7 +53,7 @@ pub(crate) fn dead_end_findings(
 ) -> Vec<Finding> {
     let world = input.world;
     let mut findings = Vec::new();
-    // Services that were chosen one by one share a finding.
+    // Services that the operator selected individually share one finding.
     let is_choice = matches!(scope, Scope::Services(_));
     let mut chosen = Vec::new();
     let mut chosen_hint = None;
@@ -129,7 +132,7 @@ pub(crate) fn dead_end_findings(
             + ", or pin the image that you want";
         let hint = match (offer, parts_are_lost) {
             (Some(offer), _) => offer.clone(),
-            // Images are in the journal, and other parts are not.
+            // The journal records images, but not the other settings.
             (None, Some(true)) => copy_is_gone(world, &name),
             (None, Some(false)) => {
                 choose + "; if more than the image changed, no copy of the working spec is left" + keep_copies(world)
@@ -174,7 +177,8 @@ fn down(input: &Inputs<'_>, names: &[String]) -> Vec<String> {
     down
 }
 
-/// Returns whether the revisions of a service differ in more than their images, if it was updated and all of them failed.
+/// For an updated service whose known revisions have all failed, returns whether the revisions differ in more than
+/// their images. `None` for any other service.
 fn failed_revisions_differ(input: &Inputs<'_>, name: &str) -> Option<bool> {
     let service = input.world.service_named(name)?;
     let all = revisions(input.world, service);

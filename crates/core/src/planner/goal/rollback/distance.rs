@@ -1,4 +1,4 @@
-//! How far back a target lies: its age, and the deploys and releases that a rollback to it passes over.
+//! Reports how far back a rollback goes: the age of its target, and the deploys and releases that it skips.
 
 use crate::finding::{Code, Severity};
 use crate::history::{CandidateSource, RollbackTarget};
@@ -16,7 +16,6 @@ use crate::text::command::Flag;
 use crate::text::{Hint, clean};
 use crate::time::age;
 
-/// Gives the last step the age of its target.
 pub(super) fn tell_age(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Service, way: &RollbackTarget) {
     if let Some((step, age)) = draft.steps.last_mut().zip(age_note(input, service, way)) {
         step.note(age);
@@ -41,7 +40,8 @@ fn age_note(input: &Inputs<'_>, service: &Service, way: &RollbackTarget) -> Opti
     }
 }
 
-/// Checks a target that the operator did not choose.
+/// Reports the deploys and releases that an automatically chosen rollback target skips. Warns if a skipped deploy may
+/// have worked.
 pub(super) fn check(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Service, way: &RollbackTarget) {
     let Inputs { world, group, .. } = *input;
     if way.is_previous_spec(service) {
@@ -87,7 +87,7 @@ pub(super) fn check(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Service
     draft.findings.push(about(service, Severity::Warning, Code::SkipsDeploy, message).hint(hint));
 }
 
-/// Names each other image that a rollback passes, with the reason.
+/// Describes each image that a rollback skips, with the reason, such as "which failed here".
 fn describe_passed<'p, 'a: 'p>(
     input: &Inputs<'_>,
     past: &Past<'a>,
@@ -116,7 +116,7 @@ fn describe_passed<'p, 'a: 'p>(
     all
 }
 
-/// Names the later deploy that the last step takes back too, when the operator asked to undo a change.
+/// When the operator undoes `change`, reports any later deploy that the draft's last step undoes as well.
 pub(super) fn name_later_deploy(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Service, change: &ChangeId) {
     let past = input.past(service);
     let Some(later) = past.standing_after(change) else { return };

@@ -1,4 +1,4 @@
-//! What the rollback of healthy services does about a last deploy that changed more than an image, or no image at all.
+//! Handles the rollback of a healthy service whose last deploy changed other settings, with or without the image.
 
 use super::Targets;
 use super::dead_ends::{DeadEnd, DeadEndCause};
@@ -12,7 +12,7 @@ use crate::text::command::Command;
 use crate::text::command::Flag;
 use crate::text::{Hint, quoted};
 
-/// Lets the targets of healthy services undo their last deploys whole.
+/// Extends the rollback targets of healthy services to undo their whole last deploy, and not only the image.
 pub(super) fn widen(input: &Inputs<'_>, draft: &mut Draft<'_>, ways: &mut Targets) {
     for (service, way) in ways.iter_mut().filter(|(service, _)| may_undo_last_deploy(input.world, service)) {
         draft.want_history(input, service);
@@ -23,7 +23,7 @@ pub(super) fn widen(input: &Inputs<'_>, draft: &mut Draft<'_>, ways: &mut Target
     }
 }
 
-/// Returns the target that undoes the last deploy of a healthy service, if that kept its image.
+/// Returns the target that undoes a healthy service's last deploy. `None` unless that deploy kept the image.
 pub(super) fn undo(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Service) -> Option<(Service, RollbackTarget)> {
     if service.compared.is_none() || !may_undo_last_deploy(input.world, service) {
         return None;
@@ -33,11 +33,12 @@ pub(super) fn undo(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Service)
     Some((service.clone(), RollbackTarget::from(&before)))
 }
 
-/// Returns the targets for services without an earlier image. If the operator has named parts, only those go back instead.
+/// Returns targets that undo the last deploy of services which have no earlier image. Empty if the operator passed
+/// `--image-only`, or selected particular settings to restore instead.
 pub(super) fn instead_of_images(input: &Inputs<'_>, draft: &mut Draft<'_>, dead_end: &DeadEnd) -> Targets {
     let options = &input.options.rollback;
     let names_parts = !options.last_deploy && options.parts.iter().any(|part| part.is_taken);
-    // Of several services, only those of the newest deploy are meant.
+    // If the scope has several services, only those of the newest deploy are rolled back.
     let is_meant = dead_end.cause == DeadEndCause::ImageStayed || input.members_in(&dead_end.scope).nth(1).is_none();
     if options.image_only || names_parts || !is_meant {
         return Targets::new();
@@ -46,14 +47,15 @@ pub(super) fn instead_of_images(input: &Inputs<'_>, draft: &mut Draft<'_>, dead_
     services.filter_map(|service| undo(input, draft, service)).collect()
 }
 
-/// Asks for consent to undo other parts than the image, which is all that the verb otherwise takes from a healthy service.
+/// Returns the warning that asks for consent to undo settings other than the image. By default, a rollback only changes
+/// the image of a healthy service.
 pub(super) fn unasked(service: &Service) -> Finding {
     let message = "the last deploy did not change the image, so this rollback undoes its other changes";
     about(service, Severity::Warning, Code::NoEarlierImage, message)
         .hint("if that is what you want, add `--last-deploy`")
 }
 
-/// Names the ports and labels that were edited after the image that a step replaces, and stay.
+/// Reports ports and labels that were edited after the last image update, and that the rollback step leaves unchanged.
 pub(super) fn left_by(input: &Inputs<'_>, service: &Service, step: &Step) -> Option<Finding> {
     before_last_edit(&input.past(service))?;
     let specs = service.compared.as_ref()?;
@@ -82,7 +84,8 @@ pub(super) fn left_by(input: &Inputs<'_>, service: &Service, step: &Step) -> Opt
     }))
 }
 
-/// Says how to undo a last write that changed only what no rollback restores, such as the replicas or a policy.
+/// Returns a hint on how to undo another tool's last update, if that update only changed settings that a rollback does
+/// not restore, such as replicas or a policy.
 pub(super) fn settings_hint(input: &Inputs<'_>, service: &Service) -> Option<Hint> {
     let is_by_others = service.last_update() > input.history.newest().and_then(|entry| entry.ticket.written);
     if !is_by_others

@@ -1,4 +1,11 @@
-//! The steps of a rollback, and what is in doubt about their targets.
+//! Plans a rollback, and warns about targets that may not work. Start at `back`.
+//!
+//! A *target* is the image or revision that a service returns to. `named_targets` resolves a target that the operator
+//! named. Otherwise `targets` chooses the services and their targets, with help from `root_causes` (which service is to
+//! blame), `edits` (deploys that kept the image) and `periodic` (scheduled services).
+//!
+//! `roll_back` then builds each step. `parts` chooses the settings to restore, `distance` reports the deploys that are
+//! skipped, and `pins` updates the pins to match. `dead_ends` explains why other services are not rolled back.
 
 mod dead_ends;
 mod distance;
@@ -42,10 +49,11 @@ use crate::text::command::Flag;
 use crate::text::hint::Hint;
 use crate::timeline::{RunVerdict, Workload};
 
-/// Services with what they go back to.
+/// The services to roll back, each with the image or revision that it returns to.
 type Targets = Vec<(Service, RollbackTarget)>;
 
-/// Says that a failing service was deployed again with a tag that may name another build now.
+/// Reports that a service was redeployed with the same tag and no digest. If the tag was rebuilt, the swarm has no
+/// reference to the earlier build.
 fn built_again(service: &Service) -> Option<Finding> {
     let image = ImageRef::parse(service.image()).ok().filter(|image| image.digest.is_none() && !image.is_id())?;
     let previous = service.previous.as_ref()?;
@@ -64,24 +72,25 @@ fn built_again(service: &Service) -> Option<Finding> {
     Some(Finding::new(Severity::Info, Code::RunsByTag, member_of(service), message).hint(hint))
 }
 
-/// Says which parts a rollback leaves as they are.
+/// Returns a note that lists the differing settings which the rollback does not restore. `None` if it restores them
+/// all.
 fn stays(parts: &StepParts) -> Option<Note> {
     Some(parts.describe(false)).filter(|words| !words.is_empty()).map(Note::PartsStay)
 }
 
-/// Plans a rollback of the services in a scope.
+/// Plans a rollback of the services in `scope`. If `to` is `None`, the planner chooses the services and their targets.
 pub(crate) fn back(input: &Inputs<'_>, draft: &mut Draft<'_>, scope: &Scope, to: Option<&RollbackChoice>) {
     if let Some(RollbackChoice::Change(change)) = to {
         draft.wants.extend(crate::history::unread(input.history, input.history.find(change).into_iter()));
     }
     if !input.history.knows_sightings() {
-        // What others deployed and a console saw running is a proof like any other.
+        // If a console saw another tool's deploy running, that also proves that the revision worked.
         draft.wants.insert(FactQuery::ExternalDeploys(input.group.clone()));
     }
     if to.is_none() && end_leftover_holds(input, draft, scope) {
         return;
     }
-    // Members that do not stream count as failing.
+    // Database members that do not replicate count as failing, so request Patroni's report.
     let is_named =
         |service: &MemberService| scope.names(service.db_node.as_ref().unwrap_or(&service.member), &service.name);
     let found = survey(input, draft, input.group, is_named).filter(|_| to.is_none());
@@ -89,7 +98,8 @@ pub(crate) fn back(input: &Inputs<'_>, draft: &mut Draft<'_>, scope: &Scope, to:
     let scope = wider.as_ref().unwrap_or(scope);
     if to.is_none() {
         want_causes(input, draft, scope);
-        // What ran before a healthy service's present revision may be what Docker took out.
+        // The revision before a healthy service's current one may be the revision that Docker rolled back. Docker's
+        // events show that.
         let may_flip_back = |service| has_forgotten_rollout(service) && !has_own_trouble(input.world, service);
         if !input.world.knows_service_events() && input.members_in(scope).any(may_flip_back) {
             draft.wants.insert(FactQuery::EngineEvents);
@@ -98,7 +108,7 @@ pub(crate) fn back(input: &Inputs<'_>, draft: &mut Draft<'_>, scope: &Scope, to:
     for service in input.members_in(scope).filter(|service| service.has_scheduler()) {
         draft.wants.extend(past_queries(input.world, input.group, service));
     }
-    // If a service logs errors, the logs of the revisions before it show which of them worked.
+    // If a service logs errors, the logs of its earlier revisions show which of them worked.
     draft.wants.extend(running_logs::blame_queries(input.world, input.members_in(scope)));
     let mut dead_ends = Vec::new();
     let mut ways = match to {
@@ -152,14 +162,15 @@ pub(crate) fn back(input: &Inputs<'_>, draft: &mut Draft<'_>, scope: &Scope, to:
         let message = "services that are only rolled back along with the deploy are not recorded as failed";
         draft.findings.push(input.finding(Severity::Info, Code::SameDeploy, message).on(others));
     }
-    // A pin goes back only with its image.
+    // A pin is only rolled back if the service's image is.
     for step in draft.steps.iter().filter_map(Step::image).filter(|step| step.keeps_image()) {
         ways.retain(|(service, _)| service.id != step.service);
     }
     pins_back(input, draft, &ways);
 }
 
-/// Returns the scope with the last primaries of its clusters, if those fail too: a replica that came back alone would be promoted.
+/// Widens `scope` to include the last primary of each leaderless Patroni cluster in it, because a replica that
+/// recovered alone would be promoted. `None` if no service needs to be added.
 fn with_last_primaries(input: &Inputs<'_>, draft: &mut Draft<'_>, scope: &Scope, survey: &Survey) -> Option<Scope> {
     let mut added = Vec::new();
     for cluster in survey.clusters.iter().filter(|cluster| cluster.primary().is_none()) {
@@ -176,7 +187,8 @@ fn with_last_primaries(input: &Inputs<'_>, draft: &mut Draft<'_>, scope: &Scope,
     Some(Scope::Services(input.members_in(scope).chain(added).map(|service| service.name.clone()).collect()))
 }
 
-/// Returns whether a service is a job that nobody asked for by its name, and says that it stays.
+/// True if a rollback of the whole stack should skip this one-off service, which would otherwise run again. Also adds a
+/// finding that explains the skip.
 pub(super) fn spare_job(input: &Inputs<'_>, draft: &mut Draft<'_>, scope: &Scope, service: &Service) -> bool {
     let stays = is_spared(input, draft, scope, service) && input.world.timeline(service).workload != Workload::Periodic;
     if stays {
@@ -189,8 +201,10 @@ pub(super) fn spare_job(input: &Inputs<'_>, draft: &mut Draft<'_>, scope: &Scope
     stays
 }
 
-/// Says why services stay as they are. An edit of something else than the image may be what the operator wants undone, so
-/// a single service gets a step that lists its changed parts. None of them is taken unless the operator says so.
+/// Explains why some services in `scope` are not rolled back.
+///
+/// The operator may want to undo a change to something other than the image. Such a service therefore gets a step that
+/// lists its changed settings, but restores none unless the operator selects them.
 fn explain_left_out(input: &Inputs<'_>, draft: &mut Draft<'_>, scope: &Scope, ways: &Targets, dead_ends: Vec<DeadEnd>) {
     let world = input.world;
     let mut left: Vec<&Service> = input.members_in(scope).collect();
@@ -248,7 +262,7 @@ fn explain_left_out(input: &Inputs<'_>, draft: &mut Draft<'_>, scope: &Scope, wa
         (settings, parts) => settings.or(parts),
     };
     let findings = dead_end_findings(input, scope, dead_ends, !ways.is_empty(), offer.as_ref());
-    // An error says already that the way back is gone.
+    // An error already reports that no rollback target is left.
     if findings.iter().all(|finding| finding.severity != Severity::Error) {
         draft.findings.extend(
             left.iter()
@@ -259,7 +273,8 @@ fn explain_left_out(input: &Inputs<'_>, draft: &mut Draft<'_>, scope: &Scope, wa
     draft.findings.extend(findings);
 }
 
-/// Marks the steps that are posted one after another and watched together: in an incident, all but those of databases.
+/// Lets several rollback steps be submitted in quick succession and watched together, if at least one of their services
+/// is failing. Databases are excluded.
 fn join_failing(input: &Inputs<'_>, draft: &mut Draft<'_>) {
     let mut paces = Vec::new();
     let mut is_incident = false;
@@ -287,11 +302,12 @@ pub(crate) fn roll_back(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Ser
         return keep(input, draft, service, StepAction::Blocked, reasons);
     };
     let unknown = past.verdict == RunVerdict::NotKnown;
-    // What the service had before is a rollback, also without proof that it ran; a pin may name what it never had.
+    // Returning to an image that the service had is a rollback, even without proof that the image ran. A pin, however,
+    // may name an image that the service never had.
     let is_update =
         way.source == CandidateSource::Registry || (unknown && matches!(way.source, CandidateSource::Pin(_)));
     let keeps_image = chosen.is_some() && editable_fields.image == service.image();
-    // The image has to fit the nodes that the service may use afterwards, and the data that it has now.
+    // Check the image against the nodes that the service may use after the rollback, and against its current data.
     let placed =
         chosen.as_ref().map(|chosen| Service { constraints: chosen.result.constraints.clone(), ..service.clone() });
     if !keeps_image {
@@ -335,7 +351,7 @@ pub(crate) fn roll_back(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Ser
     if let Some(step) = draft.steps.last_mut().filter(|step| step.action != StepAction::None).and_then(Step::image_mut)
     {
         let undoes_image = !keeps_image && undoes_rollback(input.world, service, &editable_fields.image);
-        // The change that is named was a rollback if it restored a revision.
+        // The change that is being undone was itself a rollback if it restored a revision.
         let of_change = way.undoes.as_ref().and_then(|change| input.plan_of(change));
         let undone = of_change.and_then(|plan| plan.image_update(&service.id)).map(|placed| placed.image);
         step.undoes_rollback =
@@ -359,7 +375,7 @@ fn check_image(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Service, way
 
     let has_run = way.revision.as_ref().is_some_and(|revision| revision.verdict == RunVerdict::Ran);
     let unknown = past.verdict == RunVerdict::NotKnown && !has_run && !has_nothing_to_lose(input, service, way);
-    // In another instance it runs on other data: the checks apply as for a new image.
+    // An image that only ran in another instance ran on different data, so it is checked like a new image.
     let is_unproven = way.source == CandidateSource::Registry || unknown || past.in_sibling;
     let is_new =
         is_unproven && !(fact.failed().is_some() && check::rollback_without_registry::has_copy(world, service, image));
@@ -367,7 +383,8 @@ fn check_image(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Service, way
     let case = input.image_case(service, image, by);
     let mut found = check::beside_signature(&case);
     if way.source == CandidateSource::Registry {
-        // What the service had needs none: it stays within reach, also if it is older than the rules of trust.
+        // Only a new image needs a signature. An image that the service had stays available, even if it predates the
+        // trust rules.
         found.extend(check::signatures::check(&case));
     } else {
         if unknown {
@@ -383,7 +400,7 @@ fn check_image(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Service, way
         if !has_run {
             found.extend(check::failed_before(&case));
         }
-        // A tag that was chosen from the registry's list is nobody's claim.
+        // A tag from the registry's list does not come from the journal, so only other targets need this check.
         check_provenance(input, draft, service, image);
     }
     draft.want_all(input, check::local_images::queries(&case, service));
@@ -394,7 +411,8 @@ fn check_image(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Service, way
     }
 }
 
-/// Returns whether going to the previous spec without proof risks nothing: no task runs well, and there is no data.
+/// True if rolling back to an unproven revision risks nothing, because the service has no healthy task and is not a
+/// database. This only applies to the previous spec as a last resort, and to idle periodic services.
 fn has_nothing_to_lose(input: &Inputs<'_>, service: &Service, way: &RollbackTarget) -> bool {
     let is_unproven_turn = periodic::is_idle(input, service)
         && way.revision.as_ref().is_none_or(|revision| revision.verdict == RunVerdict::NotKnown);
@@ -403,7 +421,8 @@ fn has_nothing_to_lose(input: &Inputs<'_>, service: &Service, way: &RollbackTarg
         && Database::of(service).is_none()
 }
 
-/// Says that a revision is not known to have run, or failed. `is_unsaid` is unset if a warning about its image says so.
+/// Warns if the target revision failed before, or is not known to have run. Pass false for `is_unsaid` if a warning
+/// about the image already reports the missing proof.
 fn check_revision(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Service, way: &RollbackTarget, is_unsaid: bool) {
     if has_nothing_to_lose(input, service, way) {
         if !is_last_resort(way) {
@@ -435,8 +454,8 @@ pub(crate) fn in_scope(input: &Inputs<'_>, scope: &Scope) -> Vec<Service> {
     input.members_in(scope).cloned().collect()
 }
 
-/// Warns if only the journal knows that a service had an image, and if the image is of another repository than the
-/// present one.
+/// Warns if the journal is the only evidence that the service ever had `image`. Also warns if `image` is from a
+/// different repository than the current image.
 pub(crate) fn check_provenance(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Service, image: &ImageRef) {
     let by = || claimed_by(input.world, input.group, service, &image.text);
     match is_known_beside_journal(input.world, input.group, service, &image.text) {

@@ -1,4 +1,4 @@
-//! The targets of a rollback to a revision, a change or an image that the operator named.
+//! Resolves a rollback target that the operator named: a revision, a change or an image.
 
 use std::collections::BTreeSet;
 
@@ -25,7 +25,8 @@ use crate::text::command::Flag;
 use crate::text::hint::Hint;
 use crate::text::name_list::first_names;
 
-/// Returns the target for a revision that the operator named by its id.
+/// Returns a rollback target for each service in `scope` that has an earlier revision with this id. Adds a finding if
+/// no service does.
 pub(crate) fn named_revision(input: &Inputs<'_>, draft: &mut Draft<'_>, scope: &Scope, id: &str) -> Targets {
     let mut ways = Targets::new();
     let mut is_present = false;
@@ -55,7 +56,8 @@ pub(crate) fn named_revision(input: &Inputs<'_>, draft: &mut Draft<'_>, scope: &
     ways
 }
 
-/// Returns the revision that a change replaced in a service; adds an error if its copy is gone.
+/// Returns the revision that the service had before `step`, as a rollback target. `None` if that is the current
+/// revision, or if no copy is left, which also adds an error.
 fn replaced_revision(
     input: &Inputs<'_>,
     draft: &mut Draft<'_>,
@@ -79,7 +81,7 @@ fn replaced_revision(
     at.filter(|at| *at > 0).map(|at| RollbackTarget::from(&all[at]))
 }
 
-/// Returns the targets that restore the state before a chosen change.
+/// Returns the rollback targets that restore the services in `scope` to their state before `change`.
 pub(crate) fn before_change(input: &Inputs<'_>, draft: &mut Draft<'_>, scope: &Scope, change: &ChangeId) -> Targets {
     let history = input.history;
     let Some(entry) = history.find(change) else {
@@ -113,7 +115,8 @@ pub(crate) fn before_change(input: &Inputs<'_>, draft: &mut Draft<'_>, scope: &S
     ways
 }
 
-/// Returns the targets for a named image: one of a service's history, or a tag of its repository.
+/// Returns the rollback targets for the image that the operator typed. `text` may match an image in a service's
+/// history, or a tag in the service's repository.
 pub(crate) fn named_image(input: &Inputs<'_>, draft: &mut Draft<'_>, scope: &Scope, text: &str) -> Targets {
     let mut ways = Vec::new();
     let mut ambiguous = BTreeSet::new();
@@ -125,7 +128,8 @@ pub(crate) fn named_image(input: &Inputs<'_>, draft: &mut Draft<'_>, scope: &Sco
             Ok(Some(way)) => ways.push((service, way)),
             Ok(None) => {
                 draft.wants.extend(tags_to_read(input, &service, text));
-                // Only they still know an image whose tasks a crash loop has pushed out.
+                // Only Docker's events still mention an image whose tasks a crash loop has pushed out of the task
+                // history.
                 if has_own_trouble(input.world, &service) && !input.world.knows_service_events() {
                     draft.wants.insert(FactQuery::EngineEvents);
                 }
@@ -147,8 +151,12 @@ pub(crate) fn named_image(input: &Inputs<'_>, draft: &mut Draft<'_>, scope: &Sco
     ways
 }
 
+/// Finds the rollback target that `text` refers to, which may be a tag, a digest or a shortened commit hash. `None` if
+/// nothing matches.
+///
 /// # Errors
-/// What the text may stand for, if that is not certain.
+///
+/// Returns the tags that `text` may stand for, if the match is ambiguous or uncertain.
 fn find_image(
     input: &Inputs<'_>,
     draft: &mut Draft<'_>,
@@ -181,7 +189,7 @@ fn find_image(
         _ => {}
     }
 
-    // Under a moving tag, only its labels name the commit of a build.
+    // With a floating tag, only the image's labels identify the commit of a build.
     let builds = builds_apart(had.iter().map(|candidate| candidate.editable_fields.image.as_str()), input.facts);
     if let Some(one) =
         had.iter().find(|candidate| candidate.build(&builds).is_some_and(|build| build.is_of_commit(text)))
@@ -211,7 +219,7 @@ fn find_image(
     }
 }
 
-/// Returns the target for a tag that a service never had, once its registry has answered.
+/// Returns the rollback target for a registry tag that the service never had. `None` until the registry has answered.
 fn listed_target(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Service, text: &str) -> Option<RollbackTarget> {
     draft.want(input, FactQuery::Image(text.to_owned()));
     let fact = Some(input.facts.image(text)).filter(|fact| fact.answered())?.known();
@@ -220,7 +228,7 @@ fn listed_target(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Service, t
     Some(RollbackTarget::of_image(editable_fields, CandidateSource::Registry, None))
 }
 
-/// Adds an error if the ids of several changes of the group begin with a text; returns whether they do.
+/// If `text` is a prefix of more than one change id in the group, adds an error and returns true.
 pub(crate) fn refuses_as_ambiguous(input: &Inputs<'_>, draft: &mut Draft<'_>, text: &str) -> bool {
     let Err(several) = crate::journal::find_change([input.history], text) else { return false };
     let finding = Finding::new(Severity::Error, Code::NoWayBack, text.to_owned(), several.to_string());
@@ -228,8 +236,8 @@ pub(crate) fn refuses_as_ambiguous(input: &Inputs<'_>, draft: &mut Draft<'_>, te
     true
 }
 
-/// Returns the look-ups of tag lists that may contain an image that is not known yet; empty if the text
-/// is a digest or a floating tag.
+/// Returns queries for the registry tag lists in which the image `text` may be found. Empty if `text` is a digest or a
+/// floating tag.
 fn tags_to_read(input: &Inputs<'_>, service: &Service, text: &str) -> BTreeSet<FactQuery> {
     let tag = text.rsplit_once(':').filter(|(left, _)| *left != "sha256").map_or(text, |(_, tag)| tag);
     if Digest::parse(text).is_some() || text.starts_with('@') || (constancy(tag).floats() && !may_be_shortened(tag)) {

@@ -1,4 +1,5 @@
-//! The choice of the parts that a rollback restores, and the checks that they can be restored.
+//! Chooses which parts of a spec a rollback restores, and checks that they can be restored. A *part* is one setting,
+//! such as an environment variable, a mount or a port. Start at `choose_parts`.
 
 use std::collections::BTreeSet;
 
@@ -21,7 +22,8 @@ use crate::text::clean;
 use crate::text::command::Flag;
 use crate::timeline::RunVerdict;
 
-/// Chooses the parts that go back with a target; `None` if only the image differs, or nothing else is known.
+/// Chooses the settings to restore from the rollback target, following the operator's `--with` and `--without` options.
+/// `None` if only the image differs, or if the target's other settings are unknown.
 pub(crate) fn choose_parts(
     input: &Inputs<'_>,
     draft: &mut Draft<'_>,
@@ -36,7 +38,8 @@ pub(crate) fn choose_parts(
     };
     let is_whole = way.revision.is_some() && !input.options.rollback.image_only;
     let differences = present.differences(source);
-    // The same parts in another order are another template for the engine, which would replace the tasks that have it.
+    // Docker treats the same settings in a different order as a different template, and would replace the tasks that
+    // still run the target.
     let keeps_tasks = is_whole && source.running > 0 && source.text != present.text;
     if differences.is_empty() && !keeps_tasks {
         return None;
@@ -109,7 +112,8 @@ pub(crate) fn choose_parts(
     Some(ChosenParts { parts, editable_fields, result })
 }
 
-/// Returns the revision whose parts a rollback to an image offers. One from a task gets the ports and labels from before the last edit.
+/// Returns the revision whose settings the operator may restore along with `image`. A revision that is only known from
+/// a task has no ports or service labels, so those are taken from before the last edit.
 fn offered_with_last_edit(input: &Inputs<'_>, service: &Service, all: &[Revision], image: &str) -> Option<Revision> {
     let before_edit = before_last_edit(&input.past(service));
     match (offered(all, image).cloned(), before_edit) {
@@ -121,7 +125,8 @@ fn offered_with_last_edit(input: &Inputs<'_>, service: &Service, all: &[Revision
     }
 }
 
-/// Returns whether the operator took a part or left it out; the last word counts. `referred` are further names for it.
+/// Returns whether the operator selected a setting (`Some(true)`), excluded it (`Some(false)`) or did not mention it.
+/// The last matching option wins. `referred` has further names for the setting, such as a secret's name.
 fn chosen_for(
     input: &Inputs<'_>,
     draft: &mut Draft<'_>,
@@ -141,7 +146,8 @@ fn chosen_for(
     chosen
 }
 
-/// Says that something which a part names is gone; adds the query if that is not known yet.
+/// Returns a message if the secret, config or network that `reference` points to has been removed. Requests the fact if
+/// it is not known yet.
 fn missing(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Service, reference: &PartReference) -> Option<String> {
     match reference {
         PartReference::File { kind, id, name } => {
@@ -163,8 +169,8 @@ fn missing(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Service, referen
     }
 }
 
-/// Adds the warnings about the choice. `lost` has a message for each chosen part that cannot be restored; `is_known` is
-/// set if the choice gives a revision that the service had.
+/// Adds findings about the settings that were chosen for a rollback. `lost` has a message for each chosen setting that
+/// cannot be restored. `is_known` is true if the result is a revision that the service had before.
 fn check_parts(
     input: &Inputs<'_>,
     draft: &mut Draft<'_>,
@@ -203,7 +209,7 @@ fn check_parts(
     }
 }
 
-/// Adds an error for each name in the operator's choice of parts that the plan does not have.
+/// Adds an error for each name in `--with` or `--without` that matches no setting in the plan.
 pub(crate) fn check_choices(input: &Inputs<'_>, draft: &mut Draft<'_>) {
     let parts = draft.steps.iter().filter_map(|step| step.image()?.parts.as_ref()).flat_map(|parts| &parts.list);
     let mut seen = BTreeSet::new();
@@ -211,7 +217,7 @@ pub(crate) fn check_choices(input: &Inputs<'_>, draft: &mut Draft<'_>) {
     let hint =
         if names.is_empty() { "only images differ".to_owned() } else { format!("choose from: {}", names.join(", ")) };
     for choice in &input.options.rollback.parts {
-        // Without a list of parts, a plan is about the image alone.
+        // A plan without a list of settings restores just the image, so `all` and `image` are always valid.
         let is_implied = choice.is_taken && ["all", "image"].contains(&choice.name.as_str());
         if draft.wants.is_empty() && !draft.used_choices.contains(&choice.name) && !is_implied {
             let finding = Finding::new(
@@ -231,7 +237,8 @@ fn end(copy: SpecCopy, editable_fields: &EditableFields) -> RestoreEnd {
     RestoreEnd { copy, platforms, force: editable_fields.force.value.clone() }
 }
 
-/// Returns the parts of a template, or those beside it, with some replaced.
+/// Returns the settings in `own` with the differences in `taken` applied. `in_template` selects the settings inside the
+/// task template, or those outside it, such as ports.
 fn mixed_parts(own: &[SpecPart], taken: &[PartDifference<'_>], in_template: bool) -> Vec<SpecPart> {
     let kept = own.iter().filter(|part| taken.iter().all(|difference| *difference.key != part.key));
     let restored =
@@ -241,15 +248,16 @@ fn mixed_parts(own: &[SpecPart], taken: &[PartDifference<'_>], in_template: bool
     parts
 }
 
-/// Returns the hashes of a revision with some parts replaced. `text` is that of the result's template, if a copy has it.
+/// Returns the hashes of the revision that results from applying `taken` to `present`. `text` is the hash of the
+/// resulting template's JSON text, if a stored copy has exactly that template.
 fn mixed(present: &Revision, taken: &[PartDifference<'_>], text: Option<&UntouchedHash>, with_outer: bool) -> SpecCopy {
     let hash = |own: &[SpecPart], in_template: bool| PartsHash::of(&mixed_parts(own, taken, in_template));
     let outer = if with_outer { present.outer.as_ref().map(|outer| hash(&outer.parts, false)) } else { None };
     SpecCopy { template: hash(&present.template.parts, true), outer, text: text.cloned() }
 }
 
-/// Returns a service with what the restored parts need of a node. Of several mounts, only some may be restored; the earlier ones
-/// then stand for all.
+/// Returns the service with the placement requirements that it has after the settings in `taken` are restored. As an
+/// approximation, restoring any mount counts as restoring all mounts.
 fn projected(
     service: &Service,
     source: &Revision,
@@ -288,7 +296,8 @@ fn projected(
     result
 }
 
-/// Returns whether a rollback goes to the engine's previous spec only because nothing that is proven has a copy.
+/// True if the target is Docker's previous spec and is not known to have run. A rollback falls back to that when no
+/// proven revision has a copy left.
 pub(crate) fn is_last_resort(way: &RollbackTarget) -> bool {
     way.revision.as_ref().is_some_and(|revision| {
         revision.verdict == RunVerdict::NotKnown && revision.source == CandidateSource::EnginePrevious

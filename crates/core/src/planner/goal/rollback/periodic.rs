@@ -1,4 +1,5 @@
-//! Periodic services go back with their stack where that starts no run. Otherwise the bad code would run at their next turn.
+//! Rolls periodic services back along with their stack, as long as that starts no run. Otherwise their next scheduled
+//! run would use the broken version.
 
 use serde_json::json;
 
@@ -12,7 +13,8 @@ use crate::reference::short;
 use crate::swarm::{MODE, Service, ServiceMode};
 use crate::timeline::Workload;
 
-/// Returns whether a service is periodic, and can get another spec without a run being started or stopped.
+/// True if the service is periodic and between runs, so that its spec can be changed without starting or stopping a
+/// run.
 pub(super) fn is_idle(input: &Inputs<'_>, service: &Service) -> bool {
     if Workload::of_spec(service) != Some(Workload::Periodic) {
         return false;
@@ -26,7 +28,8 @@ pub(super) fn is_idle(input: &Inputs<'_>, service: &Service) -> bool {
     }
 }
 
-/// Returns what an idle service had before its last deploy. That needs no proof: a deploy removes the tasks that would give one.
+/// Returns the rollback target from before an idle periodic service's last deploy. The target needs no proof that it
+/// ran, because a deploy removes the tasks that could prove it.
 pub(super) fn earlier_target(input: &Inputs<'_>, service: &Service) -> Option<RollbackTarget> {
     let past = input.past(service);
     if !is_idle(input, service) || past.has_gone_back() {
@@ -38,7 +41,8 @@ pub(super) fn earlier_target(input: &Inputs<'_>, service: &Service) -> Option<Ro
     (!failed_here(input.world, service, earlier.image)).then_some(target)
 }
 
-/// Names the scheduled services of which nothing shows whether another tool's deploy, which these targets undo, changed them too.
+/// Reports scheduled services that are not rolled back because it is unknown whether another tool's deploy changed them
+/// too.
 pub(super) fn name_unknown(input: &Inputs<'_>, draft: &mut Draft<'_>, ways: &Targets) {
     let world = input.world;
     let deployed =
@@ -61,8 +65,8 @@ pub(super) fn name_unknown(input: &Inputs<'_>, draft: &mut Draft<'_>, ways: &Tar
     }
 }
 
-/// Rolls an idle service back with 0 replicas, as its stack file has it. A scheduler leaves them raised after a run, and raises
-/// them again for the next.
+/// Rolls back an idle periodic service and sets its replicas to 0, as in its stack file, so that no run starts. A
+/// scheduler leaves the replicas raised after a run, and raises them again for the next run.
 pub(super) fn roll_back(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Service, way: &RollbackTarget) {
     let parked = Service { mode: ServiceMode::Replicated(0), ..service.clone() };
     super::roll_back(input, draft, &parked, way);

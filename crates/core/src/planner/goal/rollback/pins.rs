@@ -1,4 +1,4 @@
-//! The pins that go with the targets of a rollback.
+//! Updates a group's pins to match the targets of a rollback.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -10,8 +10,8 @@ use crate::planner::{Draft, Inputs};
 use crate::swarm::{ChangeId, Service};
 use crate::{pinning, pins};
 
-/// Sets the pin document that goes with the targets: the one before the change that is rolled back,
-/// else pins that make the targets effective. If no change is undone, only the pins of the targets change.
+/// Sets the pins that apply after a rollback. If a whole change is undone, the pins from before that change are
+/// restored. Otherwise only the pins of the services that are rolled back are edited, to match their targets.
 pub(crate) fn pins_back(input: &Inputs<'_>, draft: &mut Draft<'_>, ways: &[(Service, RollbackTarget)]) {
     if let Some(plan) = whole_change(input, ways) {
         return draft.pins_after.clone_from(&plan.pins_before);
@@ -45,7 +45,8 @@ pub(crate) fn pins_back(input: &Inputs<'_>, draft: &mut Draft<'_>, ways: &[(Serv
     }
 }
 
-/// Returns the plan of the change that is rolled back, if all its steps are and no later change edited the pins.
+/// Returns the plan of the change that is rolled back, provided that all its steps are rolled back and the pins have
+/// not been edited since.
 fn whole_change<'a>(input: &Inputs<'a>, ways: &[(Service, RollbackTarget)]) -> Option<&'a Plan> {
     let change = ways.first()?.1.undoes.as_ref()?;
     let plan = input.plan_of(change)?;

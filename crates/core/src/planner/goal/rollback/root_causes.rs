@@ -1,4 +1,5 @@
-//! What the diagnosis means for a rollback: a stack's takes the root instead of its victims.
+//! Applies the diagnosis to a rollback. A stack's rollback should target the service that caused a failure, and not the
+//! services that fail as a result.
 
 use crate::diagnosis::cause::{self, blame, breaks_others, causes, doubt_about_deploy, is_innocent};
 use crate::diagnosis::{Attribution, ServiceReport};
@@ -9,7 +10,8 @@ use crate::planner::{Draft, Inputs, about};
 use crate::swarm::Service;
 use crate::text::command::Command;
 
-/// Asks for what may show that another service is to blame. A service without a network uses none.
+/// Requests the facts that may show that a different service caused a failure. Services without a network are skipped,
+/// because they cannot depend on other services.
 pub(crate) fn want_causes(input: &Inputs<'_>, draft: &mut Draft<'_>, scope: &Scope) {
     let world = input.world;
     let mut asked: Vec<&Service> = Vec::new();
@@ -22,7 +24,7 @@ pub(crate) fn want_causes(input: &Inputs<'_>, draft: &mut Draft<'_>, scope: &Sco
     draft.wants.extend(cause::queries(world, input.facts, asked).into_iter().filter(FactQuery::is_for_cluster));
 }
 
-/// Names the better suspect of a service that is in trouble through no fault of its revision.
+/// Returns a finding that names the likelier cause, if the service's failure is not the fault of its own revision.
 pub(crate) fn other_cause(input: &Inputs<'_>, service: &Service, severity: Severity) -> Option<Finding> {
     if !is_innocent(input.world, service) {
         return cause_of_errors(input, service, Severity::Info);
@@ -32,7 +34,8 @@ pub(crate) fn other_cause(input: &Inputs<'_>, service: &Service, severity: Sever
     Some(about(service, severity, Code::OtherCause, message).hint(diagnosis.next?.to_string()))
 }
 
-/// Says what is blamed for the errors of a running service, if its deploy is known not to be the cause.
+/// Returns a finding that names the cause of a running service's logged errors, if the service's own deploy is known
+/// not to be the cause.
 fn cause_of_errors(input: &Inputs<'_>, service: &Service, severity: Severity) -> Option<Finding> {
     let is_running = !input.world.state(&service.id).is_trouble() && !breaks_others(input.world, service);
     let blamed = Attribution::of_errors(input.world, service).filter(|_| is_running)?;
@@ -44,7 +47,8 @@ fn cause_of_errors(input: &Inputs<'_>, service: &Service, severity: Severity) ->
     Some(about(service, severity, Code::OtherCause, message).hint(next.to_string()))
 }
 
-/// Says that a service which goes back is likely not to blame, or why it goes back although it looks healthy.
+/// Reports that rolling back this service may not help, or explains how the service's last deploy broke other services.
+/// `goes_further` is true if the rollback goes back further than the previous spec.
 pub(crate) fn check_cause(
     input: &Inputs<'_>,
     draft: &mut Draft<'_>,
@@ -52,7 +56,7 @@ pub(crate) fn check_cause(
     service: &Service,
     goes_further: bool,
 ) {
-    // Whoever names the service itself has made that choice.
+    // An operator who names the service has already chosen to roll it back.
     let is_named = matches!(scope, Scope::Service(_) | Scope::Member(_))
         || (*scope == Scope::Group && input.world.member_ids(input.group).len() == 1);
     let options = &input.options.rollback;

@@ -1,4 +1,5 @@
-//! The services that a rollback without a named target is about, and what each of them goes back to.
+//! Chooses which services to roll back, and to which revisions, when the operator names no target. Start at
+//! `default_targets`.
 
 use std::collections::BTreeMap;
 
@@ -24,10 +25,11 @@ use crate::timeline::limits::RECENT;
 use crate::world::Undo;
 use crate::world::exposure::Exposure;
 
-/// The most services that a finding names.
+/// The maximum number of services that one finding lists by name.
 const NAMED: usize = 6;
 
-/// Returns the targets of a rollback that names none. If services fail, it is about those, whatever changed last.
+/// Chooses the rollback targets when the operator names none. Failing services take priority over the most recently
+/// changed ones. Services without a target are added to `dead_ends`.
 pub(crate) fn default_targets(
     input: &Inputs<'_>,
     draft: &mut Draft<'_>,
@@ -35,7 +37,8 @@ pub(crate) fn default_targets(
     dead_ends: &mut Vec<DeadEnd>,
 ) -> Targets {
     if let Scope::Services(names) = scope {
-        // Each of them was chosen, whatever changed last in the others.
+        // The operator selected each of these services, so each is rolled back regardless of what changed last in the
+        // others.
         let scopes = names.iter().cloned().map(Scope::Service);
         return scopes.flat_map(|scope| default_targets(input, draft, &scope, dead_ends)).collect();
     }
@@ -62,7 +65,7 @@ pub(crate) fn default_targets(
         }
         ways.push((service, way));
     }
-    // Beside a good way back, its warning would hold that up.
+    // Only try a last resort if no service has a good target, because its warning would hold up the good rollback.
     if ways.is_empty() && draft.wants.is_empty() && !input.options.rollback.image_only {
         for mut dead_end in dead_ends.split_off(first) {
             if dead_end.cause != DeadEndCause::NoneKnown || dead_end.services.is_empty() {
@@ -91,7 +94,8 @@ pub(super) fn is_whole_stack(input: &Inputs<'_>, scope: &Scope) -> bool {
     *scope == Scope::Group && input.group.kind == GroupKind::Stack
 }
 
-/// Returns whether a rollback would start a run of a service that nobody asked for by its name.
+/// True if a rollback of the whole stack has to skip this service, because the service may be a job and would run
+/// again.
 pub(crate) fn is_spared(input: &Inputs<'_>, draft: &mut Draft<'_>, scope: &Scope, service: &Service) -> bool {
     if !is_whole_stack(input, scope) {
         return false;
@@ -117,13 +121,13 @@ fn try_previous_spec(
 ) -> Option<(Service, RollbackTarget)> {
     let previous = way.revision.as_deref();
     if previous.is_none() && service.has_new_revision() {
-        // The check of its image warns that it is not known to have run.
+        // The image check already warns that this target is not known to have run.
         let message = "the previous spec is skipped, because it failed too";
         draft.findings.push(about(service, Severity::Info, Code::SkipsDeploy, message));
         return Some((service.clone(), way));
     }
     let is_rolled_back = previous.is_some_and(|previous| previous.is_rolled_back);
-    // Only whoever names one service may mean to undo its rollback.
+    // Only undo an earlier rollback if the operator named the service.
     if is_rolled_back && *scope == Scope::Group && input.group.kind != GroupKind::Service {
         return None;
     }
@@ -170,7 +174,7 @@ fn of_failing_or_newest(
         if is_alone {
             return world.is_unsettled(service);
         }
-        // A member that does not come up counts as being updated for a while.
+        // A database member that does not come up stays in the `updating` state for a while.
         let is_broken = world.state(&service.id) == HealthState::Updating
             && world.membership(service).is_some_and(|member| member.trouble.is_some());
         // A rollout whose first task has crashed is still only `updating`.
@@ -226,7 +230,8 @@ fn of_failing_or_newest(
     ways
 }
 
-/// A rollback that is about the last deploy leaves the errors of an earlier one alone.
+/// True if the rollback should include `blamed`, a service that runs but causes errors. A rollback of the last deploy
+/// ignores errors from an earlier deploy, unless they break other services.
 fn is_meant(input: &Inputs<'_>, scope: &Scope, blamed: &Service) -> bool {
     let (world, options) = (input.world, &input.options.rollback);
     if (!options.last_deploy && options.failed.is_empty()) || breaks_others(world, blamed) {
@@ -239,7 +244,8 @@ fn is_meant(input: &Inputs<'_>, scope: &Scope, blamed: &Service) -> bool {
         })
 }
 
-/// Adds the instances of a db node that have what another one of it goes back from.
+/// Adds targets for the other instances of each db node that is rolled back, if they have the same faulty image or
+/// setting.
 fn add_db_nodes(input: &Inputs<'_>, draft: &mut Draft<'_>, services: &[Service], ways: &mut Targets) {
     for service in services.iter().filter(|service| is_postgres(service)) {
         let mut peers = ways.clone();
@@ -250,7 +256,8 @@ fn add_db_nodes(input: &Inputs<'_>, draft: &mut Draft<'_>, services: &[Service],
     }
 }
 
-/// Names the services that changed together with those that go back, and adds them if the operator wants that.
+/// Reports the healthy services that changed in the same deploy as those being rolled back. Adds them to `ways` if the
+/// operator asked for the whole deploy. Idle periodic services are always added.
 fn add_same_deploy(input: &Inputs<'_>, draft: &mut Draft<'_>, healthy: &[&Service], ways: &mut Targets) {
     let (history, options) = (input.history, &input.options.rollback);
     let all_run = !input.members().any(|service| has_own_trouble(input.world, service));
@@ -302,7 +309,7 @@ fn add_same_deploy(input: &Inputs<'_>, draft: &mut Draft<'_>, healthy: &[&Servic
     }
 }
 
-/// Returns the targets that undo the newest deploy of a stack, and nothing older.
+/// Returns the targets that undo a stack's newest deploy, and nothing older.
 fn before_newest_deploy(input: &Inputs<'_>, draft: &mut Draft<'_>, dead_ends: &mut Vec<DeadEnd>) -> Targets {
     let (world, scope) = (input.world, &Scope::Group);
     let deploy = match StackDeploy::of(world, input.group) {
@@ -344,8 +351,8 @@ fn before_newest_deploy(input: &Inputs<'_>, draft: &mut Draft<'_>, dead_ends: &m
     ways
 }
 
-/// Returns the target of a member of a database that has an image or an edit which another member is rolled back from. As the
-/// primary, it does not show that it cannot stream.
+/// Returns a rollback target for a healthy database member that has the same image or setting that another member is
+/// rolled back from. The member may only look healthy because a primary does not reveal that it cannot replicate.
 fn with_its_database(
     input: &Inputs<'_>,
     draft: &mut Draft<'_>,
@@ -413,7 +420,8 @@ fn search(input: &Inputs<'_>, service: &Service) -> TargetSearch {
     }
 }
 
-/// Returns what a healthy service had before the deploy that changed the failing ones; `None` if that did not change it.
+/// Returns the target that undoes, for a healthy service, the deploy that changed the `failing` services. `None` if
+/// that deploy did not change this service.
 fn same_deploy(
     input: &Inputs<'_>,
     draft: &mut Draft<'_>,
@@ -424,7 +432,7 @@ fn same_deploy(
         Some(TargetSearch::Found(way)) if failing.iter().any(|(_, other)| other.undoes == way.undoes) => {
             return Some(*way);
         }
-        // It has what a change gave it, and the others do not fail for that change.
+        // This service's current revision comes from a change that is not the cause of the other services' failures.
         Some(TargetSearch::AlreadyRolledBack(_) | TargetSearch::Found(_)) if !service.is_relabelled() => {
             return None;
         }
@@ -434,7 +442,7 @@ fn same_deploy(
     if service.previous.is_none() || service.rollback().is_some() {
         return None;
     }
-    // A rollback that nobody reads beforehand must not undo an earlier deploy.
+    // An automatic rollback is not reviewed by anyone, so it must be certain not to undo an earlier deploy.
     let needed = if input.options.rollback.failed.is_empty() { Together::Possibly } else { Together::Certainly };
     let mut others = failing.iter().filter(|(_, way)| way.undoes.is_none()).map(|(other, _)| other);
     others.clone().find(|other| service.last_update() >= other.last_update().map(|at| at.before(RECENT)))?;
@@ -444,10 +452,10 @@ fn same_deploy(
     before.as_ref().map(RollbackTarget::from).or_else(|| periodic::earlier_target(input, service))
 }
 
-/// Returns the targets that ran immediately before what runs now.
+/// Returns the targets that ran immediately before the services' current revisions.
 ///
-/// Of several services, only those that were changed together are rolled back: those of the newest
-/// change that is still in effect, else those in trouble, else those of the newest update.
+/// Only services that were changed together are rolled back. These are the services of the newest change that is still
+/// in effect, or else the failing services, or else the services of the newest update.
 fn immediately_before(
     input: &Inputs<'_>,
     draft: &mut Draft<'_>,
@@ -481,7 +489,7 @@ fn immediately_before(
     if newest_back > 0 && !others.iter().any(|service| in_trouble(input, service)) {
         others.clear();
     }
-    // The others go back to the engine's previous spec, or to that of an old task.
+    // The remaining services return to Docker's previous spec, or to the spec of an old task.
     let mut found = Targets::new();
     let mut no_way = Vec::new();
     for service in others {
@@ -510,13 +518,15 @@ fn seq(input: &Inputs<'_>, change: &ChangeId) -> u64 {
     input.history.find(change).map_or(0, |entry| entry.ticket.seq)
 }
 
-/// A subscription that is down does not show at which of its ends the fault is.
+/// True if the service is failing for a reason other than replication between db nodes. A broken subscription does not
+/// show which of its two ends is at fault.
 fn in_trouble(input: &Inputs<'_>, service: &Service) -> bool {
     input.world.health(&service.id).is_some_and(|health| health.state.is_trouble())
         && !input.world.membership(service).is_some_and(|member| member.is_about_replication)
 }
 
-/// Returns whether the rollback of a stack leaves a service alone because another one is to blame.
+/// True if a stack's rollback skips this service because another service caused its failure. Adds a dead end if the
+/// plan cannot roll back that other service either.
 pub(super) fn leaves_victim(input: &Inputs<'_>, service: &Service, dead_ends: &mut Vec<DeadEnd>) -> bool {
     let Some((root, Some(undo))) = root_cause(input.world, service) else { return false };
     if !is_innocent(input.world, service) {
