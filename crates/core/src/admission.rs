@@ -1,7 +1,13 @@
-//! The decision whether pinnace may write to a cluster: read-only mode, protection, acknowledgements and staleness.
+//! Decides whether pinnace may write to a cluster.
 //!
-//! Verbs and the console both ask here, and only turn the answer into their own hint or question. The executor takes nothing
-//! but [`Admitted`], which no other module can make, so a new front end cannot forget a guard.
+//! Start at [`admit`]. No other code decides about read-only mode, protected clusters, acknowledgements or stale plans.
+//! The function returns either every unmet requirement, each as a [`Need`], or an [`Admitted`] value. The executor does
+//! not start without an [`Admitted`], and no other module can create one, so a new front end cannot forget a check.
+//!
+//! The front ends only present the result. A command turns a need into a hint that names a flag. The console turns a
+//! need into a question, or makes the key unavailable.
+//!
+//! `acknowledgement.rs` matches the values of `--ack` against the warnings of a plan.
 
 mod acknowledgement;
 
@@ -16,43 +22,42 @@ use crate::swarm::ChangeId;
 use crate::text::{clean, plural};
 use crate::world::World;
 
-/// A change that the operator wants to make.
+/// A request to apply a new plan, or to take over an unfinished change.
 #[derive(Clone, Copy, Debug)]
 pub enum Request<'a> {
-    /// A new change.
     Apply {
-        /// The plan that the operator saw.
+        /// The plan as it was shown to the operator.
         draft: &'a PlanDraft,
-        /// How it compares with the same plan made again.
+        /// The result of comparing `draft` with a newly computed plan for the same goal.
         freshness: &'a Freshness,
     },
-    /// The takeover of an unfinished change.
+    /// Continues or ends a change that another process left unfinished.
     TakeOver {
         change: &'a ChangeId,
         plan: &'a Plan,
-        /// How far it got.
         progress: &'a Progress,
-        /// What to do with it.
+        /// What the operator wants done with the change, such as a rollback.
         order: OperatorCommand,
     },
 }
 
-/// How a plan compares with the live swarm.
+/// Whether a plan still matches the live swarm.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Freshness {
-    /// The plan is not complete yet.
+    /// The planner is still waiting for facts.
     Incomplete,
-    /// The plan is complete and up to date.
     UpToDate,
-    /// The plan may be stale; the facts for the comparison are being loaded.
+    /// The plan may be stale. The facts that are needed to decide are still being loaded.
     Checking,
-    /// The plan is stale; the text says what changed, in one clause.
+    /// The plan no longer matches the swarm. The string describes what changed, in one clause.
     Stale(String),
 }
 
 impl Freshness {
-    /// Compares the complete plan that would be applied with the same plan made again. If a registry no longer verifies an image,
-    /// the plan would do the same, but it is stale all the same: it does not ask for the consent that it needs now.
+    /// Compares the plan that the operator saw (`shown`) with a newly computed plan for the same goal (`again`).
+    ///
+    /// The plan is also stale if a registry no longer verifies one of its images. The steps would be the same, but the
+    /// operator was never asked to accept an unverified image.
     pub fn of(shown: &Plan, again: &PlanDraft, world: &World) -> Self {
         let is_new = |step: &&ImageStep| !shown.unchecked().any(|known| known.service == step.service);
         let unverified = || again.plan.unchecked().find(is_new)?.unchecked.as_deref().map(clean);
@@ -67,101 +72,99 @@ impl Freshness {
     }
 }
 
-/// What the flags and the configuration say about writes to one cluster.
+/// The restrictions that flags and settings place on writes to one cluster.
 #[derive(Clone, Copy, Debug)]
 pub struct Guard<'a> {
-    /// The configuration, which may forbid writes to all clusters.
+    /// The settings, which may forbid writes to all clusters.
     pub settings: &'a Settings,
-    /// The name that the operator has to give if the cluster is protected.
+    /// The name that the operator must confirm if the cluster is protected.
     pub cluster: &'a str,
-    /// The strictest protection that its swarm has under any address.
+    /// The strictest protection that is configured for any address of the same swarm.
     pub protection: WriteProtection,
 }
 
-/// What the operator has said so far, by flags or by keys.
+/// What the operator has confirmed so far, with flags or in the console.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Consent {
-    /// Set when all warnings were acknowledged.
+    /// True if the operator acknowledged all warnings at once.
     pub warnings: bool,
     pub acknowledged: Vec<Acknowledgement>,
-    /// Set when rollbacks to images that no registry confirms were accepted.
+    /// True if the operator accepts images that no registry has verified.
     pub unverified: bool,
-    /// Set when the other steps may be applied although errors block some.
+    /// True if the operator agrees to apply the remaining steps when errors block some steps.
     pub partial: bool,
-    /// The name that the operator gave for the cluster.
+    /// The cluster name that the operator gave to confirm a write to a protected cluster.
     pub cluster: Option<String>,
-    /// The reason for the change; may be empty.
+    /// The operator's reason for the change. Only a protected cluster requires a reason.
     pub reason: String,
 }
 
-/// One thing that stands in the way of a write. Several are listed in this order.
+/// An unmet requirement that prevents a write. Multiple needs are reported in the order of these variants.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Need {
-    /// A mistake in the configuration leaves its guards in doubt.
+    /// The configuration has an error, so its write protections cannot be trusted and all writes are refused.
     #[error("read-only, because of an error in line {} of the configuration", .0.line)]
     Locked(ConfigWarning),
-    /// Nothing may be written to the cluster.
     #[error("this cluster is set to read-only")]
     ReadOnly,
-    /// The plan waits for facts.
+    /// The planner is still waiting for facts.
     #[error("the plan is still incomplete")]
     Incomplete,
-    /// The plan may be stale, and the facts that tell are being looked up.
+    /// The plan may be stale. The facts that are needed to decide are still being loaded.
     #[error("something changed, so the plan is being checked again")]
     Checking,
-    /// The plan is stale; the text says what changed.
+    /// The plan no longer matches the swarm. The string describes what changed.
     #[error("the plan is stale: {0}; plan again first")]
     Stale(String),
-    /// The cluster of this name is protected, and the operator has not given its name.
+    /// The named cluster is protected, and the operator has not confirmed the cluster's name.
     #[error("cluster {0} is protected")]
     ClusterName(String),
-    /// The cluster of this name is protected, and the change has no reason.
+    /// The named cluster is protected, and the operator has not given a reason for the change.
     #[error("cluster {0} is protected, and a change needs a reason")]
     Reason(String),
     /// Errors block some steps, and the operator has not agreed to apply the others.
     #[error("errors block {blocked} {} of {all}", plural(*.blocked, "step"))]
     Partial {
-        /// The number of blocked steps.
         blocked: usize,
-        /// The number of steps that are blocked or would be applied.
+        /// The number of blocked steps plus the number of steps that would be applied.
         all: usize,
     },
-    /// This many queries of the planner are not answered.
+    /// The number of planner queries that are still unanswered.
     #[error("waiting for {0} {noun}", noun = plural(*.0, "lookup"))]
     Lookups(usize),
-    /// The plan changes nothing.
     #[error("nothing to do")]
     NothingToDo,
-    /// No step is left that could be applied.
+    /// Errors block every step that would change something.
     #[error("the plan has an error, so nothing was changed")]
     AllBlocked,
-    /// An error is about the plan as a whole.
+    /// An error applies to the whole plan, not to particular services.
     #[error("an error blocks the plan")]
     PlanBlocked,
-    /// This many steps have an image that no registry confirms.
+    /// The number of steps whose image no registry has verified.
     #[error("accept the unverified {images} of {0} {units} first", images = plural(*.0, "image"), units = plural(*.0, "service"))]
     Unverified(usize),
-    /// This many warnings are not acknowledged.
+    /// The number of warnings that are not acknowledged yet.
     #[error("acknowledge {0} {noun} first", noun = plural(*.0, "warning"))]
     Warnings(usize),
-    /// A rollback would start an older server on data that a newer one has written. It is acknowledged like a warning.
+    /// A rollback would start an older database server on data that a newer version has written. The operator
+    /// acknowledges this need like a warning.
     #[error("the newer version of {service} has already run, and {older} may not be able to read its data")]
     DataChanged {
-        /// The name of the service.
         service: String,
-        /// The image that it would go back to, for display.
+        /// The image that the service would be rolled back to, formatted for display.
         older: String,
     },
 }
 
 impl Need {
-    /// Returns whether a console asks for this once the operator has pressed the key. The other needs make the key unavailable.
+    /// True if the console prompts for this need after the operator presses the key. Any other need makes the key
+    /// unavailable.
     pub fn is_question(&self) -> bool {
         matches!(self, Self::ClusterName(_) | Self::Reason(_) | Self::Partial { .. } | Self::DataChanged { .. })
     }
 }
 
-/// A change that may be made.
+/// Proof that a change has passed every check. Only [`admit`] can create this value.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Admitted {
     plan: Box<Plan>,
@@ -169,12 +172,13 @@ pub struct Admitted {
     reason: String,
 }
 
-/// An unfinished change, and what to do with it.
+/// An unfinished change, and what the operator wants done with it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Takeover {
     pub change: ChangeId,
     pub order: OperatorCommand,
-    /// Set if the operator accepts a cost that shows only while the order is carried out.
+    /// True if the operator acknowledged all warnings. This also covers risks that appear only during the takeover,
+    /// such as losing the last copy of a spec.
     pub is_acknowledged: bool,
 }
 
@@ -183,21 +187,23 @@ impl Admitted {
         &self.plan
     }
 
-    /// Returns the change that is taken over; `None` for a new change.
+    /// Returns the unfinished change to take over, or `None` for a new change.
     pub fn takeover(&self) -> Option<&Takeover> {
         self.takeover.as_ref()
     }
 
-    /// Returns the operator's reason, for the journal; may be empty.
+    /// Returns the operator's reason for the change, which the journal records. The reason may be empty.
     pub fn reason(&self) -> &str {
         &self.reason
     }
 }
 
-/// Admits a change.
+/// Checks a request against the cluster's restrictions and the operator's consent.
 ///
 /// # Errors
-/// Everything that stands in its way, at least one thing. A verb prints the first; a console asks for one after another.
+///
+/// Returns every unmet need, and always at least one. A command prints the first need. The console prompts for each
+/// need in turn.
 pub fn admit(request: Request<'_>, guard: Guard<'_>, consent: &Consent) -> Result<Admitted, Vec<Need>> {
     let needs = request.needs(guard, consent);
     if !needs.is_empty() {
@@ -213,7 +219,8 @@ pub fn admit(request: Request<'_>, guard: Guard<'_>, consent: &Consent) -> Resul
 }
 
 impl Request<'_> {
-    /// Returns what [`admit`] would refuse the change for, without copying its plan: a console asks this for each frame.
+    /// Returns the needs for which [`admit`] would refuse this request. Does not copy the plan, so the console can call
+    /// this for every frame.
     pub fn needs(self, guard: Guard<'_>, consent: &Consent) -> Vec<Need> {
         let mut needs = Vec::from_iter(guard.read_only());
         match self {
@@ -245,10 +252,10 @@ impl Request<'_> {
     }
 }
 
-/// Returns what a plan needs by itself, on whichever cluster.
+/// Returns the needs that follow from the plan alone, regardless of the cluster's restrictions.
 pub fn plan_needs(draft: &PlanDraft, consent: &Consent) -> Vec<Need> {
     let plan = &draft.plan;
-    // The networks of a release are no part that is worth restoring alone.
+    // A restore that could only create the release's networks is not worth applying.
     let only_prepares = plan.restored_release().is_some()
         && plan.active().all(|(_, step)| matches!(step.object(), Some(ObjectStep::Create { .. })));
     let active = if only_prepares { 0 } else { plan.active().filter(|(_, step)| !step.writes_nothing()).count() };
@@ -270,20 +277,22 @@ pub fn plan_needs(draft: &PlanDraft, consent: &Consent) -> Vec<Need> {
 }
 
 impl Guard<'_> {
-    /// Returns why nothing may be written at all, not even a file on this machine.
+    /// Returns the need that forbids all writes, even to local files, or `None` if writing is allowed.
     pub fn read_only(self) -> Option<Need> {
         let is_read_only = self.settings.read_only || self.protection == WriteProtection::ReadOnly;
         self.settings.locked_by.clone().map(Need::Locked).or(is_read_only.then_some(Need::ReadOnly))
     }
 
-    /// Returns what a write to the journal needs that is no change, such as a repair or the record of an external deploy. It has
-    /// no place for a reason.
+    /// Returns the need that prevents a journal write outside a change, such as a repair or the record of an external
+    /// deploy. No reason is required, because such a write cannot store one.
     pub fn journal_need(self, named: Option<&str>) -> Option<Need> {
         self.read_only().or_else(|| self.name(named))
     }
 
-    /// Returns what a protected cluster still asks of a change. A change that returns to what ran is asked nothing, because it is
-    /// made during an incident.
+    /// Returns what a protected cluster still requires: the cluster's name, and a reason.
+    ///
+    /// Callers skip these requirements for a change that restores what ran before, because such a change is made during
+    /// an incident.
     fn questions(self, consent: &Consent) -> impl Iterator<Item = Need> {
         let lacks_reason = self.protection == WriteProtection::Protected && consent.reason.trim().is_empty();
         self.name(consent.cluster.as_deref())
@@ -304,7 +313,7 @@ mod tests {
     use super::*;
     use crate::plan::StepState;
 
-    /// Returns a plan with a unit for each action, all of which change their data.
+    /// Returns a plan with one step for each action. Every step changes its service's data.
     fn plan(actions: &[&str]) -> Plan {
         let image = json!({"image": "pg:16", "digest": null});
         let unit = |action| {

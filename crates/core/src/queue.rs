@@ -1,7 +1,11 @@
-//! Plans that are applied one after another: whose turn it is, whether that plan still holds, and what became of each.
+//! A queue of plans that are applied one after another.
 //!
-//! Each is a change of its own, with one owner and one way back. After a failure only a refresh and its undoing go on. The queue is
-//! in the memory of one verb or console; without that, the rest is not applied.
+//! A change belongs to one group of one swarm, so an action on several groups or clusters is a [`Queue`] of plans, and
+//! so is a refresh. Each plan becomes a separate change, with one owner and its own rollback. The queue tracks which
+//! plan is next, whether that plan is still up to date, and how each change ended.
+//!
+//! A failure stops the queue, except in a refresh or the undo of a refresh. The queue exists only in the memory of one
+//! command or console. If that process exits, the remaining plans are not applied.
 
 use crate::admission::Freshness;
 use crate::change::{ChangeState, Progress};
@@ -13,21 +17,21 @@ use crate::swarm::Naming;
 use crate::text::{clean, join_names};
 use crate::world::World;
 
-/// The most services that name an update.
+/// The maximum number of services to list in the name of a refresh update.
 const NAMED: usize = 4;
 
 #[derive(Clone, Debug, Default)]
 pub struct Queue {
     entries: Vec<Entry>,
-    /// Why the rest is not applied.
+    /// Why the remaining plans are not applied. `None` unless the queue has stopped.
     stop: Option<String>,
 }
 
 #[derive(Clone, Debug)]
 pub struct Entry {
-    /// The name of its group, for people.
+    /// The display name of the plan's group.
     group: String,
-    /// The plan that was shown, and from its turn on the one that is applied.
+    /// The plan that was shown to the operator. Once the entry starts, this is the plan that is being applied.
     pub plan: Plan,
     pub fate: Fate,
     undoes_refresh: bool,
@@ -37,13 +41,13 @@ pub struct Entry {
 pub enum Fate {
     Waits,
     Runs,
-    /// The text says what happened, unless all is well.
+    /// The change has ended. The string describes the outcome, and is empty after a success.
     Ended(Verdict, String),
     NotStarted(String),
 }
 
 impl Entry {
-    /// Names its group, or the services of an update.
+    /// Returns the names of the updated services for a refresh or its undo, and the group's name otherwise.
     pub fn name(&self) -> String {
         let names: Vec<String> = self.updates().map(|step| clean(&step.name)).collect();
         if (self.plan.refresh || self.undoes_refresh) && !names.is_empty() {
@@ -57,7 +61,7 @@ impl Entry {
         self.plan.image_updates().map(|placed| placed.step)
     }
 
-    /// Returns the word for its fate.
+    /// Returns a short status, such as `planned`, `updated` or `rolled back`.
     pub fn label(&self) -> &'static str {
         let is_rollback = self.plan.is_rollback();
         match self.fate {
@@ -71,7 +75,8 @@ impl Entry {
         }
     }
 
-    /// Says what became of it, after its name.
+    /// Returns the details to show after the entry's name, such as the reason for a failure. Empty if there is nothing
+    /// to add.
     pub fn describe(&self) -> String {
         match &self.fate {
             Fate::Waits | Fate::Runs => String::new(),
@@ -95,7 +100,7 @@ impl Queue {
         self.entries.iter().position(|entry| entry.fate == Fate::Runs)
     }
 
-    /// Returns the plan whose turn is next; `None` if there is none, or the queue has stopped.
+    /// Returns the index of the next plan to apply, or `None` if no plan is waiting or the queue has stopped.
     pub fn next_turn(&self) -> Option<usize> {
         self.entries.iter().position(|entry| entry.fate == Fate::Waits)
     }
@@ -104,7 +109,10 @@ impl Queue {
         self.stop.as_deref()
     }
 
-    /// Compares a plan with the same one made again at its turn. An update follows the others of its group, with their pins.
+    /// Compares the queued plan at index `at` with `again`, the same plan computed just before its turn.
+    ///
+    /// An update of a refresh may follow other updates of its group, so changes to the group's pins do not make the
+    /// update stale. New warnings and errors do.
     pub fn freshness(&self, at: usize, again: &PlanDraft, world: &World) -> Freshness {
         let shown = &self.entries[at].plan;
         if !shown.refresh {
@@ -130,7 +138,7 @@ impl Queue {
         (self.entries[at].plan, self.entries[at].fate) = (plan, Fate::Runs);
     }
 
-    /// Notes that a plan cannot be applied at its turn.
+    /// Records that the plan at index `at` cannot be applied. This stops the queue, except in a refresh or its undo.
     pub fn refuse(&mut self, at: usize, why: String) {
         let entry = &mut self.entries[at];
         let stops = !entry.plan.refresh && !entry.undoes_refresh;
@@ -144,7 +152,7 @@ impl Queue {
         }
     }
 
-    /// Notes the end of a change; `state` is `None` if it was left open.
+    /// Records how the change at index `at` ended. `state` is `None` if the change was left unfinished.
     pub fn end(&mut self, at: usize, progress: &Progress, state: Option<ChangeState>) {
         let entry = &self.entries[at];
         let (plan, name) = (&entry.plan, entry.name());
@@ -189,7 +197,7 @@ impl Queue {
         }
     }
 
-    /// Gives up the plans that wait, if there are any.
+    /// Marks all waiting plans as not started. Does nothing if no plan is waiting.
     pub fn stop(&mut self, why: String) {
         if self.next_turn().is_none() {
             return;
@@ -200,7 +208,7 @@ impl Queue {
         self.stop = Some(why);
     }
 
-    /// Judges the queue as a whole, by the worst that happened.
+    /// Returns the verdict for the whole queue, which is decided by the worst outcome of any entry.
     pub fn verdict(&self) -> Verdict {
         let of_entry = |entry: &Entry| match entry.fate {
             Fate::Ended(Verdict::Done, _) => Verdict::Done,
@@ -217,9 +225,9 @@ impl Queue {
         }
     }
 
-    /// Counts the updates by their fates: `3 updated, 1 rolled back`.
+    /// Counts the updates by outcome, for example `3 updated, 1 rolled back`.
     pub fn summary(&self) -> String {
-        // An undo has one change for each group, so there the services count.
+        // An undo makes one change per group, so count its services instead of its changes.
         let weight = |entry: &Entry| if entry.undoes_refresh { entry.updates().count() } else { 1 };
         let count = |word: &str| self.entries.iter().filter(|entry| entry.label() == word).map(weight).sum::<usize>();
         let words = ["updated", "undone", "rolled back", "failed", "not started", "unfinished"];

@@ -11,10 +11,10 @@ use crate::swarm::{
 };
 use crate::time::{ClockOffset, Time};
 
-/// The moment at which the samples are taken: 2026-11-20T00:00:00Z.
+/// The current time in all samples: 2026-11-20T00:00:00Z.
 pub const NOW: Time = Time(1_795_132_800_000);
 
-/// The editable fields of a service with this image, without platforms and with a force counter of 0.
+/// Returns editable fields with the given image, no platforms and a force-update counter of 0.
 pub fn editable_fields(image: &str) -> EditableFields {
     EditableFields {
         image: image.to_owned(),
@@ -24,7 +24,7 @@ pub fn editable_fields(image: &str) -> EditableFields {
     }
 }
 
-/// A ready and active manager on linux/amd64; its id is `NAME-id`.
+/// Returns a ready, active manager on linux/amd64, with the ID `NAME-id`.
 pub fn node(name: &str) -> Node {
     Node {
         id: format!("{name}-id").into(),
@@ -48,7 +48,7 @@ pub fn node(name: &str) -> Node {
     }
 }
 
-/// A healthy replicated service with one task; its id is `NAME-id`, and its last update is an hour ago.
+/// Returns a healthy service with one replica and the ID `NAME-id`, last updated an hour ago.
 pub fn service(name: &str, image: &str) -> Service {
     Service {
         id: format!("{name}-id").into(),
@@ -93,8 +93,9 @@ pub fn service(name: &str, image: &str) -> Service {
     }
 }
 
-/// A task of a service on a node, in its state for `seconds_ago` seconds; the swarm wants it to run. One that was shut
-/// down lived an hour before; every other was created two seconds before it entered its state.
+/// Returns a task that entered `state` `seconds_ago` seconds ago, and whose desired state is running.
+///
+/// A shut-down task was created an hour before it entered its state. Any other task was created two seconds before.
 pub fn task(id: &str, service: &Service, node: &str, state: TaskState, seconds_ago: i64) -> Task {
     let ran = state == TaskState::Shutdown;
     let before = if ran { 3600 } else { 2 };
@@ -123,7 +124,7 @@ pub fn task(id: &str, service: &Service, node: &str, state: TaskState, seconds_a
     }
 }
 
-/// Returns the facts after the registry and the engine were asked for these images, and gave no answer.
+/// Returns facts in which both the registry lookup and the local lookup of each image have failed.
 pub fn unanswered(images: &[&str]) -> Facts {
     let mut facts = Facts::default();
     for image in images {
@@ -133,7 +134,7 @@ pub fn unanswered(images: &[&str]) -> Facts {
     facts
 }
 
-/// Interprets tasks whose nodes are not known.
+/// Builds the timeline of a service without any information about nodes.
 #[cfg(test)]
 pub(crate) fn timeline<'a>(service: &'a Service, tasks: &'a [Task]) -> crate::timeline::Timeline<'a> {
     static NODES: BTreeMap<crate::swarm::id::NodeId, Node> = BTreeMap::new();
@@ -150,9 +151,10 @@ pub(crate) fn health(
     Timeline::new(service, tasks, Setting::at(NOW, nodes)).health(limits::DEFAULT_WAIT)
 }
 
-/// The tasks of a slot from their story, the oldest first: `stopped:900 crashed:40 running:5`.
+/// Builds the tasks of one slot from a short description, oldest first, such as `stopped:900 crashed:40 running:5`.
 ///
-/// The number is the seconds for which a task was up. `old-` gives it another image, and `+30` the seconds that it took to stop.
+/// Each number is the task's uptime in seconds. The prefix `old-` gives the task a different image. A suffix such as
+/// `+30` is the number of seconds that the task took to stop.
 #[cfg(test)]
 pub(crate) fn story(service: &Service, text: &str) -> Vec<Task> {
     let mut tasks: Vec<Task> = Vec::new();

@@ -1,4 +1,4 @@
-//! Moments and ages as values; nothing in this module reads a clock.
+//! Timestamps, clock offsets and the formatting of durations. Nothing in this module reads a clock.
 
 use std::fmt;
 use std::time::Duration;
@@ -7,25 +7,25 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 /// A moment on this machine's clock, in milliseconds since the Unix epoch.
 ///
-/// Wall clocks of different machines disagree: what the managers write is a [`SwarmTime`] until a [`ClockOffset`] converts it.
-/// A `Time` is displayed, and never used to order writes.
+/// The clocks of different machines disagree, so a timestamp from the managers is a [`SwarmTime`] until a
+/// [`ClockOffset`] converts it. A `Time` is never used to order writes.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Time(pub i64);
 
 impl Time {
-    /// Parses an RFC 3339 time as the Docker Engine writes it; `None` for other text and
-    /// for Go's zero time (`0001-01-01…`).
+    /// Parses an RFC 3339 timestamp as Docker Engine writes it. Returns `None` for other text, and for Go's zero time
+    /// (`0001-01-01…`).
     pub fn parse(text: &str) -> Option<Self> {
         let at: jiff::Timestamp = text.parse().ok()?;
         (at.as_millisecond() > 0).then(|| Self(at.as_millisecond()))
     }
 
-    /// Returns the time that passed since `earlier`; zero if the clocks put `earlier` later.
+    /// Returns the time elapsed since `earlier`, or zero if `earlier` is in fact later.
     pub fn since(self, earlier: Self) -> Duration {
         Duration::from_millis(u64::try_from(self.0 - earlier.0).unwrap_or(0))
     }
 
-    /// Returns the time between two moments, whichever is earlier.
+    /// Returns the absolute difference between two moments.
     pub fn apart(self, other: Self) -> Duration {
         Duration::from_millis(self.0.abs_diff(other.0))
     }
@@ -75,7 +75,8 @@ impl<'de> Deserialize<'de> for Time {
     }
 }
 
-/// A moment on the clock of the swarm's leader, which dates all objects. It compares only with others of its kind.
+/// A moment on the clock of the swarm's leader, which timestamps all swarm objects. Convert the value with a
+/// [`ClockOffset`] before comparing it with a [`Time`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(transparent)]
 pub struct SwarmTime(Time);
@@ -85,23 +86,24 @@ impl SwarmTime {
         Self(Time(since_epoch))
     }
 
-    /// Parses it like [`Time::parse`].
+    /// Parses an RFC 3339 timestamp. Returns `None` for other text, and for Go's zero time.
     pub fn parse(text: &str) -> Option<Self> {
         Time::parse(text).map(Self)
     }
 
-    /// Returns the milliseconds since the Unix epoch, for a request to the engine.
+    /// Returns the milliseconds since the Unix epoch, for use in a request to Docker Engine.
     pub fn millis(self) -> i64 {
         self.0.0
     }
 }
 
-/// How far the leader's clock is ahead of this machine's, in milliseconds. It is an estimate, and may be seconds off.
+/// How far the leader's clock is ahead of this machine's clock, in milliseconds. The offset is an estimate, and may be
+/// off by seconds.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
 pub struct ClockOffset(pub i64);
 
 impl ClockOffset {
-    /// Returns the offset that two readings of the same moment show.
+    /// Computes the offset from one moment that was read on both the leader's clock and the local clock.
     pub fn between(theirs: SwarmTime, ours: Time) -> Self {
         Self(theirs.millis() - ours.0)
     }
@@ -110,12 +112,13 @@ impl ClockOffset {
         Time(at.millis().saturating_sub(self.0))
     }
 
-    /// The inverse of [`Self::to_local`]: with the offset that an object was read with, it gives the exact time that was written.
+    /// Converts a local time to the leader's clock, as the inverse of [`Self::to_local`]. With the offset that was used
+    /// to read an object, the result is the object's exact original timestamp.
     pub fn to_swarm(self, at: Time) -> SwarmTime {
         SwarmTime::from_millis(at.0.saturating_add(self.0))
     }
 
-    /// Parses a time that the managers wrote, and converts it.
+    /// Parses a timestamp from the managers, and converts it to local time.
     pub fn read(self, text: &str) -> Option<Time> {
         SwarmTime::parse(text).map(|at| self.to_local(at))
     }
@@ -132,7 +135,7 @@ pub fn age(since: Duration) -> String {
     }
 }
 
-/// Formats a duration in words, rounded: `26 s`, `2 min`, `3 h`.
+/// Formats a duration, rounded to the nearest unit: `26 s`, `2 min`, `3 h`.
 pub fn span(duration: Duration) -> String {
     let seconds = (duration.as_millis() + 500) / 1000;
     match seconds {

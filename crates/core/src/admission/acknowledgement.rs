@@ -1,4 +1,5 @@
-//! The acceptance of one kind of warning, so that a pipeline still stops at all others.
+//! Acknowledges warnings by their code, so that a CI pipeline can accept a known risk and still stop at any other
+//! warning.
 
 use std::collections::BTreeSet;
 use std::str::FromStr;
@@ -9,7 +10,7 @@ use crate::text::clean;
 use crate::text::command::Command;
 use crate::text::fuzzy::nearest;
 
-/// `CODE` or `CODE:SERVICE`.
+/// One value of `--ack`, written as `CODE` or `CODE:SERVICE`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Acknowledgement {
     code: Code,
@@ -39,12 +40,13 @@ impl Acknowledgement {
             && self.service.as_ref().is_none_or(|named| named == service || named == short_name(plan, service))
     }
 
-    /// Writes the list that accepts the warnings of a plan, and no others.
+    /// Returns the comma-separated `--ack` value that accepts the warnings of `plan`, with short service names.
     pub fn list_for(plan: &Plan) -> String {
         Self::list(plan, |name| short_name(plan, name))
     }
 
-    /// Writes that list with whole names, so that it accepts nothing in another group.
+    /// Returns the `--ack` value that accepts the warnings of `plan`. Uses full service names, so that the entries do
+    /// not match services in other groups.
     pub(crate) fn list_in_swarm(plan: &Plan) -> String {
         Self::list(plan, |name| name)
     }
@@ -63,10 +65,10 @@ impl Acknowledgement {
     }
 }
 
-/// The most services for which a hint repeats a code.
+/// The maximum number of `CODE:SERVICE` entries for one warning. With more services, the list contains the bare code.
 const NAMED: usize = 6;
 
-/// Counts the warnings of a plan that are not accepted for all of their services.
+/// Counts the warnings of a plan that are still unacknowledged for at least one of their services.
 pub(super) fn open_warnings(plan: &Plan, given: &[Acknowledgement]) -> usize {
     let is_accepted =
         |finding: &Finding, name: &str| given.iter().any(|given| given.accepts(plan, &finding.code, name));
@@ -75,10 +77,13 @@ pub(super) fn open_warnings(plan: &Plan, given: &[Acknowledgement]) -> usize {
         .count()
 }
 
-/// A finding about the drain of a node belongs to that node's step, and has the services as its subject.
+/// Returns the names that an acknowledgement of `finding` must match.
+///
+/// These are usually the finding's services. A finding about a drain is attached to the node's step, so the names are
+/// read from the finding's subject instead.
 fn subjects<'a>(plan: &Plan, finding: &'a Finding) -> Vec<&'a str> {
     if finding.services.is_empty() || plan.steps.iter().any(|step| step.node().is_some()) {
-        // A database member has its role in parentheses: `pg-a (db node n1, primary), web`.
+        // Strip the role that follows a database member in parentheses, as in `pg-a (db node n1, primary), web`.
         let outside = finding.subject.split(')').filter_map(|part| part.split(" (").next());
         return outside
             .flat_map(|names| names.split(", "))

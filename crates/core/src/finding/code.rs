@@ -1,14 +1,14 @@
-//! The list of all findings: the meaning, an example, the remedy and the public source of each.
+//! The catalog of finding codes. Each entry gives a code's name, severity, meaning, example message, remedy and source.
 
 macro_rules! codes {
     ($($variant:ident = $name:literal, $severity:literal: $meaning:literal; $example:literal; $do:literal; $source:literal;)*) => {
-        /// The stable codes of all findings; the documentation of a variant is its meaning.
+        /// The stable code that identifies a kind of finding.
         #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, derive_more::Display)]
         #[display("{}", self.name())]
         pub enum Code { $(#[doc = $meaning] $variant,)* }
 
         impl Code {
-            /// All codes, in the order of this list.
+            /// All codes, in declaration order.
             pub const ALL: &'static [Self] = &[$(Self::$variant,)*];
 
             /// Returns the stable name that `--json` uses.
@@ -16,27 +16,27 @@ macro_rules! codes {
                 match self { $(Self::$variant => $name,)* }
             }
 
-            /// Returns the meaning, in one or two sentences.
+            /// Explains the code in a few sentences.
             pub fn meaning(self) -> &'static str {
                 match self { $(Self::$variant => $meaning,)* }
             }
 
-            /// Returns the severity, and the conditions under which it is another one.
+            /// Describes the code's severity, including the conditions under which the severity differs.
             pub fn weight(self) -> &'static str {
                 match self { $(Self::$variant => $severity,)* }
             }
 
-            /// Returns an example of its message.
+            /// Returns a typical message of a finding with this code.
             pub fn example(self) -> &'static str {
                 match self { $(Self::$variant => $example,)* }
             }
 
-            /// Returns the remedy, an instruction for the operator.
+            /// Describes what the operator should do about a finding with this code.
             pub fn remedy(self) -> &'static str {
                 match self { $(Self::$variant => $do,)* }
             }
 
-            /// Returns the public source of the rule.
+            /// Returns where the rule comes from, such as a specification or an observation of Docker Engine.
             pub fn source(self) -> &'static str {
                 match self { $(Self::$variant => $source,)* }
             }
@@ -266,7 +266,7 @@ codes! {
         "Pin the image by digest, so that restarts use the same build.";
         "observed on Docker Engine 20.10: each node resolves a bare tag on its own";
 
-    // What is in the image.
+    // Image contents.
     BaseOutdated = "base-outdated", "info":
         "The image's base image has been updated since the image was built.";
         "2.8 is based on an older build of debian:12; the latest is @9a8b7c6d (built 2026-11-07)";
@@ -284,7 +284,7 @@ codes! {
         "Fix the image, or remove `contract` from the pins.";
         "the contract's file; `pinnace inspect REF --contract NAME` checks all of its rules";
 
-    // Its place.
+    // Placement, rollouts and ownership.
     NoNodeFits = "no-node-fits", "error":
         "No node satisfies the service's placement constraints. Docker compares constraints as text, so `amd64` does \
          not match `x86_64`.";
@@ -947,7 +947,7 @@ codes! {
 }
 
 impl Code {
-    /// Returns the code with this stable name.
+    /// Looks up a code by its stable name, such as `no-tag`.
     pub fn named(name: &str) -> Option<Self> {
         Self::ALL.iter().copied().find(|code| code.name() == name)
     }

@@ -1,4 +1,10 @@
-//! Findings: infos, warnings and errors about images, pins and plans.
+//! Findings: the errors, warnings and informational messages that checks report about images, pins and plans.
+//!
+//! Every [`Finding`] has a [`Severity`], a stable [`Code`] and a hint. An error blocks the steps of the services that
+//! it names. If an error is only a guess from a name or a tag, the operator can override the error, and the override is
+//! recorded in the plan (see [`Guess`]).
+//!
+//! `code.rs` lists and explains all codes.
 
 mod code;
 
@@ -10,50 +16,52 @@ use serde::{Deserialize, Serialize};
 
 use crate::text::Hint;
 
-/// The severity of a finding; the order of the variants is the display order.
+/// The severity of a finding. Findings are displayed in the order of these variants.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize, derive_more::Display)]
 #[serde(rename_all = "lowercase")]
 #[display(rename_all = "lowercase")]
 pub enum Severity {
-    /// A problem that blocks its step, or the whole plan.
+    /// A problem that blocks a step, or the whole plan.
     Error,
-    /// A risk that the operator can remove by editing, or has to acknowledge once per plan.
+    /// A risk that the operator must either remove by editing, or acknowledge once per plan.
     Warning,
-    /// A fact that is worth knowing.
+    /// Useful information that never blocks a plan.
     Info,
 }
 
-/// One finding about an image, a pin or a plan, with its hint.
+/// An error, warning or informational message about an image, a pin or a plan.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Finding {
-    /// The stable name of its code ([`Code::name`]); a text, so that the findings of a newer pinnace can be displayed.
+    /// The code's stable name, from [`Code::name`]. This is a string so that findings from a newer version of pinnace
+    /// can still be displayed.
     pub code: String,
     pub severity: Severity,
-    /// The subject: `n1 on host-1, host-2`, a service's name, or an image.
+    /// What the finding is about, such as a service name, an image, or `n1 on host-1, host-2`.
     pub subject: String,
     pub message: String,
-    /// The hint for the operator; empty if nothing has to be done.
+    /// What the operator should do next. Empty if no action is needed.
     #[serde(default)]
     pub hint: Hint,
-    /// The same for several services, in case it is merged with their findings.
+    /// A variant of `hint` that names no particular service, used when findings about several services are merged.
     #[serde(skip)]
     pub shared_hint: Option<Hint>,
-    /// The names of the services whose steps an error blocks. Empty for none, or, for an
-    /// error of the pin document, for all.
+    /// The names of the services that the finding applies to. An error blocks the steps of these services, or the whole
+    /// plan if the list is empty.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub services: Vec<String>,
-    /// Set in a plan on an error that rests on a guess from names.
+    /// Whether the operator has overridden the error. `None` unless the finding belongs to a plan and is only a guess
+    /// from names.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub guess: Option<Guess>,
 }
 
-/// The state of an error that the operator may override.
+/// Whether the operator has overridden an error that is only a guess.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Guess {
-    /// It blocks until it is allowed.
+    /// The error blocks its step until the operator allows it with `--allow`.
     Blocks,
-    /// It was allowed, and is a warning that needs no further acknowledgement.
+    /// The operator allowed the error, which made it a warning that needs no further acknowledgement.
     Allowed,
 }
 
@@ -77,14 +85,15 @@ impl Finding {
         self
     }
 
-    /// Sets the services that it concerns.
+    /// Sets the names of the services that the finding applies to.
     #[must_use]
     pub fn on(mut self, services: impl IntoIterator<Item = String>) -> Self {
         self.services = services.into_iter().collect();
         self
     }
 
-    /// Sets a hint with a command. `words` gets the name of its only service, or a placeholder for several.
+    /// Sets a hint that mentions a service, usually in a command. `words` receives the service's name, or the
+    /// placeholder `SERVICE` unless the finding applies to exactly one service.
     pub(crate) fn service_hint<H: Into<Hint>>(self, words: impl Fn(&str) -> H) -> Self {
         match &self.services[..] {
             [only] => Self { hint: words(only).into(), shared_hint: Some(words("SERVICE").into()), ..self },
@@ -96,7 +105,8 @@ impl Finding {
         self.code == code.name()
     }
 
-    /// Returns whether it is shown as a risk, also where it needs no acknowledgement.
+    /// True if the finding is displayed as a risk. This covers all errors and warnings, and some informational findings
+    /// that need no acknowledgement.
     pub fn is_risk(&self) -> bool {
         self.severity != Severity::Info
             || [
@@ -112,7 +122,7 @@ impl Finding {
             .any(|code| self.is(code))
     }
 
-    /// Returns whether a plan shows it above its services: it questions the plan as a whole.
+    /// True if the finding casts doubt on the whole plan, and is therefore shown above the list of services.
     pub fn leads(&self) -> bool {
         self.severity != Severity::Info && (self.is(Code::OtherEdit) || self.is(Code::NotTheImage))
     }
@@ -128,8 +138,9 @@ impl fmt::Display for Finding {
     }
 }
 
-/// Merges findings that differ only in their subject, and sorts them: by severity, those that lead first, then by code
-/// and subject.
+/// Merges findings that differ only in their subject, and sorts the result.
+///
+/// The order is by severity, then by [`Finding::leads`], then by code and subject.
 pub fn gathered(findings: Vec<Finding>) -> Vec<Finding> {
     let mut all: Vec<Merged> = Vec::new();
     let mut places = BTreeMap::new();
@@ -149,7 +160,7 @@ pub fn gathered(findings: Vec<Finding>) -> Vec<Finding> {
     all
 }
 
-/// A finding about several subjects, with what it names already: one for each of a thousand services is merged as well.
+/// A finding that others are being merged into. The sets keep the duplicate checks fast, even with a thousand services.
 struct Merged {
     finding: Finding,
     subjects: BTreeSet<String>,
@@ -179,14 +190,14 @@ impl Merged {
     }
 }
 
-/// The result of a check for one service: a finding without its subject.
+/// The result of a check, before the services that it applies to are filled in.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct FindingWithoutSubject {
-    /// The severity of the resulting finding; an error blocks the service's step.
+    /// An error blocks the step of the checked service.
     pub severity: Severity,
     pub code: Code,
     pub message: String,
-    /// The next step for the operator; may be empty.
+    /// What the operator should do next. Empty if no action is needed.
     pub hint: Hint,
 }
 

@@ -1,8 +1,8 @@
-//! The import of a database spec from pgEdge's API: its images and versions become a pin document.
+//! Converts the images and versions in a pgEdge database spec to a pin document.
 //!
-//! The format is that of `github.com/pgEdge/control-plane`, `api/apiv1/design/database.go`: the spec alone,
-//! or within a request or a response. What the control plane stores has the key `docker` instead of
-//! `swarm`. Other fields are reported by name only, because a spec holds passwords.
+//! The input format is defined in `api/apiv1/design/database.go` of `github.com/pgEdge/control-plane`. The spec may
+//! stand alone, or be wrapped in an API request or response. In the control plane's stored form, the key `swarm` is
+//! called `docker`. Ignored fields are reported by name only, because a spec contains passwords.
 
 use std::collections::BTreeSet;
 use std::fmt::Write as _;
@@ -15,7 +15,7 @@ use crate::swarm::{GroupKey, GroupKind, SERVICE_ID};
 use crate::text::sanitize::clean;
 use crate::world::World;
 
-/// The maximum number of ignored fields that a finding names.
+/// The maximum number of ignored fields to list in a finding.
 const NAMES: usize = 12;
 const FIX_SPEC: &str = "fix the spec and import it again";
 
@@ -23,28 +23,27 @@ const FIX_SPEC: &str = "fix the spec and import it again";
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct PinImport {
     pub text: String,
-    /// A summary for the operator, in one line.
+    /// A one-line summary of what was imported.
     pub told: String,
-    /// Findings about fields that were ignored or mean something else in a pin document.
+    /// Findings about fields that were ignored, or that mean something different in a pin document.
     pub remarks: Vec<Finding>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum ImportError {
-    /// A text that is not JSON; with the parser's message.
+    /// The text is not valid JSON. The string is the parser's error message.
     #[error("the text is not valid JSON: {0}")]
     Syntax(String),
     #[error("a pgEdge spec describes a database, and {0} is not a database")]
     NoDatabase(GroupKey),
     #[error("this is not a pgEdge spec: it has no versions, `orchestrator_opts` or `nodes`")]
     NoSpec,
-    /// JSON that has only the words of an error, which it holds.
+    /// The JSON is an error response instead of a spec. The string is the response's message.
     #[error("this is an HTTP error response, not a spec: {0}")]
     ErrorAnswer(String),
 }
 
 impl ImportError {
-    /// Returns the next step for the operator.
     pub fn hint(&self) -> &'static str {
         match self {
             Self::Syntax(_) => "copy the whole text, from the first brace to the last",
@@ -55,16 +54,17 @@ impl ImportError {
     }
 }
 
-/// Returns whether a text looks like a JSON object. No pin document begins like one.
+/// True if the text starts like a JSON object, which a pin document never does.
 pub fn is_json(text: &str) -> bool {
     let inner = text.trim_start().strip_prefix('{').map(str::trim_start);
     inner.is_some_and(|inner| inner.starts_with(['"', '}']))
 }
 
-/// Converts a database spec into a pin document.
+/// Converts a pgEdge database spec in JSON to a pin document.
 ///
 /// # Errors
-/// The group is not a database, or the text is not a database spec.
+///
+/// Fails if the group is not a database, or if the text is not a database spec.
 pub fn import(text: &str, group: &GroupKey, world: &World) -> Result<PinImport, ImportError> {
     let value = serde_json::from_str::<Value>(text).map_err(|error| ImportError::Syntax(error.to_string()));
     let said = |value: &Value| {
@@ -92,12 +92,11 @@ pub fn import(text: &str, group: &GroupKey, world: &World) -> Result<PinImport, 
     Ok(PinImport { text: read.text(group), told: read.describe(), remarks: reader.remarks })
 }
 
-/// The versions and pins found in a spec.
 #[derive(Default)]
 struct ImportedPins {
     postgres: Option<String>,
     spock: Option<String>,
-    /// The pins, in the order of the resulting document.
+    /// The pins, in the order in which they are written to the document.
     pins: Vec<(PinScope, String)>,
 }
 
@@ -125,7 +124,7 @@ impl ImportedPins {
     }
 }
 
-/// The `orchestrator_opts` of a database, a db node or a service.
+/// The `orchestrator_opts` object of a database, a db node or a supporting service.
 struct ImportedOptions {
     image: Option<String>,
 }
@@ -134,7 +133,7 @@ struct DatabaseSpecReader<'a> {
     group: &'a GroupKey,
     world: &'a World,
     remarks: Vec<Finding>,
-    /// The names of ignored fields.
+    /// The names of the fields that were not imported.
     names: BTreeSet<String>,
 }
 
@@ -144,7 +143,7 @@ impl DatabaseSpecReader<'_> {
         self.remarks.push(Finding::new(Severity::Info, Code::PinUnknown, subject, message).hint(hint));
     }
 
-    /// Finds the spec in a text that is the spec alone, a request or a response.
+    /// Finds the spec object in a bare spec, an API request or an API response.
     fn find<'v>(&mut self, value: &'v Value) -> Option<&'v Map<String, Value>> {
         let whole = value.as_object()?;
         let whole = whole.get("database").and_then(Value::as_object).unwrap_or(whole);
@@ -183,7 +182,7 @@ impl DatabaseSpecReader<'_> {
                 self.add(&mut read, PinScope::Member(name), image);
             }
         }
-        // A pin document has one version for the whole database: that of the db nodes, if all have the same.
+        // A pin document has one version for the whole database. Use the version of the db nodes if they all agree.
         let mut all: Vec<&Option<String>> = versions.iter().map(|(_, version)| version).collect();
         all.dedup();
         if let (None, [Some(one)]) = (&read.postgres, all.as_slice()) {
@@ -200,7 +199,7 @@ impl DatabaseSpecReader<'_> {
             }
         }
         for (at, service) in self.list(spec.get("services"), "services").iter().enumerate() {
-            // The image of a supporting service applies to all services in the swarm with its id.
+            // A supporting service's image applies to every Swarm service with the same service ID.
             let Some(id) = self.named(service, "service_id", "services", at) else { continue };
             self.rest(service, &["service_id", "orchestrator_opts"], "services[].");
             let opts = self.opts(service.get("orchestrator_opts"), "services[].orchestrator_opts");
@@ -218,14 +217,16 @@ impl DatabaseSpecReader<'_> {
             }
         }
         let taken = ["postgres_version", "spock_version", "orchestrator_opts", "nodes", "services"];
-        // Fields that a request or a response has beside the spec.
+        // These fields surround the spec in a request or response.
         let around = ["id", "tenant_id", "created_at", "updated_at", "state", "instances", "service_instances"];
         self.rest(spec, &[&taken[..], &around[..]].concat(), "");
         read
     }
 
-    /// Returns the pin of a db node whose options name no image. pgEdge uses a node's options instead of
-    /// the database's as a whole, so this node does not inherit the database's image.
+    /// Reports a db node whose `orchestrator_opts` have no image, and returns the pin `manifest` for the node.
+    ///
+    /// In pgEdge, a db node's options replace the database's options entirely, so the node does not inherit the
+    /// database's image.
     fn lost(&mut self, name: &str) -> String {
         let message = format!(
             "the orchestrator_opts of {0} have no image and override the database's, so pgEdge runs the manifest's \
@@ -244,7 +245,7 @@ impl DatabaseSpecReader<'_> {
         read.pins.push((key, image));
     }
 
-    /// Reads an `orchestrator_opts` object; `null` counts as absent.
+    /// Reads an `orchestrator_opts` object. Returns `None` if the value is missing, `null` or not an object.
     fn opts(&mut self, value: Option<&Value>, path: &str) -> Option<ImportedOptions> {
         let value = value.filter(|value| !value.is_null())?;
         let Some(all) = value.as_object() else {
@@ -270,7 +271,7 @@ impl DatabaseSpecReader<'_> {
         Some(ImportedOptions { image: images.into_iter().next() })
     }
 
-    /// Reads a text; `null` and a blank text count as absent.
+    /// Reads a JSON string. Returns `None` if the value is missing, `null`, blank or not a string.
     fn text(&mut self, value: Option<&Value>, path: &str) -> Option<String> {
         match value? {
             Value::String(text) => Some(text.trim().to_owned()).filter(|text| !text.is_empty()),
@@ -299,7 +300,8 @@ impl DatabaseSpecReader<'_> {
         name.map(str::to_owned)
     }
 
-    /// Records the names of ignored fields, never their values.
+    /// Records the names of all fields that are not in `taken`. Values are never recorded, because they may be
+    /// passwords.
     fn rest(&mut self, all: &Map<String, Value>, taken: &[&str], path: &str) {
         let left = all.keys().filter(|key| !taken.contains(&key.as_str()));
         self.names.extend(left.map(|key| format!("{path}{}", clean(key).chars().take(40).collect::<String>())));
@@ -358,7 +360,7 @@ mod tests {
         taken
     }
 
-    /// Imports a text and returns the document, its pins in short form, and the messages of the findings.
+    /// Imports a spec. Returns the pin document, the pins in short form, and the messages of the findings.
     fn doc(text: &str) -> (PinDoc, Vec<(String, String)>, Vec<String>) {
         let taken = taken(text);
         let doc = read(&taken.text);
@@ -435,7 +437,7 @@ mod tests {
 
     #[test]
     fn other_forms() {
-        // The form that the control plane stores; a blank text is no image.
+        // This is the control plane's stored form. A blank string counts as no image.
         let stored = r#"{ "orchestrator_opts": { "docker": { "image": " r/pg:1 ", "resolved_image": "r/pg:0" } } }"#;
         let (_, found, told) = doc(stored);
         assert_eq!(found, pins(&[("Group", "pg:1")]));
@@ -511,7 +513,7 @@ mod tests {
         }
     }
 
-    /// Imports the exported permanent fix again and gets the same pins.
+    /// Importing an exported permanent fix gives the original pins.
     #[test]
     fn there_and_back() {
         use crate::image::registry::Facts;

@@ -1,4 +1,4 @@
-//! Findings about an edit of the pins that does more than it seems to, or nothing at all.
+//! Warns about pin edits that have no effect, or that clear pins which the operator did not mention.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -8,10 +8,11 @@ use crate::swarm::GroupKey;
 use crate::text::{clean, join_names};
 use crate::world::World;
 
-/// The most pins that a finding names.
+/// The maximum number of pins to list in a finding.
 const NAMES: usize = 6;
 
-/// Returns the warnings about an edit of the pins in force; `named` are the pins that the operator set or cleared by name.
+/// Returns the warnings about replacing the pins in `before` with the pins in `after`. `named` contains the pins that
+/// the operator explicitly set or cleared.
 pub(crate) fn edit_findings(
     group: &GroupKey,
     before: &PinDoc,
@@ -19,7 +20,7 @@ pub(crate) fn edit_findings(
     named: &BTreeSet<PinScope>,
     world: &World,
 ) -> Vec<Finding> {
-    // An edited pin decides no image if each of its services has a stronger pin.
+    // An edited pin has no effect if every service that it covers has a more specific pin.
     let mut deciding = BTreeSet::new();
     let mut stronger: BTreeMap<&PinScope, BTreeSet<&PinScope>> = BTreeMap::new();
     for service in world.members(group) {
@@ -27,7 +28,7 @@ pub(crate) fn edit_findings(
         let Some(((first, image), weaker)) = covering.split_first() else { continue };
         deciding.insert(*first);
         for (key, other) in weaker {
-            // Two names of one service are a mistake of the document, which its check reports.
+            // Pinning a service under two names is a mistake that the document check reports separately.
             if other == image || names_of(group, service).contains(key) {
                 deciding.insert(*key);
             } else {
@@ -41,13 +42,13 @@ pub(crate) fn edit_findings(
         Finding::new(Severity::Warning, Code::PinShadowed, clean(&key.to_string()), message)
             .hint("edit the more specific pin instead, or clear it: delete its line, or add `--unpin NAME`")
     };
-    // Whoever writes the stronger pin in the same edit knows of it.
+    // An operator who edits the more specific pin at the same time already knows about it.
     stronger.retain(|key, stronger| {
         is_edited(key) && !deciding.contains(key) && !stronger.iter().all(|key| is_edited(key))
     });
     let mut found: Vec<_> = stronger.into_iter().map(finding).collect();
 
-    // Pins can go without being named: an empty file, or one that is out of date, replaces all of them.
+    // An empty or outdated pin file replaces all pins, so pins can be cleared without being named.
     let mut gone: BTreeSet<_> =
         before.pins.keys().filter(|key| !after.pins.contains_key(key) && !named.contains(key)).collect();
     if gone.is_empty() {

@@ -1,4 +1,5 @@
-//! Effective images: the image a service should run, from its pins, the version manifest or its current spec.
+//! Determines the image that a service should run, from the pins, pgEdge's version manifest or the service's current
+//! spec.
 
 use super::spec_pins::remaining;
 use crate::history::last_healthy;
@@ -11,27 +12,28 @@ use crate::world::World;
 
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub enum ImageOrigin {
-    /// A pin that names an image.
+    /// The image is written in the pin with this scope.
     Pin(PinScope),
-    /// A pin with the value `manifest`, which takes the image from the version manifest.
+    /// The pin with this scope has the value `manifest`, so the image comes from the version manifest.
     Manifest(PinScope),
-    /// A pin in the control plane's spec, because a stronger one was cleared.
+    /// The image comes from the pgEdge database spec, because a pin that overrode the spec was cleared.
     Spec(PinScope),
-    /// The version manifest, because the pin in force was cleared.
+    /// The image comes from the version manifest, because the service's pin was cleared.
     FallBack,
-    /// The service's current spec: no pin applies.
+    /// No pin applies, so the service keeps the image in its current spec.
     #[default]
     Runs,
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct EffectiveImage {
-    /// The image text; `None` if it is unknown.
+    /// The image reference, or `None` if the image could not be determined.
     pub image: Option<String>,
     pub origin: ImageOrigin,
-    /// The version label and the manifest's source, `17.9_5 (built in)`, if the image is from the version manifest.
+    /// The version label and the manifest's source, such as `17.9_5 (built in)`. `None` unless the image comes from the
+    /// version manifest.
     pub version: Option<String>,
-    /// The reason why the version manifest gives no image.
+    /// Why the version manifest could not supply an image.
     pub problem: Option<String>,
     /// True while the version manifest is needed but not yet loaded.
     pub asking: bool,
@@ -40,16 +42,17 @@ pub struct EffectiveImage {
 /// The versions to look up in the version manifest for a database.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct RequestedVersions {
-    /// The PostgreSQL version, such as `17.9`.
+    /// For example, `17.9`.
     pub postgres: String,
-    /// The Spock version, such as `5`.
+    /// For example, `5`.
     pub spock: String,
 }
 
-/// Returns the versions to look up in the version manifest for a service: those of the pin document, else
-/// those of the image that last ran healthy, else those of the control plane's spec, else those of the current image.
+/// Returns the PostgreSQL and Spock versions to look up in the version manifest for a service.
 ///
-/// The manifest's default is never used, because nobody requested it. `None` if no version is known.
+/// The sources are, in order of preference: the pin document, the last image that ran healthy, the pgEdge database
+/// spec, and the current image. Returns `None` if no source has a version. The manifest's default version is never
+/// used, because nobody requested it.
 pub fn asked(doc: &PinDoc, service: &Service, world: &World) -> Option<RequestedVersions> {
     let of_tag = |text: &str| {
         let tag = PgEdgeTag::parse(ImageRef::parse(text).ok()?.tag.as_deref()?)?;
@@ -60,10 +63,10 @@ pub fn asked(doc: &PinDoc, service: &Service, world: &World) -> Option<Requested
         let postgres = layout.of_node(&member_of(service)).1.to_owned();
         (!postgres.is_empty()).then(|| RequestedVersions { postgres, spock: layout.spock_version.clone() })
     };
-    // The last healthy image comes first: a failing pin must not decide what replaces it.
+    // The last healthy image comes first, because a failing pin must not decide its own replacement.
     let healthy = || last_healthy(world, service).and_then(|image| of_tag(&image));
     let running = healthy().or_else(of_spec).or_else(|| of_tag(service.image()));
-    // Only a pin of `manifest` asks for an older version. Clearing a pin never does.
+    // Only an explicit `manifest` pin may request an older version. Clearing a pin never downgrades.
     let is_pinned = doc.effective(&GroupKey::of(service), service).is_some();
     let is_older = |version: &String| {
         running.as_ref().is_some_and(|running| Version::parse(version) < Version::parse(&running.postgres))
@@ -74,8 +77,10 @@ pub fn asked(doc: &PinDoc, service: &Service, world: &World) -> Option<Requested
     Some(RequestedVersions { postgres, spock })
 }
 
-/// Returns the effective image of a service under this document. `before` is the document in force: a
-/// service whose pin is only in `before` falls back to the version manifest.
+/// Returns the image that a service should run under the pin document `doc`.
+///
+/// `before` is the current document. A service that is pinned only in `before` falls back to the pgEdge database spec
+/// or the version manifest.
 pub fn effective(
     group: &GroupKey,
     doc: &PinDoc,
@@ -109,7 +114,7 @@ pub fn effective(
     }
 }
 
-/// Returns the image that a service would get now if its pin followed the version manifest; `None` if that is not known.
+/// Returns the image that the service would get with `image = "manifest"`, or `None` if that image is unknown.
 pub(crate) fn image_of_manifest(doc: &PinDoc, service: &Service, world: &World, facts: &Facts) -> Option<String> {
     of_manifest(doc, service, world, facts.versions().known()?).ok().map(|(image, _)| image)
 }

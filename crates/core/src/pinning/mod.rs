@@ -1,4 +1,15 @@
-//! Pins applied to a swarm: the services that they cover, the images that follow, and their import and export.
+//! Works out what pins mean in a particular swarm, and imports and exports pins.
+//!
+//! The `pins` module reads and edits a pin document as text. This module applies the document to real services, but
+//! makes no plan. Start at [`effective()`], which returns the image that a service should run.
+//!
+//! - `scopes.rs` finds the services that a pin covers, and edits pins that have several names.
+//! - `spec_pins.rs` treats the images in a pgEdge database spec as a weaker layer of pins.
+//! - `short_forms.rs` and `short_commits.rs` expand abbreviated images that the operator typed.
+//! - `edit_findings.rs` warns about edits with surprising effects.
+//! - `database_spec_import.rs` converts a pgEdge database spec to a pin document.
+//! - `export/` formats pins for the tool that owns the services.
+//! - `stack_file/` reads stack files, and writes pinned images into them.
 
 mod database_spec_import;
 mod edit_findings;

@@ -1,4 +1,4 @@
-//! The services that the scope of a pin covers, and the edits that depend on them.
+//! Maps pin scopes to the services of a swarm, and edits pins with that mapping in mind.
 
 use std::collections::BTreeSet;
 
@@ -10,7 +10,8 @@ use crate::swarm::{GroupKey, GroupKind, Service, member_of};
 use crate::world::World;
 use crate::world::exposure::Exposure;
 
-/// Returns all keys that are the same pin as this one, strongest first.
+/// Returns every scope that refers to the same pin as `key`, highest precedence first. For example, `shop_api` and
+/// `api` are synonyms in the stack `shop`.
 pub fn synonyms(world: &World, group: &GroupKey, key: &PinScope) -> Vec<PinScope> {
     let covered = |key: &PinScope| covered_by(key, group, world);
     let mut names = match covered(key).as_slice() {
@@ -31,14 +32,17 @@ pub(crate) fn covered_by<'a>(key: &PinScope, group: &GroupKey, world: &'a World)
     services
 }
 
-/// Returns the key under which `--pin MEMBER=REF` and the console pin a member: a db node, or else the
-/// service. `None` if the group has no such member.
+/// Returns the scope that `--pin MEMBER=REF` and the console use for a member, which is a db node or a service. Returns
+/// `None` if the group has no such member.
 pub fn key_for(world: &World, group: &GroupKey, member: &str) -> Option<PinScope> {
     let found = world.members_named(group, member).next()?;
     Some(key_by(group, found, member))
 }
 
-/// Returns the keys of all members of a stack's cluster: of the one that runs from an image's repository, else of the only one.
+/// Returns the pin scopes of all members of one cluster in a stack, such as a Patroni cluster.
+///
+/// If any service of the stack runs an image from the repository of `image`, only clusters that use this repository are
+/// considered. Returns `None` unless exactly one cluster qualifies.
 pub fn cluster_keys(world: &World, group: &GroupKey, image: &str) -> Option<Vec<PinScope>> {
     let patroni = world.patroni_members(group);
     let is_in_patroni = |service: &Service| patroni.iter().any(|member| member.id == service.id);
@@ -62,7 +66,7 @@ pub fn cluster_keys(world: &World, group: &GroupKey, image: &str) -> Option<Vec<
             .zip(ImageRef::parse(service.image()).ok())
             .is_some_and(|(named, runs)| named.same_repository(&runs))
     };
-    // An image that another service runs is not meant for the cluster.
+    // If a service outside a cluster uses this repository, the image is meant for that service.
     if world.members(group).any(runs_it) {
         clusters.retain(|cluster| cluster.iter().all(|service| runs_it(service)));
     }
@@ -70,8 +74,10 @@ pub fn cluster_keys(world: &World, group: &GroupKey, image: &str) -> Option<Vec<
     Some(cluster.iter().map(|service| key_by(group, service, &member_of(service))).collect())
 }
 
-/// Sets pins in a document, each under the name that it has there, and clears them under their other names. A pin without an image
-/// is cleared under all. Returns the names that were set, and all names of the cleared pins.
+/// Sets and clears pins in the document `text`.
+///
+/// A pin is set under the name that the document already uses, and is removed under its synonyms. A pin whose image is
+/// `None` is removed under all of its names. Returns the names that were set, and all names of the cleared pins.
 pub fn edit(
     text: &mut String,
     world: &World,
@@ -102,7 +108,7 @@ pub fn edit(
     named
 }
 
-/// Returns the edit of a group's pins that gives these services these images.
+/// Returns a goal that pins each `(service, image)` pair, starting from the current pin document `in_force`.
 pub fn goal<'a>(
     world: &World,
     group: &GroupKey,
@@ -116,7 +122,8 @@ pub fn goal<'a>(
     Goal::Pins { group: group.clone(), text, set }
 }
 
-/// Returns the initial document of a group without pins in force: comments that show what runs, and no pin.
+/// Returns the starting document for a group that has no pins. The document shows the current images as comments, and
+/// pins nothing.
 pub fn template(world: &World, group: &GroupKey) -> String {
     use std::fmt::Write as _;
     let mut text = String::new();
@@ -136,7 +143,7 @@ pub fn template(world: &World, group: &GroupKey) -> String {
     let mut seen: Vec<(PinScope, Vec<String>)> = Vec::new();
     for service in world.members(group) {
         let key = key_by(group, service, &member_of(service));
-        // Members are adjacent, so an equal key can only be the last one.
+        // The services of one member are adjacent, so only the last entry can have the same key.
         match seen.last_mut().filter(|(known, _)| *known == key) {
             Some((_, images)) if images.iter().any(|image| image == service.image()) => {}
             Some((_, images)) => images.push(service.image().to_owned()),

@@ -1,4 +1,4 @@
-//! Pins that name a commit by some of its digits. A plan stores the whole tag.
+//! Expands pins whose tag is an abbreviated commit hash. A plan always stores the full tag.
 
 use super::covered_by;
 use crate::history::images_had;
@@ -10,7 +10,10 @@ use crate::reference::commit::may_be_shortened;
 use crate::swarm::{GroupKey, Service};
 use crate::world::World;
 
-/// Says what the tag of an image stands for in some services. The registry has to have answered that it has no such tag, or failed to.
+/// Finds the full tag that the abbreviated tag of `image` stands for, among the repository's tags and the earlier
+/// images of `services`.
+///
+/// Returns `TypedTag::Unknown` unless a lookup of the tag as typed has already failed.
 pub(crate) fn read_typed(image: &ImageRef, services: &[&Service], world: &World, facts: &Facts) -> TypedTag {
     let Some(typed) = image.tag.as_deref().filter(|tag| image.digest.is_none() && may_be_shortened(tag)) else {
         return TypedTag::Unknown;
@@ -27,7 +30,7 @@ pub(crate) fn read_typed(image: &ImageRef, services: &[&Service], world: &World,
     TypedTag::read(typed, had.iter().map(String::as_str), listed.known().map(AsRef::as_ref))
 }
 
-/// Returns the whole images for those pins of a document that stand for one.
+/// Returns the full image reference for each pin in `doc` whose tag is an abbreviated commit hash.
 pub fn whole_commits(group: &GroupKey, doc: &PinDoc, world: &World, facts: &Facts) -> Vec<(PinScope, String)> {
     let mut whole = Vec::new();
     for (key, text) in doc.pins.iter().filter(|(_, text)| facts.image(text).failed().is_some()) {
@@ -40,7 +43,7 @@ pub fn whole_commits(group: &GroupKey, doc: &PinDoc, world: &World, facts: &Fact
     whole
 }
 
-/// Returns the text of a document with those images.
+/// Returns the pin document `text` with each abbreviated commit hash replaced by the full tag.
 pub fn with_whole_commits(group: &GroupKey, mut text: String, world: &World, facts: &Facts) -> String {
     let doc = pins::read(&text);
     let whole = whole_commits(group, &doc, world, facts);

@@ -1,5 +1,7 @@
-//! Images as screens and verbs print them: `1.0`, `app:1.0`, `1360f43` for a commit, `1.0@46796f24`. `--pin` and the console's
-//! list of images complete them in the same way.
+//! Expands the short forms in which pinnace prints images, such as `1.0`, `app:1.0`, `1360f43` (a commit) and
+//! `1.0@46796f24`.
+//!
+//! Start at [`complete`]. Both `--pin` and the console's image list use this module, so they accept the same input.
 
 use std::collections::BTreeSet;
 
@@ -18,14 +20,14 @@ use crate::text::name_list::first_names;
 use crate::time::Time;
 use crate::world::World;
 
-/// What a typed text stands for.
+/// The result of expanding an image that the operator typed.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Completed {
-    /// The whole reference; the text itself if it is no short form.
+    /// The full image reference. Input that is not a short form is returned unchanged.
     Is(String),
-    /// Registries have to answer these queries first.
+    /// These registry queries must be answered before the input can be expanded.
     Needs(BTreeSet<FactQuery>),
-    /// No image fits, or several do.
+    /// The input matches no image, or several images.
     Refused(Problem),
 }
 
@@ -35,28 +37,30 @@ impl Completed {
     }
 }
 
-/// What a single word means that is no tag of the known images.
+/// How to interpret a single word that is not a tag of any known repository.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum UnlistedWord {
-    /// A repository, as it does to Docker: `redis`.
+    /// The word is a repository name, as Docker would read `redis`.
     Repository,
-    /// A tag that is mistyped. Beside the list of a repository's tags, nobody means Docker Hub.
+    /// The word is a tag, probably mistyped. An operator who is choosing among a repository's tags does not mean an
+    /// image on Docker Hub.
     Tag,
 }
 
 impl UnlistedWord {
-    /// Says what a text means in the pin of services with these images. Only their own name is a repository without a tag.
+    /// Decides how to interpret `text` in a pin for services with the `known` images. A bare word counts as a tag,
+    /// unless the word is the name of one of those images.
     pub fn in_pin(text: &str, known: &[String]) -> Self {
         let images = parsed(known);
         let is_reference = text.contains([':', '@']) || images.iter().any(|image| image.name() == text);
-        // The plan says that a commit needs more digits.
+        // Pass a hash that is too short through unchanged, so that the plan can ask for more digits.
         let has_commits = images.iter().any(|image| image.tag.as_deref().is_some_and(may_be_shortened));
         let is_cut_short = has_commits && is_hex(text) && text.len() < DIGITS;
         if is_reference || is_cut_short || images.is_empty() { Self::Repository } else { Self::Tag }
     }
 }
 
-/// Lists the images that the services of a pin have and had.
+/// Lists the current and earlier images of the services that the pin `key` covers.
 pub fn images_of(world: &World, facts: &Facts, group: &GroupKey, key: &PinScope, now: Time) -> Vec<String> {
     let mut images = Vec::new();
     for service in world.members(group).filter(|service| covers(key, group, service)) {
@@ -66,7 +70,7 @@ pub fn images_of(world: &World, facts: &Facts, group: &GroupKey, key: &PinScope,
     images
 }
 
-/// Returns whether a text may lack the repository of its image, or digits of its commit or its digest.
+/// True if the text may be an abbreviated image: one without a repository, or with a shortened commit hash or digest.
 pub fn may_be_short(text: &str) -> bool {
     if let Some((name, _)) = text.split_once('@') {
         return with_short_digest(text).is_some() || !name.contains(['/', ':']);
@@ -75,7 +79,9 @@ pub fn may_be_short(text: &str) -> bool {
     text != MANIFEST && (with_short_digest(text).is_some() || !text.contains('/') || may_be_shortened(tag))
 }
 
-/// Completes a short form from the `known` images, from those that services have or had last, or from its registry.
+/// Expands a short form to a full image reference, using the `known` images and their registries.
+///
+/// For a short digest, or if `known` is empty, the current and previous images of all services are searched too.
 pub fn complete(
     world: Option<&World>,
     facts: &Facts,
@@ -88,7 +94,7 @@ pub fn complete(
     }
 
     let short_digest = with_short_digest(text);
-    // Only a digest means the same in every service.
+    // A digest identifies the same image in every service, but a tag does not.
     if short_digest.is_some() || known.is_empty() {
         let services = world.into_iter().flat_map(|world| world.services.values());
         let specs = services.flat_map(|service| service.previous.iter().chain([&service.editable_fields]));
@@ -109,8 +115,10 @@ fn parsed(known: &[String]) -> Vec<ImageRef> {
     known.iter().filter_map(|image| ImageRef::parse(image).ok()).filter(|image| !image.is_id()).collect()
 }
 
-/// Completes a tag in the repositories of the known images. A text that is a reference of its own keeps that meaning if there is
-/// such an image: `redis:7` is Docker Hub's, also for a service that runs from a mirror.
+/// Expands a tag by searching the repositories of the known images.
+///
+/// Text that is already a reference to an existing image is left unchanged. For example, `redis:7` means the image on
+/// Docker Hub, even for a service that runs from a mirror.
 fn complete_tag(facts: &Facts, known: &[String], text: &str, word: UnlistedWord) -> Completed {
     let (name, typed) = text.rsplit_once(':').map_or((None, text), |(name, tag)| (Some(name), tag));
     let mut images = parsed(known);
@@ -137,7 +145,7 @@ fn complete_tag(facts: &Facts, known: &[String], text: &str, word: UnlistedWord)
         let tags = match TypedTag::read(typed, had, facts.tags(repository).known().map(AsRef::as_ref)) {
             TypedTag::Is(tag) => vec![tag],
             TypedTag::Ambiguous(tags) => tags,
-            // The plan says why it is no image, unless the registry has exactly this tag.
+            // Keep the tag as typed. If the registry does not have it, the plan explains the problem.
             _ if repositories.len() == 1 && (word == UnlistedWord::Tag || may_be_shortened(typed)) => {
                 vec![typed.to_owned()]
             }
@@ -145,7 +153,7 @@ fn complete_tag(facts: &Facts, known: &[String], text: &str, word: UnlistedWord)
         };
         found.extend(tags.iter().map(|tag| format!("{repository}:{tag}")));
     }
-    // Several repositories have builds of one commit; that is meant whose tag is shown as it was typed.
+    // If several repositories have a build of the commit, prefer the tag that is displayed exactly as typed.
     let is_shown_so = |image: &String| image.rsplit(':').next().is_some_and(|tag| is_short_form(typed, tag));
     if repositories.len() > 1 && found.iter().any(is_shown_so) {
         found.retain(is_shown_so);
@@ -171,7 +179,8 @@ fn complete_tag(facts: &Facts, known: &[String], text: &str, word: UnlistedWord)
     }
 }
 
-/// Puts the repository before a whole digest that stands alone or behind one of its tags. `redis@sha256:…` is a reference already.
+/// Adds the repository to `@sha256:…` or `TAG@sha256:…`. A complete reference, such as `redis@sha256:…`, is left
+/// unchanged.
 fn complete_before_digest(facts: &Facts, known: &[String], tag: &str, digest: &str) -> Completed {
     let images = parsed(known);
     let text = format!("{tag}@{digest}");

@@ -1,5 +1,7 @@
-//! The images in the spec of pgEdge's control plane are pins too. They are weaker than pinnace's own, and an edit clears one only
-//! by naming it, because no text of pins has them.
+//! Treats the images in a pgEdge database spec as a second, weaker layer of pins.
+//!
+//! A pin in pinnace's own document overrides a pin in the spec. Spec pins do not appear in any pin document, so an edit
+//! clears a spec pin only by naming it explicitly.
 
 use std::collections::BTreeSet;
 
@@ -7,13 +9,14 @@ use crate::pins::{MANIFEST, PinDoc, PinScope};
 use crate::swarm::{GroupKey, SERVICE_ID, Service};
 use crate::world::World;
 
-/// Returns the pins in a database's spec; none for any other group, or without an answer of the control plane.
+/// Returns the images in a pgEdge database spec as pins. The result is empty if the group is not a database, or if the
+/// control plane has not answered.
 pub fn spec_pins(world: &World, group: &GroupKey) -> PinDoc {
     let mut doc = PinDoc::default();
     let Some(layout) = world.managed(group).map(|managed| &managed.layout) else { return doc };
     doc.pins.extend(layout.image.clone().map(|image| (PinScope::Group, image)));
     for (name, node) in layout.nodes.iter().filter(|(_, node)| node.has_options) {
-        // Options without an image hide the database's.
+        // A db node with its own options does not inherit the database's image, even if those options have no image.
         let image = node.image.clone().or_else(|| layout.image.as_ref().map(|_| MANIFEST.to_owned()));
         doc.pins.extend(image.map(|image| (PinScope::Member(name.clone()), image)));
     }
@@ -23,7 +26,8 @@ pub fn spec_pins(world: &World, group: &GroupKey) -> PinDoc {
     doc
 }
 
-/// Returns what an edit starts from: the pins in force, and those of the spec that it clears.
+/// Returns the pins to compare an edit against: the current pins, plus any pins in the database spec that the edit
+/// clears by name.
 pub fn with_cleared_spec_pins(
     world: &World,
     group: &GroupKey,
@@ -37,8 +41,9 @@ pub fn with_cleared_spec_pins(
     in_force
 }
 
-/// Returns the image that the spec still gives a service once its pins in `cleared` are gone. A spec has no pin for one instance, so
-/// that of the db node goes with it.
+/// Returns the pin in the database spec that still applies to a service after the pins in `cleared` are removed.
+///
+/// A spec cannot pin a single instance, so clearing an instance's pin also clears the pin of its db node.
 pub(super) fn remaining(
     world: &World,
     group: &GroupKey,

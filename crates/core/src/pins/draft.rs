@@ -1,16 +1,17 @@
-//! Drafts of pin documents, which follow the pins that other operators put in force meanwhile.
+//! Stores unapplied drafts of pin documents, and rebases a draft when another operator changes the pins.
 
 use super::{PinDoc, clear, read, set};
 
-/// The beginning of the first line of a stored draft. The document that was in force follows as a JSON string.
+/// The prefix of a stored draft's first line. The rest of the line is the pin document that the draft is based on, as a
+/// JSON string.
 const BASE: &str = "# draft of ";
 
-/// Returns a draft as it is stored: with the document in force, if there is one.
+/// Serializes a draft together with the current pin document, if any, so that the draft can be rebased later.
 pub fn store_draft(text: &str, in_force: Option<&str>) -> String {
     in_force.map_or_else(|| text.to_owned(), |base| format!("{BASE}{}\n{text}", serde_json::Value::from(base)))
 }
 
-/// Returns the text of a stored draft, rebased on the pins that are in force now.
+/// Deserializes a stored draft, and rebases it onto the current pins.
 pub fn restore_draft(stored: &str, in_force: &PinDoc) -> String {
     let parts = stored.strip_prefix(BASE).and_then(|rest| rest.split_once('\n'));
     let parts = parts.and_then(|(base, text)| Some((serde_json::from_str::<String>(base).ok()?, text)));
@@ -18,8 +19,8 @@ pub fn restore_draft(stored: &str, in_force: &PinDoc) -> String {
     rebase_draft(text, &read(&base), in_force)
 }
 
-/// Returns a draft of `base` with the pins that changed since, except those that the draft edits itself. Otherwise its plan
-/// would take them back.
+/// Updates a draft with the pins that changed between `base` and `in_force`, so that applying the draft does not revert
+/// those changes. Pins that the draft itself edits are left alone.
 pub fn rebase_draft(text: &str, base: &PinDoc, in_force: &PinDoc) -> String {
     let draft = read(text);
     let added = in_force.pins.keys().filter(|key| !base.pins.contains_key(key));
@@ -36,7 +37,7 @@ mod tests {
     use super::*;
     use crate::pins::PinScope;
 
-    /// Makes a document of pins such as `a:1 b:2`.
+    /// Builds a pin document from a list such as `a:1 b:2`.
     fn document(images: &str) -> String {
         images
             .split_whitespace()

@@ -1,7 +1,13 @@
-//! Pin documents: TOML texts in which an operator names the image that a group, a member or a service should run.
+//! Reads and edits pin documents.
 //!
-//! Reading never fails: what cannot be read becomes a [`PinError`] with its position, and everything else still
-//! applies.
+//! A *pin document* is a TOML text that specifies which images a group should run. A *pin* sets the image for the whole
+//! group, for one db node of a pgEdge database, or for one service (see [`PinScope`]). This module handles only the
+//! text, and knows nothing about registries. The `pinning` module works out what the pins mean in a swarm.
+//!
+//! Start at [`read()`], which never fails. It returns a [`PinDoc`] with the pins and their positions. Anything
+//! unreadable becomes a [`PinError`], and the rest of the document still applies.
+//!
+//! `text_edits.rs` sets and clears pins, and `draft.rs` keeps an unapplied draft up to date.
 
 mod draft;
 mod read;
@@ -19,7 +25,7 @@ pub(crate) use text_edits::{edit_as_read, with_images_as_comments};
 use super::swarm::{GroupKey, GroupKind, Service, is_postgres, member_of};
 use crate::finding::{Code, Severity};
 
-/// The scope of a pin, ordered by precedence, weakest first.
+/// What a pin applies to. The variants are ordered from lowest to highest precedence.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize, derive_more::Display)]
 #[serde(rename_all = "kebab-case")]
 pub enum PinScope {
@@ -35,7 +41,7 @@ pub enum PinScope {
 }
 
 impl PinScope {
-    /// Returns the name of the row that has the pin.
+    /// Returns the name of the db node or service, or `all` for a group-wide pin.
     pub fn name(&self) -> &str {
         match self {
             Self::Group => "all",
@@ -43,7 +49,7 @@ impl PinScope {
         }
     }
 
-    /// Returns the pin as a document names it: `image`, `[node.n1]` or `[service.api]`.
+    /// Returns the scope as it is written in a pin document: `image`, `[node.n1]` or `[service.api]`.
     pub(crate) fn written(&self) -> String {
         let quoted = |name: &str| -> String {
             let bare = !name.is_empty() && name.chars().all(|c| c.is_ascii_alphanumeric() || c == '-' || c == '_');
@@ -57,46 +63,46 @@ impl PinScope {
     }
 }
 
-/// The value of `image` that takes the image from the version manifest.
+/// The special `image` value that selects the image from pgEdge's version manifest.
 pub const MANIFEST: &str = "manifest";
 
-/// The settings beside a pin, of the whole document or of one section.
+/// The options that can accompany a pin, either for the whole document or in one section.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct PinOptions {
-    /// True to keep the tag floating instead of fixing it by a digest; `None` if not set.
+    /// `Some(true)` deploys the bare tag instead of locking the tag to a digest. `None` if the option is not set.
     pub floating: Option<bool>,
-    /// The base image, for an image that does not name its own.
+    /// The base image to check for updates, if the image's metadata does not name a base.
     pub base: Option<String>,
     /// The name of the contract that the image must satisfy.
     pub contract: Option<String>,
 }
 
-/// A part of the document that could not be used.
+/// A problem in a pin document, such as a syntax error or an unknown key.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct PinError {
-    /// The byte range of that part.
+    /// The byte range of the problem in the document.
     pub at: Range<usize>,
-    /// The line on which it begins, counted from 1.
+    /// The 1-based line number on which the problem starts.
     pub line: usize,
-    /// An error, unless the document means the same without that part.
+    /// The severity is `Error`, unless ignoring the faulty text leaves the document's meaning unchanged.
     pub severity: Severity,
     pub code: Code,
     pub message: String,
-    /// The way to correct it; may be empty.
+    /// How to correct the problem. May be empty.
     pub hint: String,
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct PinDoc {
-    /// The pins as image texts; blank ones are left out.
+    /// The image of each pin, as written. Blank images are omitted.
     pub pins: BTreeMap<PinScope, String>,
     /// The byte range of each pin's value in the text, quotes included.
     pub place: BTreeMap<PinScope, Range<usize>>,
     /// The byte range of each section's name in the text.
     pub headers: BTreeMap<PinScope, Range<usize>>,
-    /// The parts that could not be used, ordered by position.
+    /// The problems that were found while parsing, ordered by position.
     pub slips: Vec<PinError>,
-    /// The settings beside the pins, by the key they are set for.
+    /// The options (`floating`, `base` and `contract`) that are set in each scope.
     pub rules: BTreeMap<PinScope, PinOptions>,
     /// The requested PostgreSQL version, such as `17.9`.
     pub postgres_version: Option<String>,
@@ -105,14 +111,15 @@ pub struct PinDoc {
 }
 
 impl PinDoc {
-    /// Returns the pins that apply to a service, strongest first: the first one decides, the others are shadowed.
+    /// Returns the pins that apply to a service, highest precedence first. The first pin decides the image.
     pub fn covering(&self, group: &GroupKey, service: &Service) -> Vec<(&PinScope, &str)> {
         let keys = keys_of(group, service).into_iter();
         keys.filter_map(|key| self.pins.get_key_value(&key)).map(|(key, image)| (key, image.as_str())).collect()
     }
 
-    /// Returns the settings for a service; for each setting the strongest key wins. Settings of the group
-    /// apply to all its services, also to those that a group pin does not cover.
+    /// Returns the pin options for a service. For each option, the most specific scope wins.
+    ///
+    /// Group-wide options apply to every service of the group, including services that a group-wide pin does not cover.
     pub fn rules_for(&self, group: &GroupKey, service: &Service) -> PinOptions {
         let mut said = PinOptions::default();
         if self.rules.is_empty() {
@@ -127,12 +134,12 @@ impl PinDoc {
         said
     }
 
-    /// Returns whether both documents have the same pins, versions and settings, regardless of formatting.
+    /// True if both documents have the same pins, versions and options, regardless of formatting.
     pub fn means_as(&self, other: &Self) -> bool {
         self.pins == other.pins && self.same_beside(other)
     }
 
-    /// Returns whether both documents have the same versions and settings; pins are ignored.
+    /// True if both documents have the same versions and options. Pins are not compared.
     pub(crate) fn same_beside(&self, other: &Self) -> bool {
         let rules = |doc: &Self| -> Vec<(PinScope, PinOptions)> {
             let said = doc.rules.iter().filter(|(_, rules)| **rules != PinOptions::default());
@@ -142,13 +149,13 @@ impl PinDoc {
         versions(self) == versions(other) && rules(self) == rules(other)
     }
 
-    /// Returns the strongest pin of a service, the one that decides its image.
+    /// Returns the pin that decides a service's image, or `None` if no pin applies.
     pub fn effective(&self, group: &GroupKey, service: &Service) -> Option<(&PinScope, &str)> {
         self.covering(group, service).into_iter().next()
     }
 }
 
-/// Returns the keys by which a service can be pinned, strongest first.
+/// Returns the scopes that can pin a service, highest precedence first.
 pub fn keys_of(group: &GroupKey, service: &Service) -> Vec<PinScope> {
     let member = member_of(service);
     let mut keys = vec![PinScope::Service(service.name.clone())];
@@ -160,21 +167,22 @@ pub fn keys_of(group: &GroupKey, service: &Service) -> Vec<PinScope> {
     keys
 }
 
-/// Returns the keys that are names of a service itself, strongest first. They are one pin: `shop_api` and `api` in a stack, and
-/// the service and its group if it is alone.
+/// Returns the scopes that are alternative names for a service's own pin, highest precedence first.
+///
+/// For example, `shop_api` and `api` name the same pin in the stack `shop`. A standalone service and its group also
+/// share one pin.
 pub(crate) fn names_of(group: &GroupKey, service: &Service) -> Vec<PinScope> {
     let mut keys = keys_of(group, service);
     keys.retain(|key| group.kind != GroupKind::Database || matches!(key, PinScope::Service(_)));
     keys
 }
 
-/// Returns whether a pin gives a service this image: the texts are equal, or differ only by a digest that
-/// was added.
+/// True if `image` equals `pin`, or is `pin` with a digest appended.
 pub(crate) fn means(pin: &str, image: &str) -> bool {
     pin == image || image.split('@').next() == Some(pin)
 }
 
-/// Returns whether a pin with this key applies to a service.
+/// True if a pin with the scope `key` applies to the service.
 pub fn covers(key: &PinScope, group: &GroupKey, service: &Service) -> bool {
     match key {
         PinScope::Group => match group.kind {
@@ -191,7 +199,8 @@ pub fn covers(key: &PinScope, group: &GroupKey, service: &Service) -> bool {
     }
 }
 
-/// Returns the key that pins a service by this one of its names.
+/// Returns the scope that pins `service` when the operator calls it `name`, which is either a service name or a db node
+/// name.
 pub(crate) fn key_by(group: &GroupKey, service: &Service, name: &str) -> PinScope {
     match group.kind {
         GroupKind::Database if is_postgres(service) && service.name != name => PinScope::Member(name.to_owned()),
@@ -249,7 +258,7 @@ mod tests {
         );
     }
 
-    /// With one pass over the document for each of these lines, this would take hours.
+    /// This test would take hours if the parser made one pass over the document for each bad line.
     #[test]
     fn very_many_lines_without_a_value_lose_only_themselves() {
         let doc = read(&format!("{}[node.n1]\nimage = \"r/pg:1\"\n", "word\n".repeat(20_000)));

@@ -1,4 +1,4 @@
-//! The parser for pin documents. It never fails: what cannot be used becomes a [`PinError`] with its position.
+//! Parses pin documents. Parsing never fails: anything unusable becomes a [`PinError`] with its position.
 
 use std::ops::Range;
 
@@ -11,10 +11,10 @@ use crate::text::source_text::SourceText;
 use crate::text::source_text::syntax_message;
 use crate::text::toml_entry::TomlEntry;
 
-/// The keys at the top of a document.
+/// The keys that are allowed at the top level of a pin document.
 const KEYS: &[&str] =
     &["image", "floating", "base", "contract", "postgres_version", "spock_version", "node", "service"];
-/// Versions and further sections belong at the top only.
+/// The keys that are allowed inside a section. Versions and other sections are allowed only at the top level.
 const KEYS_IN_SECTION: &[&str] = &["image", "floating", "base", "contract"];
 /// The hint for an unknown key at the top of a document.
 const KNOWN: &str = "use `image`, `postgres_version`, `spock_version`, `floating`, `base`, `contract`, `[node.NAME]` or `[service.NAME]`";
@@ -22,10 +22,10 @@ const KNOWN: &str = "use `image`, `postgres_version`, `spock_version`, `floating
 const KNOWN_IN_SECTION: &str =
     "use `image`, `floating`, `base` (the image it is built on) or `contract` (rules it must meet) in a section";
 
-/// The most passes that look for lines without a value.
+/// The maximum number of parser passes that search for keys without a value.
 const PASSES: usize = 4;
 
-/// Parses a pin document. Mistakes are collected in `slips`.
+/// Parses a pin document. Errors are collected in [`PinDoc::slips`].
 pub fn read(text: &str) -> PinDoc {
     let mut doc = PinDoc::default();
     if let Some((what, hint)) = other_kind(text) {
@@ -48,7 +48,8 @@ pub fn read(text: &str) -> PinDoc {
     doc
 }
 
-/// Recognises what is taken for pins by mistake; returns what it is, and a hint. None of them is TOML.
+/// Detects files that are passed as pins by mistake, such as a stack file or a web page. Returns a description of the
+/// file and a hint, or `None` for valid TOML.
 fn other_kind(text: &str) -> Option<(&'static str, &'static str)> {
     let start = text.trim_start().get(..5).unwrap_or_default().to_ascii_lowercase();
     let is_stack = || text.lines().any(|line| line.split('#').next().unwrap_or_default().trim_end() == "services:");
@@ -67,11 +68,13 @@ fn other_kind(text: &str) -> Option<(&'static str, &'static str)> {
     DeTable::parse(text).is_err().then_some(found)
 }
 
-/// Blanks out lines that consist of a key only, and reports each. Every line looks like that while it is
-/// typed, and the parser reads nothing after it.
+/// Reports each line that has a key but no value, and replaces the line with spaces.
+///
+/// Every line looks like this while it is being typed, and the TOML parser would ignore the rest of the document.
 fn without_bare_keys(text: &str, doc: &mut PinDoc) -> String {
     let mut text = text.to_owned();
-    // One pass reports all of them; another is needed only if that changed what the parser makes of the rest.
+    // One pass usually finds all such lines. Another pass is needed only if blanking them changes how the rest is
+    // parsed.
     for _ in 0..PASSES {
         let (_, errors) = DeTable::parse_recoverable(&text);
         let bare = errors.iter().filter(|error| error.message().starts_with("key with no value"));
@@ -89,7 +92,7 @@ fn without_bare_keys(text: &str, doc: &mut PinDoc) -> String {
     text
 }
 
-/// Returns the byte range of the line that contains a byte, without its line feed.
+/// Returns the byte range of the line that contains the offset `at`, excluding the newline.
 fn line_around(text: &str, at: usize) -> Range<usize> {
     let at = at.min(text.len());
     let start = text[..at].rfind('\n').map_or(0, |line| line + 1);
@@ -108,8 +111,10 @@ impl PinDoc {
         self.slips.push(PinError { at, line: 0, severity: Severity::Error, code, message, hint: hint.to_owned() });
     }
 
-    /// Reports an unknown key, after the known ones beside it were read. It is an error if it may stand for something: it is
-    /// nearly a known key, or a section, or in the place of a pin.
+    /// Reports an unknown key. Call this after reading the known keys of the same scope.
+    ///
+    /// The result is an error if a pin or an option may be lost: the key resembles a known key, is a section, or
+    /// appears in a scope that has no pin. Otherwise the result is a warning.
     fn unknown(&mut self, scope: &PinScope, entry: &TomlEntry<'_>) {
         let name = entry.key;
         let (keys, hint, has_pin) = match scope {

@@ -1,4 +1,4 @@
-//! Edits of pin documents as text: setting and clearing pins, and the initial document of a group.
+//! Sets and clears pins in the text of a pin document, preserving comments and formatting.
 
 use std::cmp::Reverse;
 use std::ops::Range;
@@ -6,9 +6,10 @@ use std::ops::Range;
 use super::{PinDoc, PinScope, key_by, keys_of, read};
 use crate::swarm::{GroupKey, GroupKind, Service, member_of};
 
-/// Sets or clears exactly these keys, which differ from each other, in the text from which `doc` was read.
+/// Applies `edits` to `text`, where an image of `None` clears the pin. `doc` must have been parsed from `text`, and no
+/// scope may appear twice in `edits`.
 pub(crate) fn edit_as_read(text: &mut String, doc: &PinDoc, mut edits: Vec<(PinScope, Option<&str>)>) {
-    // From the end, and new sections last, so that the positions of one reading hold for all edits.
+    // Edit from the end of the text and add new sections last, so that the positions in `doc` stay valid.
     edits.sort_by_key(|(key, _)| Reverse(doc.place.get(key).or(doc.headers.get(key)).map(|at| at.start)));
     for (key, image) in edits {
         *text = match image {
@@ -18,7 +19,7 @@ pub(crate) fn edit_as_read(text: &mut String, doc: &PinDoc, mut edits: Vec<(PinS
     }
 }
 
-/// Returns the document with this key set; the rest of the text stays unchanged.
+/// Returns the document with the pin `key` set to `image`. The rest of the text is unchanged.
 pub fn set(text: &str, key: &PinScope, image: &str) -> String {
     set_as_read(text, &read(text), key, image)
 }
@@ -32,7 +33,7 @@ fn set_as_read(text: &str, doc: &PinDoc, key: &PinScope, image: &str) -> String 
         return set_in_section(text, at, &value);
     }
     if *key == PinScope::Group {
-        // A top-level key must stand before the first section.
+        // In TOML, a top-level key must come before the first section.
         let top = text.split_inclusive('\n').take_while(|line| !line.trim_start().starts_with('['));
         return with_line(text, top.map(str::len).sum(), &format!("image = {value}"));
     }
@@ -47,7 +48,8 @@ fn set_as_read(text: &str, doc: &PinDoc, key: &PinScope, image: &str) -> String 
     format!("{text}{gap}{section}\nimage = {value}\n")
 }
 
-/// Adds the image to a section that has none, in the form that the section has; `name` is the place of its name.
+/// Adds an `image` to a section that has none, matching the section's syntax (header, inline table or dotted key).
+/// `name` is the byte range of the section's name.
 fn set_in_section(text: &str, name: &Range<usize>, value: &str) -> String {
     let start = text[..name.start].rfind('\n').map_or(0, |line| line + 1);
     let (before, rest) = (&text[start..name.start], text[name.end..].trim_start());
@@ -56,7 +58,8 @@ fn set_in_section(text: &str, name: &Range<usize>, value: &str) -> String {
         let comma = if inner.trim_start().starts_with('}') { "" } else { "," };
         return format!("{} image = {value}{comma}{inner}", &text[..text.len() - inner.len()]);
     }
-    // A line below `node.n1.floating = true` would belong to the table around it, and pin the whole database.
+    // A plain `image` line below `node.n1.floating = true` would belong to the enclosing table, and pin the whole
+    // database.
     if rest.starts_with('.') && !before.trim_start().starts_with('[') && !before.contains('{') {
         return with_line(text, start, &format!("{}.image = {value}", &text[start..name.end]));
     }
@@ -64,13 +67,14 @@ fn set_in_section(text: &str, name: &Range<usize>, value: &str) -> String {
     with_line(text, end, &format!("image = {value}"))
 }
 
-/// Inserts a line at the start of another, or at the end of a text, whose last line may lack its line feed.
+/// Inserts `line` at the offset `at`, which must be the start of a line or the end of the text. Adds a newline first if
+/// the text does not end with one.
 fn with_line(text: &str, at: usize, line: &str) -> String {
     let gap = if at == 0 || text[..at].ends_with('\n') { "" } else { "\n" };
     format!("{}{gap}{line}\n{}", &text[..at], &text[at..])
 }
 
-/// Returns the document without this pin: its line is removed, its section stays.
+/// Returns the document without the pin `key`. The pin's line is removed, but its section is kept.
 pub fn clear(text: &str, key: &PinScope) -> String {
     clear_as_read(text, &read(text), key)
 }
@@ -78,7 +82,7 @@ pub fn clear(text: &str, key: &PinScope) -> String {
 fn clear_as_read(text: &str, doc: &PinDoc, key: &PinScope) -> String {
     let Some(at) = doc.place.get(key) else { return text.to_owned() };
     let start = text[..at.start].rfind('\n').map_or(0, |line| line + 1);
-    // An inline table has more on its line than this pin, and a blank image is no pin.
+    // An inline table may have other keys on the same line, so blank the image instead. A blank image pins nothing.
     if text[start..at.start].contains('{') {
         return set_as_read(text, doc, key, "");
     }
@@ -86,7 +90,8 @@ fn clear_as_read(text: &str, doc: &PinDoc, key: &PinScope) -> String {
     format!("{}{}", &text[..start], &text[end..])
 }
 
-/// Returns a document with a place for the pin of a service: a section with its image as a comment, unless the document has a place.
+/// Appends a section for pinning `service`, with the current image as a comment. Returns the text unchanged if the
+/// document already has a place for that pin.
 pub fn with_place_for(text: &str, group: &GroupKey, service: &Service) -> String {
     let doc = read(text);
     let has_place = |key: &PinScope| doc.place.contains_key(key) || doc.headers.contains_key(key);
@@ -99,7 +104,7 @@ pub fn with_place_for(text: &str, group: &GroupKey, service: &Service) -> String
         .map_or_else(|| text.to_owned(), |section| text.to_owned() + &with_images_as_comments(section))
 }
 
-/// Returns a text that shows the same images and pins none.
+/// Comments out every `image = …` line, so that the text shows the images without pinning them.
 pub(crate) fn with_images_as_comments(text: &str) -> String {
     let comment = |line: &str| if line.starts_with("image = ") { format!("# {line}\n") } else { format!("{line}\n") };
     text.lines().map(comment).collect()

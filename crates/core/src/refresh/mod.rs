@@ -1,6 +1,18 @@
-//! The choice of a refresh: which services get which images, and what is said of the others. Verb and console both ask here.
+//! Chooses which services a *refresh* updates to newer images, and explains why the others are skipped.
 //!
-//! Nobody may be watching, so it takes only what it can judge and take back. What it leaves out is always listed.
+//! Both `pinnace refresh` and the console use this module. Start at [`Refresh::choose`]. Whether an image is outdated
+//! follows from facts alone: `report/updates/` lists the newer images that are available, called *offers*, and this
+//! module chooses among them. A refresh may run unattended, so it takes only updates that pinnace can verify and roll
+//! back. Every skipped update is listed as a [`Remark`].
+//!
+//! Each update is a separate goal. The goal becomes an edit of the pins only when it is planned, so an update can
+//! follow another update of the same group. All updates of one refresh record the same start time, which identifies the
+//! refresh in the journal.
+//!
+//! - `units.rs` groups the services that are updated together, and orders the updates.
+//! - `vetting.rs` drops updates whose plans show a risk.
+//! - `remark.rs` defines the explanations.
+//! - `undo.rs` rolls back a whole refresh.
 
 mod remark;
 mod undo;
@@ -28,19 +40,20 @@ use crate::time::Time;
 use crate::timeline::Workload;
 use crate::world::World;
 
-/// The most requests of a registry's allowance that the look at one update costs: an index and a manifest of each image.
+/// The maximum number of rate-limited registry requests that inspecting one update needs: an index and a manifest for
+/// each of the two images.
 const PULLS: u64 = 4;
 
 #[derive(Clone, Debug, Default)]
 pub struct Refresh {
-    /// What is newer than each service, under the labels of all that move with it.
+    /// The available updates for each service, under the combined labels of all services that are updated together.
     pub rows: Vec<Outdated>,
-    /// The images that services are to get.
+    /// The new image for each service that will be updated.
     pub chosen: BTreeMap<ServiceId, String>,
     pub remarks: Vec<Remark>,
-    /// The queries whose answers may change the choice.
+    /// The unanswered queries that may still change which updates are chosen.
     pub wants: BTreeSet<FactQuery>,
-    /// The queries for outdated base images, which change no choice.
+    /// The queries that detect outdated base images. The answers never change which updates are chosen.
     pub base_queries: BTreeSet<FactQuery>,
 }
 
@@ -48,15 +61,15 @@ struct Chooser<'a> {
     world: &'a World,
     facts: &'a Facts,
     level: Level,
-    /// By repository, once it was needed.
+    /// The failed builds of each repository, computed on first use.
     failed_builds: BTreeMap<String, FailedBuilds<'a>>,
-    /// The requests that are spoken for, by registry.
+    /// The number of rate-limited requests that are already reserved, for each registry host.
     spent: BTreeMap<String, u64>,
     found: Refresh,
 }
 
 impl Refresh {
-    /// Chooses for these services, which are in the order of their groups.
+    /// Chooses the updates for `services`, up to the given `level`. The services must be sorted by group.
     pub fn choose(services: &[&Service], level: Level, survey: &mut Survey, world: &World, facts: &Facts) -> Self {
         survey.most = Some(level);
         let (failed_builds, spent, found) = Default::default();
@@ -108,7 +121,7 @@ impl<'a> Chooser<'a> {
         }
     }
 
-    /// Returns why a service does not get its offer, nor do the others of its unit.
+    /// Returns why `service` must not be updated to `offer`. An objection skips all services in `unit`.
     fn objection(
         &mut self,
         unit: &[&'a Service],
@@ -139,7 +152,8 @@ impl<'a> Chooser<'a> {
         row.lacks_age(offer).map(|why| (RemarkKind::Waits, why, by_hand()))
     }
 
-    /// Asks for what is not known of an offer yet; returns false if that would cost pulls which the nodes may need.
+    /// Requests the missing details of an offered image. Returns false if the requests would use up pulls that the
+    /// nodes may need under the registry's rate limit.
     fn read_details(&mut self, row: &Outdated, offer: &Offer) -> bool {
         let wants = if offer.is_local { BTreeSet::new() } else { row.detail_queries([offer].into_iter(), self.facts) };
         if let Ok(ImageRef { host, .. }) = ImageRef::parse(&offer.image)
@@ -156,7 +170,8 @@ impl<'a> Chooser<'a> {
         true
     }
 
-    /// Looks for a sign that somebody, or a failure, has decided against an offer: in any service of the same repository.
+    /// Returns a reason to skip `offer` if the build has failed, was rolled back or was deliberately replaced. Failures
+    /// and rollbacks count in any service that uses the same repository.
     fn why_taken_back(&mut self, service: &'a Service, row: &Outdated, offer: &Offer) -> Option<String> {
         let (world, wants) = (self.world, &mut self.found.wants);
         let (image, digest) = offer.build(self.facts)?;
@@ -169,7 +184,7 @@ impl<'a> Chooser<'a> {
             return Some(format!("in {}, {} {}", other.name, offer.name(), reversal.describe()));
         }
 
-        // Otherwise each run would try the next lower version.
+        // Do not fall back to an older offer after a rollback, or each refresh would try the next lower version.
         let mut larger = row.passed_over.iter().filter(|passed| passed.obstacle == Obstacle::WentBack);
         let since: Option<Time> = service.last_update();
         if let Some(passed) = larger.find(|passed| (offer.level..=self.level).contains(&passed.offer.level))
@@ -185,7 +200,7 @@ impl<'a> Chooser<'a> {
             .then(|| format!("the service ran {} before, and someone replaced it with the current image", offer.name()))
     }
 
-    /// Reports a failing service that nobody has changed since an earlier refresh.
+    /// Reports a failing service whose most recent change was an earlier refresh.
     fn note_left_down(&mut self, service: &'a Service) {
         let state = self.world.state(&service.id);
         let history = self.world.history(&GroupKey::of(service));
@@ -201,11 +216,11 @@ impl<'a> Chooser<'a> {
         }
     }
 
-    /// Says what a service does not get although it is newer, and what is not known.
+    /// Adds remarks about the newer images that a service does not get, and about lookups that failed.
     fn remark_on(&mut self, service: &'a Service, row: &Outdated, first_of_unit: &Service) {
         let (unit, level) = (&[service], self.level);
         let taken = row.allowed(level).map(|offer| offer.level);
-        // Of a level that is passed over as a whole, the newest stands for all.
+        // If several updates of one level are skipped, mention only the newest.
         let passed =
             row.passed_over.iter().filter(|passed| passed.offer.level <= level && Some(passed.offer.level) >= taken);
         for passed in
@@ -226,14 +241,15 @@ impl<'a> Chooser<'a> {
         let unknown = row.describe_unknown().filter(|_| level > Level::Digest || row.has_failed);
         let notes = row.notes.iter().filter(|note| row.passed_over.iter().all(|passed| passed.text != **note));
         let texts: Vec<String> = unknown.into_iter().chain(notes.cloned()).collect();
-        // A registry that is down fails each question in its own words.
+        // An unavailable registry fails each query with a different message, so report only the first.
         let (kind, most) = if row.has_failed { (RemarkKind::Failed, 1) } else { (RemarkKind::Note, usize::MAX) };
         for text in texts.into_iter().take(most) {
             self.say(kind, unit, text, "");
         }
     }
 
-    /// Reports an image whose base has a newer build. Only a registry that counts no pulls is asked.
+    /// Adds a remark if the service's base image has a newer build. Only registries that do not count pulls are
+    /// queried.
     fn note_base(&mut self, service: &'a Service) {
         let facts = self.facts;
         let Ok(image) = ImageRef::parse(service.image()) else { return };
@@ -263,7 +279,8 @@ fn by_hand(service: &str, offer: &Offer) -> Hint {
     Command::Apply(service.to_owned(), vec![Flag::Pin(offer.tag.clone())]) + " updates it anyway"
 }
 
-/// Says why nothing would show whether an update of these services works.
+/// Returns why pinnace could not tell whether an update of these services works: a service is unhealthy, or no
+/// long-running service is up.
 fn why_unjudged(world: &World, unit: &[&Service]) -> Option<String> {
     let is_at_rest = |state| matches!(state, HealthState::Ok | HealthState::Finished | HealthState::Stopped);
     if let Some(service) = unit.iter().find(|service| !is_at_rest(world.state(&service.id))) {
@@ -290,7 +307,7 @@ pub fn describe_update(step: &Step) -> Option<String> {
     })
 }
 
-/// Counts what some plans of a refresh do: `4 updates in 3 stacks`.
+/// Summarizes the plans of a refresh, for example as `4 updates in 3 stacks`.
 pub fn describe(plans: &[&Plan]) -> String {
     let groups: BTreeSet<&GroupKey> = plans.iter().map(|plan| &plan.group).collect();
     let has_stacks = groups.len() > 1 && groups.iter().all(|group| group.kind == GroupKind::Stack);

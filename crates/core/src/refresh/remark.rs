@@ -1,4 +1,4 @@
-//! What a refresh says of the services that it does not update.
+//! Remarks, which explain why a refresh does not update a service.
 
 use serde::Serialize;
 use sha2::{Digest as _, Sha256};
@@ -7,7 +7,7 @@ use crate::text::grouped_as_met;
 use crate::text::hash::hex;
 use crate::text::hint::Hint;
 
-/// In the order in which they are listed.
+/// The category of a remark in a refresh. Remarks are listed in the order of these variants.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum RemarkKind {
@@ -15,13 +15,13 @@ pub enum RemarkKind {
     Down,
     /// A registry has not answered, so an update may have been missed.
     Failed,
-    /// It needs a decision, or another image.
+    /// The update was skipped, and needs either the operator's decision or a different image.
     LeftOut,
-    /// A label allows no update, or no larger one.
+    /// A service label forbids updates, or forbids an update this large.
     Held,
-    /// A later refresh may take it.
+    /// The update is postponed, and a later refresh may apply it.
     Waits,
-    /// The image has to be built again.
+    /// The base image has a newer build, so the service's image should be rebuilt.
     Base,
     Note,
 }
@@ -35,11 +35,11 @@ impl RemarkKind {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Remark {
     pub kind: RemarkKind,
-    /// By their whole names.
+    /// The full names of the services that the remark applies to.
     pub services: Vec<String>,
     pub text: String,
     pub hint: Hint,
-    /// Set if it only repeats that a build was rolled back in these services.
+    /// True if the remark only repeats that a build was rolled back in these services.
     pub(super) is_reminder: bool,
 }
 
@@ -57,18 +57,18 @@ impl Remark {
             _ if self.is_reminder => Urgency::Never,
             RemarkKind::Down | RemarkKind::Failed => Urgency::EveryRun,
             RemarkKind::LeftOut | RemarkKind::Base => Urgency::Once,
-            // Without a hint there is nothing to decide: no update is withheld, or a later refresh takes it.
+            // A remark without a hint needs no decision: either no update is withheld, or a later refresh applies it.
             RemarkKind::Held | RemarkKind::Waits if !self.hint.is_empty() => Urgency::Once,
             RemarkKind::Held | RemarkKind::Waits | RemarkKind::Note => Urgency::Never,
         }
     }
 
-    /// Returns a short text that stays the same from run to run, as long as the remark does.
+    /// Returns a short hash of the text and the hint, which identifies the same remark in a later refresh.
     pub fn hash(&self) -> String {
         hex(&Sha256::digest(format!("{}\n{}", self.text, self.hint))[..8])
     }
 
-    /// Sorts remarks, and joins those that say the same of different services.
+    /// Merges remarks that differ only in their services, and sorts the result by kind.
     pub fn gathered(remarks: Vec<Self>) -> Vec<Self> {
         let alike = grouped_as_met(remarks.into_iter().map(|it| ((it.kind, it.text.clone(), it.hint.to_string()), it)));
         let join = |mut first: Self, other: Self| {

@@ -1,4 +1,4 @@
-//! The rollback of all updates of one refresh, found in the journal.
+//! Finds all updates of one refresh in the journal, and builds the goals that roll them back.
 
 use std::cmp::Reverse;
 
@@ -16,16 +16,17 @@ use crate::world::World;
 pub struct RefreshUndo {
     /// One rollback for each group, in the reverse order of the refresh.
     pub goals: Vec<Goal>,
-    /// The services that have been given another image since.
+    /// Remarks about services that are not rolled back, because their image has changed again since the refresh.
     pub remarks: Vec<Remark>,
 }
 
-/// Earlier versions did not record which refresh an update belonged to, so each of theirs stands alone.
+/// Returns the start time that identifies the refresh to which `plan` belongs. Plans from older versions of pinnace
+/// lack this time, so each of them counts as a separate refresh.
 pub fn began(plan: &Plan) -> Time {
     plan.refresh_began.unwrap_or(plan.created)
 }
 
-/// Lists the updates of all refreshes whose records are read, the newest first.
+/// Lists the refresh updates in all loaded change records, newest first.
 fn updates(world: &World) -> Vec<(&ChangeEntry, &Plan)> {
     let entries = world.histories().flat_map(GroupHistory::newest_first);
     let plans = entries.filter_map(|entry| Some((entry, &entry.record.as_ref()?.plan)));
@@ -34,7 +35,7 @@ fn updates(world: &World) -> Vec<(&ChangeEntry, &Plan)> {
     all
 }
 
-/// Returns the beginning of the last refresh that has updated one of the chosen services.
+/// Returns the start time of the most recent refresh that updated a service for which `is_chosen` is true.
 pub fn last_refresh(world: &World, is_chosen: impl Fn(&Service) -> bool) -> Option<Time> {
     let has_updated = |(entry, plan): &(&ChangeEntry, &Plan)| {
         let kept = plan.image_updates().filter(|placed| may_have_stayed(entry, placed.at));

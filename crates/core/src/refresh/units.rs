@@ -1,5 +1,6 @@
-//! The services that move together: those of a group that run the same image, and the members of a database. Each such unit
-//! becomes one update.
+//! Groups services into *units*, each of which a refresh updates in one change.
+//!
+//! A unit consists of the services in one group that run the same image, or of the members of one database cluster.
 
 use std::collections::BTreeMap;
 
@@ -10,7 +11,7 @@ use crate::time::Time;
 use crate::world::World;
 use crate::world::exposure::Exposure;
 
-/// Divides services, which are in the order of their groups.
+/// Splits `services` into sets that must be updated together. The services must be sorted by group.
 pub(super) fn units<'a>(world: &World, services: &[&'a Service]) -> Vec<Vec<&'a Service>> {
     let mut all = Vec::new();
     for members in services.chunk_by(|one, next| GroupKey::of(one) == GroupKey::of(next)) {
@@ -32,7 +33,8 @@ pub(super) fn units<'a>(world: &World, services: &[&'a Service]) -> Vec<Vec<&'a 
     all
 }
 
-/// Makes a goal for each update that gives these services these images. Databases go first, and servers before their clients.
+/// Returns one goal for each set of services that is updated together. Databases come first, and each service comes
+/// before its clients.
 pub fn goals(world: &World, images: &BTreeMap<ServiceId, String>, now: Time) -> Vec<Goal> {
     let all = world.groups().flat_map(|(group, _)| world.members(group));
     let services: Vec<&Service> = all.filter(|service| images.contains_key(&service.id)).collect();
@@ -49,7 +51,7 @@ pub fn goals(world: &World, images: &BTreeMap<ServiceId, String>, now: Time) -> 
     units.into_iter().map(goal).collect()
 }
 
-/// Returns the length of the longest chain of servers that a service depends on. A circle ends the chain.
+/// Returns the length of the longest dependency chain that starts at `service`. A cycle ends the chain.
 fn depth<'a>(world: &'a World, service: &'a Service, known: &mut BTreeMap<&'a ServiceId, usize>) -> usize {
     if let Some(depth) = known.get(&service.id) {
         return *depth;

@@ -1,4 +1,4 @@
-//! The updates that a refresh leaves out once it has seen their plans.
+//! Plans the updates that a refresh has chosen, and drops any update whose plan shows a risk or an error.
 
 use super::{Refresh, Remark, RemarkKind, goals};
 use crate::admission::{Acknowledgement, Consent, Need, plan_needs};
@@ -11,13 +11,14 @@ use crate::text::hint::Hint;
 use crate::time::Time;
 use crate::world::World;
 
-/// Returns whether a finding asks for a backup first. No option makes an update that nobody has chosen take that risk.
+/// True if the finding calls for a backup before the update. A refresh never takes this risk, whichever options are
+/// given.
 pub fn risks_data(finding: &Finding) -> bool {
     [Code::MajorJump, Code::FamilyChange, Code::OneWayUpdate].into_iter().any(|code| finding.is(code))
 }
 
 impl Refresh {
-    /// Plans the chosen updates, and leaves out those that `pinnace refresh` would leave out without any flag.
+    /// Plans the chosen updates, and drops the updates that `pinnace refresh` would skip if run without flags.
     #[must_use]
     pub fn vetted(mut self, world: &World, facts: &Facts, now: Time) -> Self {
         if !self.wants.is_empty() {
@@ -38,7 +39,8 @@ impl Refresh {
     }
 }
 
-/// Says why the plan of an update is not applied with this consent.
+/// Returns a remark that explains why a refresh must skip this plan, or `None` if the plan may be applied with the
+/// given `consent`.
 pub fn objection(draft: &PlanDraft, consent: &Consent) -> Option<Remark> {
     let plan = &draft.plan;
     let services = plan.steps.iter().filter(|step| step.action != StepAction::None && step.image().is_some());
@@ -58,7 +60,7 @@ pub fn objection(draft: &PlanDraft, consent: &Consent) -> Option<Remark> {
             "back up the service's data, then update it by hand".into(),
         ));
     }
-    // `--ack` in a timer is given before anybody has read the warning.
+    // In a scheduled refresh, `--ack` is given before anyone has read the warning, so it does not cover these risks.
     if let Some(loss) =
         plan.to_acknowledge().find(|finding| finding.is(Code::DataEnds) || finding.is(Code::OldImageGone))
     {

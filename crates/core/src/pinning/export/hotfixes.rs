@@ -1,17 +1,18 @@
-//! The permanent fix of variables, limits and constraints. It refers to a variable by its name, and never has the value.
+//! Formats hotfixes to environment variables, resource limits and constraints for the permanent fix. The output names
+//! an environment variable, but never contains its value.
 
 use super::scalar;
 use crate::plan::{PartChange, PartEdit};
 use crate::swarm::{CONSTRAINTS, MEMORY_LIMIT};
 use crate::text::sanitize::{clean, quoted};
 
-/// Returns the new value of a limit as Docker reads it; `None` for a variable.
+/// Returns the new value of a resource limit in Docker's syntax, or `None` for an environment variable.
 fn limit(change: &PartChange) -> Option<String> {
     let [_, to] = change.values.as_ref()?;
     Some(if change.how == PartEdit::Removed { "0".to_owned() } else { to.replace(' ', "") })
 }
 
-/// Returns the lines below the name of a service, each after a line feed.
+/// Returns the stack file lines that go under a service's name. Each line starts with a newline.
 pub(super) fn lines(changes: &[&PartChange]) -> String {
     let mut variables = Vec::new();
     let mut limits = Vec::new();
@@ -43,7 +44,7 @@ fn section(heading: &str, lines: &str) -> String {
     if lines.is_empty() { String::new() } else { format!("{heading}{lines}") }
 }
 
-/// Returns the options of `docker service update`, each before a blank.
+/// Returns the options for `docker service update`, each followed by a space.
 pub(super) fn options(changes: &[&PartChange]) -> String {
     let option = |change: &&PartChange| match limit(change) {
         _ if change.key.path == CONSTRAINTS => {

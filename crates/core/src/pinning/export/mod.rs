@@ -1,9 +1,14 @@
-//! The permanent fix: the pinned and the restored images in the format of the tool that owns the services, so that its next
-//! deploy or reconcile brings the same images. Other parts that a rollback restored are named, without their values.
+//! Builds the *permanent fix*: text that makes a pin or a rollback survive the next deploy.
 //!
-//! For a database this is a part of its spec in the format of pgEdge's control plane
-//! (`github.com/pgEdge/control-plane`, `api/apiv1/design/database.go`), for a stack the lines of its stack
-//! file, and for a single service a command.
+//! Another tool usually owns the services, and would restore its own images. The fix lists the pinned and restored
+//! images in that tool's format. Other settings that a rollback restored are listed by name, without their values.
+//!
+//! - For a stack, the fix consists of lines for the stack file.
+//! - For a standalone service, the fix is a `docker service update` command.
+//! - For a pgEdge database, the fix is a fragment of the database spec (`pgedge.rs`).
+//!
+//! Start at [`of_pins`] or [`of_plan`]. `hotfixes.rs` adds environment variables, limits and constraints, and
+//! `replicas.rs` handles replica counts.
 
 mod hotfixes;
 mod pgedge;
@@ -24,17 +29,16 @@ use crate::swarm::{GroupKey, GroupKind, STACK_IMAGE, Service, ServiceId, member_
 use crate::text::{clean, grouped_as_met, quoted};
 use crate::world::World;
 
-/// The format of a permanent fix.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, derive_more::Display)]
 #[serde(rename_all = "kebab-case")]
 pub enum FixFormat {
-    /// JSON: a part of a database's spec for pgEdge's API.
+    /// A JSON fragment of a database spec, for pgEdge's API.
     #[display("for pgEdge's API")]
     PgedgeApi,
-    /// YAML: lines of a stack file.
+    /// YAML lines for a stack file.
     #[display("for the stack file")]
     StackFile,
-    /// Shell: `docker service update` commands.
+    /// Shell commands, such as `docker service update`.
     #[display("as a docker command")]
     Docker,
 }
@@ -50,39 +54,42 @@ impl FixFormat {
     }
 }
 
-/// A permanent fix as text that can be copied.
+/// Text that the operator can copy into the tool that owns the services, so that the next deploy keeps a change.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct PermanentFix {
     pub form: FixFormat,
-    /// The names of everything that the text is about: `the database`, `n1`, `api`.
+    /// The display names of everything that the fix covers, such as `the database`, `n1` or `api`.
     pub holds: Vec<String>,
-    /// The text, without a trailing line feed.
+    /// The text to copy, without a trailing newline.
     pub text: String,
     /// Notes for the operator, one sentence each.
     pub notes: Vec<String>,
 }
 
 impl PermanentFix {
-    /// Describes the fix in one line.
+    /// Returns a one-line summary, such as `the permanent fix for the stack file: api, web`.
     pub fn describe(&self) -> String {
         let holds = if self.holds.is_empty() { "versions only, no image".to_owned() } else { self.holds.join(", ") };
         format!("the permanent fix {}: {holds}", self.form)
     }
 }
 
-/// Creates the fix for a pin document: the one in force, or an edited one with `before` as the one
-/// in force. It also keeps what rollbacks restored in the group. `None` if there is neither.
+/// Builds the permanent fix for the pins in `doc`, and for anything that rollbacks restored in the group.
+///
+/// `before` is the current pin document, which differs from `doc` during an edit. Returns `None` if there is nothing to
+/// keep.
 pub fn of_pins(group: &GroupKey, doc: &PinDoc, before: &PinDoc, world: &World, facts: &Facts) -> Option<PermanentFix> {
     let restored = returned::restored(world, group);
     FixInput { group, scope: &Scope::Group, doc, before, units: &[], restored, world, facts }.fix()
 }
 
-/// Creates the fix for the pins in force like [`of_pins`], for some services of the group.
+/// Builds the permanent fix for the current pins and rollbacks, limited to the services in the given scope.
 pub fn of_scope(of: (&GroupKey, &Scope), doc: &PinDoc, world: &World, facts: &Facts) -> Option<PermanentFix> {
     FixInput::in_force(of, doc, world, facts).fix()
 }
 
-/// Returns the services that a pin or a rollback has given an image, each with that image and its digest, if known.
+/// Returns each service whose image was set by a pin or a rollback, together with that image. The image includes its
+/// digest, if known.
 pub fn lasting_images<'a>(
     of: (&'a GroupKey, &'a Scope),
     doc: &'a PinDoc,
@@ -94,7 +101,8 @@ pub fn lasting_images<'a>(
     kept.map(|kept| (kept.service, kept.image.text)).collect()
 }
 
-/// Returns the services whose owner is not known to keep what a pin or a rollback gave them, each with that in words.
+/// Returns the services whose pin, rollback or hotfix may be overwritten by the stack file or database spec. Each
+/// service comes with a sentence that describes what would be lost.
 pub(crate) fn temporary<'a>(group: &'a GroupKey, world: &'a World) -> Vec<(&'a Service, String)> {
     let history = world.history(group);
     let owner = match group.kind {
@@ -108,7 +116,7 @@ pub(crate) fn temporary<'a>(group: &'a GroupKey, world: &'a World) -> Vec<(&'a S
         let Restored { image, mut parts } = restored.remove(&service.id).unwrap_or_default();
         let owned = world.managed(group).and_then(|managed| managed.layout.pin(service)).or(service.label(STACK_IMAGE));
         let is_owned = owned.is_some_and(|text| crate::reference::is_named(text, service.image()));
-        // A rollback may restore the label by which a stack names its image, too.
+        // A rollback may also restore the stack's image label, so the label proves nothing about a restored image.
         if image.is_some() || (doc.effective(group, service).is_some() && !is_owned) {
             parts.insert(0, crate::reference::short(service.image()));
         }
@@ -120,7 +128,8 @@ pub(crate) fn temporary<'a>(group: &'a GroupKey, world: &'a World) -> Vec<(&'a S
     world.members(group).filter_map(temporary).collect()
 }
 
-/// Creates the fix for the result of a plan, before or after it was applied. `None` if the plan has no result to keep.
+/// Builds the permanent fix for the result of a plan, whether or not the plan has been applied. Returns `None` if there
+/// is nothing to keep.
 pub fn of_plan(plan: &Plan, world: &World, facts: &Facts) -> Option<PermanentFix> {
     if plan.deploys_file() {
         return None;
@@ -149,30 +158,32 @@ pub fn of_plan(plan: &Plan, world: &World, facts: &Facts) -> Option<PermanentFix
         .fix()
 }
 
-/// The input of a fix; `units` is empty unless it is made for a plan.
+/// The data from which a permanent fix is built. `units` holds a plan's steps, and is empty if the fix is not for a
+/// plan.
 struct FixInput<'a> {
     group: &'a GroupKey,
     scope: &'a Scope,
     doc: &'a PinDoc,
     before: &'a PinDoc,
     units: &'a [Step],
-    /// What rollbacks restored, by the ids of the services.
+    /// What rollbacks have restored in each service.
     restored: BTreeMap<ServiceId, Restored>,
     world: &'a World,
     facts: &'a Facts,
 }
 
-/// A service with the image that the fix sets.
+/// A service, and the image that the permanent fix gives it.
 #[derive(Clone, Debug)]
 struct ExportedService<'a> {
     service: &'a Service,
     /// The image, with its digest if known.
     image: ImageRef,
-    /// Set if the image comes from the version manifest and no pin names it.
+    /// True if the image comes from the version manifest instead of being written in a pin.
     by_manifest: bool,
 }
 
-/// The reason why a service is not in the fix: no pin covers it, or it is left out for the given reason.
+/// Why a service is not in the permanent fix: either no pin applies (`Unwished`), or the service is skipped for the
+/// given reason (`Out`).
 enum Omission {
     Unwished,
     Out(&'static str),
@@ -217,7 +228,7 @@ impl<'a> FixInput<'a> {
         notes.extend(more);
         let mut fix = PermanentFix { form, holds, text, notes };
 
-        // The values of the other parts that rollbacks restored are not known, so the operator has to edit them.
+        // The values of other restored settings are unknown here, so the operator has to edit them by hand.
         let source = match fix.form {
             FixFormat::PgedgeApi => "the database's spec",
             FixFormat::StackFile => "the stack file",
@@ -242,7 +253,8 @@ impl<'a> FixInput<'a> {
         (!fix.text.is_empty()).then_some(fix)
     }
 
-    /// Formats the lines of a stack file, with the names that the file uses, or a command for each service.
+    /// Formats one entry per service: either stack file lines, which use the service's name in the file, or a
+    /// `docker service update` command.
     fn by_service(&self, form: FixFormat, kept: &[ExportedService<'_>]) -> RenderedFix {
         let images: BTreeMap<_, _> = kept.iter().map(|kept| (&kept.service.id, &kept.image.text)).collect();
         let (mut lines, mut names) = (Vec::new(), Vec::new());
@@ -276,7 +288,7 @@ impl<'a> FixInput<'a> {
             .collect()
     }
 
-    /// Returns the image that the fix sets for a service.
+    /// Returns the image that the permanent fix sets for a service, or the reason for omitting the service.
     fn kept(&self, service: &'a Service) -> Result<ExportedService<'a>, Omission> {
         let step = self.units.iter().find(|step| step.is_on(&service.id));
         if step.is_some_and(|step| step.action == StepAction::Blocked) {
@@ -284,7 +296,7 @@ impl<'a> FixInput<'a> {
         }
         let moved = step.filter(|step| step.action.is_active() && step.rewrite().is_none());
         let wished = effective(self.group, self.doc, self.before, service, self.world, self.facts);
-        // A rollback keeps the pins in step, so a pin that differs is the later word.
+        // A rollback updates the pins too, so a pin that differs from the restored image must be more recent.
         let restored = self.restored.get(&service.id).and_then(|restored| restored.image.as_ref());
         let restored = restored.filter(|_| wished.origin == ImageOrigin::Runs);
         let moved = moved.and_then(Step::image).map(|image| &image.to.image).or(restored);
@@ -300,8 +312,10 @@ impl<'a> FixInput<'a> {
         Ok(ExportedService { service, image, by_manifest })
     }
 
-    /// Returns the effective image with a digest: that of the running service if it has the same tag, else that
-    /// of the registry. What was applied counts more than what the tag names now.
+    /// Returns the image in `wished`, with a digest added where possible.
+    ///
+    /// The digest comes from the service if the service runs the same tag, and otherwise from the registry. The build
+    /// that was deployed matters more than the build that the tag points to today.
     fn resolved(&self, service: &Service, wished: &EffectiveImage) -> Option<String> {
         let text = wished.image.clone()?;
         let floating = self.doc.rules_for(self.group, service).floating.unwrap_or(false);
@@ -316,10 +330,10 @@ impl<'a> FixInput<'a> {
     }
 }
 
-/// The formatted parts of a fix: its text, the names it sets an image for, and its notes.
+/// The text of a permanent fix, the names that the fix covers, and the notes for the operator.
 type RenderedFix = (String, Vec<String>, Vec<String>);
 
-/// Formats a text as a YAML scalar: plain if it cannot be read as anything else, else quoted.
+/// Formats a string as a YAML scalar, with quotes if YAML could read it as anything else.
 fn scalar(text: &str) -> String {
     const WORDS: [&str; 10] = ["y", "n", "yes", "no", "on", "off", "true", "false", "null", "nan"];
     let text = clean(text);
@@ -330,7 +344,7 @@ fn scalar(text: &str) -> String {
     if plain { text } else { serde_json::Value::from(text).to_string() }
 }
 
-/// Returns the `docker` command that gives a service its image and its hotfixes.
+/// Returns the `docker service update` command that applies an image and hotfixes to a service.
 fn update(image: Option<&str>, fixes: &[&PartChange], service: &str) -> String {
     let image = image.map(|image| format!("--image {} ", quoted(image))).unwrap_or_default();
     format!("docker service update {image}{}{}", hotfixes::options(fixes), quoted(service))
@@ -473,7 +487,7 @@ mod tests {
         let n1 = json!([{ "name": "n1", "postgres_version": "17.10", "orchestrator_opts": opts(&newer) }]);
         hold(&[
             (image(CUSTOM), whole.clone(), &["the database"]),
-            // Pins at both levels: the db node has its own image.
+            // With pins at both levels, the db node gets its own image.
             (image(CUSTOM) + &node("n2", RUNS), both.clone(), &["the database", "n2"]),
             // Without an image of its own, the db node would use the database's image instead of the manifest's.
             (image(CUSTOM) + &node("n2", "manifest"), both, &["the database", "n2"]),
@@ -485,7 +499,7 @@ mod tests {
                 spec(Some("17.10"), json!({ "orchestrator_opts": opts(&newer) })),
                 &["the database"],
             ),
-            // The demanded versions count; Spock's is written in the API's format.
+            // The requested versions take precedence. The Spock version is written in the API's format.
             (
                 "postgres_version = '17.9'\nspock_version = '5.0.6'\n".to_owned() + &image(CUSTOM),
                 whole,
@@ -515,7 +529,7 @@ mod tests {
             (opts(&at(CUSTOM, 'b')), vec!["the database".to_owned()])
         );
         assert!(notes[0].starts_with("n1 left out: its instances"), "{notes:?}");
-        // The options of a db node replace those of the database as a whole.
+        // A db node's options replace the database's options entirely.
         let (_, _, notes) = of_database(&format!("[node.n1]\nimage = '{CUSTOM}'\n"), "");
         assert!(notes.iter().any(|note| note.contains("replace all of the database's")), "{notes:?}");
         let (_, _, notes) = of_database(&format!("image = '{PG}:unheard-of'\n"), "");
@@ -540,7 +554,7 @@ mod tests {
 
     #[test]
     fn a_stack_keeps_them_in_its_file() {
-        // The digest that runs under the tag counts, not the one that the tag names now.
+        // The fix uses the running digest, not the digest that the tag points to today.
         let fix =
             fix("stack/shop", "[service.api]\nimage = 'r.io/api:1'\n[service.on]\nimage = 'r.io/on:2'", "").unwrap();
         let wanted =
@@ -593,7 +607,7 @@ mod tests {
         let mut made = planned("[service.api]\nimage = 'r.io/api:2'\n");
         let fix = of_plan(&made, &world, &facts).unwrap();
         assert_eq!(fix.text, format!("services:\n  api:\n    image: {}", at("r.io/api:2", '2')));
-        // A rollback leaves no pin; the fix keeps the image that it rolls back to.
+        // A rollback leaves no pin, so the fix keeps the rollback's target image.
         made.pins_after = None;
         for unit in &mut made.steps {
             (unit.action, unit.image_mut().unwrap().to.image) = (StepAction::Rollback, "r.io/api:0".into());

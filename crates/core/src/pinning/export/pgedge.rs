@@ -1,7 +1,7 @@
-//! The permanent fix of a database: the part of its spec that sets its images, in the format of pgEdge's API.
+//! Builds the permanent fix for a pgEdge database: a fragment of the database spec that sets the images.
 //!
-//! `orchestrator_opts` of a db node replace those of the database as a whole object. So an image that all db
-//! nodes share is set at the database, and a db node has its own options only if its image differs.
+//! A db node's `orchestrator_opts` replace the database's options entirely. An image that all db nodes share is
+//! therefore set on the database, and a db node gets its own options only if its image differs.
 
 use std::collections::BTreeSet;
 
@@ -61,16 +61,16 @@ fn opts(image: &str) -> OrchestratorOpts {
     OrchestratorOpts { swarm: SwarmOpts { image: clean(image) } }
 }
 
-/// A db node with the common image of its instances, and the PostgreSQL and Spock versions that the image's tag names.
+/// A db node, the image that all of its instances share, and the PostgreSQL and Spock versions in the image's tag.
 struct DatabaseNodeImage<'a> {
     name: String,
     image: &'a str,
-    /// Set when the image comes from the version manifest and no pin names it.
+    /// True if the image comes from the version manifest instead of being written in a pin.
     by_manifest: bool,
     versions: Option<(String, String)>,
 }
 
-/// Formats the part of the spec; an empty text if it would set nothing.
+/// Formats the fragment of the database spec as JSON. The text is empty if the fragment would set nothing.
 pub(super) fn fragment(source: &FixInput<'_>, kept: &[ExportedService<'_>]) -> RenderedFix {
     let (mut spec, mut holds, mut notes) = (DatabaseSpec::default(), Vec::new(), Vec::new());
     let found =
@@ -103,7 +103,7 @@ pub(super) fn fragment(source: &FixInput<'_>, kept: &[ExportedService<'_>]) -> R
         holds.push("the database".to_owned());
     }
     for member in &members {
-        // A db node without an image uses the database's, and without that the manifest's.
+        // A db node without an image uses the database's image, or else the image in the version manifest.
         let own = if member.by_manifest { shared.is_some() } else { shared != Some(member.image) };
         let asked = member.versions.as_ref().map(|(postgres, _)| postgres.clone());
         let postgres_version = asked.filter(|asked| {
@@ -153,7 +153,7 @@ pub(super) fn fragment(source: &FixInput<'_>, kept: &[ExportedService<'_>]) -> R
         && spec.services.is_empty()
         && spec.postgres_version.is_none();
 
-    // The API has no partial update, and deletes what a request leaves out.
+    // The API has no partial update, and deletes anything that a request omits.
     let path = format!("/v1/databases/{}", clean(&source.group.name));
     let nodes: BTreeSet<String> = instances(source).map(member_of).collect();
     let nodes = clean(&Vec::from_iter(nodes).join(", "));
@@ -179,7 +179,8 @@ pub(super) fn fragment(source: &FixInput<'_>, kept: &[ExportedService<'_>]) -> R
     (text, holds, notes)
 }
 
-/// Returns the image to set at the database: that of the database's own pin, else the one that all its db nodes share.
+/// Returns the image to set for the whole database: the image of the database-wide pin, or else the image that all db
+/// nodes share.
 fn shared<'a>(source: &FixInput<'_>, members: &[DatabaseNodeImage<'a>]) -> Option<&'a str> {
     let named = || members.iter().filter(|member| !member.by_manifest);
     let of_group = |member: &&DatabaseNodeImage<'_>| {
@@ -196,8 +197,8 @@ fn shared<'a>(source: &FixInput<'_>, members: &[DatabaseNodeImage<'a>]) -> Optio
         .then_some(first)
 }
 
-/// Returns the PostgreSQL and Spock versions of the database: those of the pin document, else
-/// those that all its db nodes have.
+/// Returns the database's PostgreSQL and Spock versions: the versions in the pin document, or else the versions that
+/// all db nodes share.
 fn versions(source: &FixInput<'_>, members: &[DatabaseNodeImage<'_>]) -> (Option<String>, Option<String>) {
     let of = |service: &Service| {
         let kept = members.iter().find(|member| member.name == member_of(service));

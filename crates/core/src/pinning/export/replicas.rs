@@ -1,4 +1,5 @@
-//! The permanent fix of another number of replicas: `deploy.replicas` in the stack file, or a command for a single service.
+//! Builds the permanent fix for a new replica count: `deploy.replicas` for a stack file, or a command for a standalone
+//! service.
 
 use super::{FixFormat, PermanentFix, scalar};
 use crate::plan::{Plan, Step};
@@ -6,7 +7,8 @@ use crate::swarm::{Service, member_of};
 use crate::text::sanitize::clean;
 use crate::world::World;
 
-/// Creates the fix for a plan that sets numbers of replicas. `None` for a database: its spec has no such number.
+/// Builds the permanent fix for a plan that scales services. Returns `None` for a pgEdge database, whose spec has no
+/// replica count.
 pub(super) fn fix(plan: &Plan, world: &World) -> Option<PermanentFix> {
     let set = plan.active().filter_map(|(_, step)| {
         let to = step.replicas()?.to;

@@ -1,4 +1,5 @@
-//! What Docker reads in a stack file and does not pass on: `depends_on`, and the variables that it replaced.
+//! Collects information from a stack file that never reaches the service specs: `depends_on`, and the uses of unset
+//! variables.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -7,7 +8,8 @@ use regex::Regex;
 use super::tree::Tree;
 use super::variables::{Part, Variables, names, parts, replaced};
 
-/// The keys of a service whose values may lose a variable, with their places in a spec. Docker itself refuses an empty number.
+/// The stack file keys in which an unset variable can go unnoticed, each with its path in the service spec. Numeric
+/// keys are omitted, because Docker itself rejects an empty number.
 const PLACES: [(&str, &str); 18] = [
     ("environment", "/TaskTemplate/ContainerSpec/Env"),
     ("labels", "/TaskTemplate/ContainerSpec/Labels"),
@@ -28,39 +30,41 @@ const PLACES: [(&str, &str); 18] = [
     ("deploy.placement.constraints", "/TaskTemplate/Placement/Constraints"),
     ("ports", "/EndpointSpec/Ports"),
 ];
-/// So many of the first have entries with names.
+/// The first `NAMED` keys in [`PLACES`] hold named entries, such as `NAME=value`.
 const NAMED: usize = 3;
 
-/// By the names of the services within their stack. A later file overrides the earlier ones.
+/// The information that Docker discards from stack files, indexed by each service's name within the stack. A later file
+/// overrides earlier files.
 #[derive(Clone, Debug, Default)]
 pub struct DroppedParts(BTreeMap<String, OfService>);
 
 #[derive(Clone, Debug, Default)]
 struct OfService {
     depends_on: BTreeSet<String>,
-    /// By key and name.
+    /// The uses of unset variables, indexed by stack file key and entry name.
     unset: BTreeMap<(&'static str, String), Vec<UnsetUse>>,
-    /// Why its image is not what its line seems to say.
+    /// The error from substituting variables in the service's `image`, if any.
     image_mistake: Option<String>,
 }
 
-/// A value with a variable that is not set or empty, and has no default for that.
+/// A place in a stack file that uses an unset or empty variable, without a default that applies.
 #[derive(Clone, derive_more::Debug)]
 pub struct UnsetUse {
     pub variable: String,
     pub key: &'static str,
     pub path: &'static str,
-    /// That of the variable or label whose value it is; else empty.
+    /// The environment variable or label whose value uses `variable`. Empty under other stack file keys.
     pub name: String,
     #[debug(skip)]
     text: String,
 }
 
 impl DroppedParts {
-    /// Reads the next file.
+    /// Reads a stack file, and merges it over the files that were added earlier.
     ///
     /// # Errors
-    /// What is wrong with its YAML, and where.
+    ///
+    /// Describes the YAML error and its line.
     pub fn add(&mut self, file: &str, text: &str, variables: &Variables) -> Result<(), String> {
         let tree = Tree::read(text)?;
         let Some(section) = tree.get(0, "services")? else { return Ok(()) };
@@ -116,7 +120,8 @@ impl DroppedParts {
 }
 
 impl UnsetUse {
-    /// Returns whether a running value was made from the same text with that variable empty too, whatever the others were.
+    /// True if the deployed `value` shows that this variable was also empty in the earlier deploy, whatever values the
+    /// other variables had.
     pub fn was_empty_in(&self, value: &str) -> bool {
         let Ok(mut parts) = parts(&self.text) else { return false };
         parts.retain(|part| *part != Part::Text(""));
@@ -133,7 +138,8 @@ impl UnsetUse {
     }
 }
 
-/// A default after `:-` makes up for both; one after `-` only for a variable that is not set.
+/// Returns the variables in `text` that are unset or empty and have no applicable default. A default after `:-` covers
+/// both cases, while a default after `-` covers only an unset variable.
 fn unset<'a>(text: &'a str, variables: &Variables) -> BTreeSet<&'a str> {
     let is_missing = |name: &str, rule: &str| match variables.get(name) {
         None => rule.is_empty(),
@@ -149,7 +155,8 @@ fn unset<'a>(text: &'a str, variables: &Variables) -> BTreeSet<&'a str> {
     }
 }
 
-/// Reads `NAME: value` or a list of `NAME=value`. A variable without a value takes that of the environment.
+/// Reads a mapping of `NAME: value`, or a list of `NAME=value`. An environment variable without a value is inherited
+/// from the shell.
 fn named_values(tree: &Tree, node: usize, key: &str) -> Result<BTreeMap<String, Vec<String>>, String> {
     let listed = tree.items(node).iter().filter_map(|item| tree.text(*item));
     let listed = listed.map(|text| text.split_once('=').map_or((text, None), |(name, value)| (name, Some(value))));
@@ -164,7 +171,8 @@ fn named_values(tree: &Tree, node: usize, key: &str) -> Result<BTreeMap<String, 
     Ok(values.map(|(name, value)| (name, Vec::from_iter(value))).collect())
 }
 
-/// Lists the texts with a variable below a node, and in the top-level definitions under the same key that they name.
+/// Lists the strings under `node` that contain a variable. Also searches the top-level definitions that those entries
+/// refer to, such as a volume under `volumes`.
 fn texts(tree: &Tree, node: usize, key: &str) -> Result<Vec<String>, String> {
     let definitions = tree.get(0, key)?;
     let mut found = Vec::new();

@@ -1,33 +1,36 @@
-//! A file of variables, by the rules of Compose. The crates for `.env` files know neither its defaults nor its unquoted blanks.
+//! Parses `.env` files by the rules of Docker Compose. The existing crates support neither Compose's default values nor
+//! unquoted spaces.
 
 use super::variables::{Variables, name_end};
 
-/// The most bytes of a value, which is what Linux passes to a program.
+/// The maximum size of an environment variable in bytes, which is the limit that Linux passes to a program.
 const LONGEST: usize = 128 << 10;
-/// The most defaults within each other.
+/// The maximum nesting depth of defaults, as in `${A:-${B:-x}}`.
 const DEEPEST: usize = 16;
 
-/// A variable in whose value another one was not set, or empty in the environment.
+/// A variable whose value refers to another variable that is unset, or is empty in the shell's environment.
 #[derive(Debug, PartialEq, Eq)]
 pub struct IncompleteValue {
     pub name: String,
-    /// Set if that was a `$word` without braces, which may well be a part of a password.
+    /// True if the reference was a `$word` without braces, which may really be a literal part of a password.
     pub is_cut: bool,
 }
 
-/// How a value uses another variable.
+/// The syntax with which a value refers to another variable.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Use {
     Bare,
     Braced,
-    /// With a rule for the case that it is not set.
+    /// The reference specifies what happens if the variable is unset, as in `${NAME:-default}`.
     Ruled,
 }
 
-/// Adds the variables of a file to those of earlier files, and returns the incomplete ones. `shell` has the environment, which wins.
+/// Adds the variables in an `.env` file to `variables`, and returns the variables whose values are incomplete. When a
+/// value refers to another variable, the environment in `shell` takes precedence.
 ///
 /// # Errors
-/// What is wrong, with its line and without a value.
+///
+/// Describes the problem and its line. The message never contains a value.
 pub fn read_env_file(text: &str, shell: &Variables, variables: &mut Variables) -> Result<Vec<IncompleteValue>, String> {
     let mut incomplete = Vec::new();
     let text = text.replace("\r\n", "\n").replace('\r', "\n");
@@ -45,7 +48,7 @@ fn first_line(text: &str) -> (&str, &str) {
     text.split_once('\n').unwrap_or((text, ""))
 }
 
-/// Reads a comment or a variable, and returns what follows it.
+/// Parses one comment or assignment, and returns the remaining text.
 fn entry<'a>(
     text: &'a str,
     shell: &Variables,
@@ -62,7 +65,7 @@ fn entry<'a>(
     if name.is_empty() || !name.chars().all(|letter| letter.is_alphanumeric() || "_.-[]".contains(letter)) {
         return Err("expected NAME=VALUE".to_owned());
     }
-    // A name alone keeps the value of the environment.
+    // A name without a value keeps the value from the shell's environment.
     let Some(rest) = rest.strip_prefix(['=', ':']) else { return Ok(rest) };
     let rest = rest.trim_start_matches(blanks);
     let mut look_up = |used: &str, how: Use| {
@@ -91,7 +94,7 @@ fn entry<'a>(
     Ok(rest)
 }
 
-/// Returns the text up to the closing quote, and what follows that.
+/// Returns the unescaped text up to the closing quote, and the text after the quote.
 fn unquoted(text: &str, quote: char) -> Result<(String, &str), String> {
     let mut value = String::new();
     let mut letters = text.chars();
@@ -155,7 +158,7 @@ fn expanded(
     Ok(value + text)
 }
 
-/// Splits a text at the brace that closes the one before it.
+/// Splits the text after a `${` at the matching `}`. Returns `None` if the brace is never closed.
 fn closed(text: &str) -> Option<(&str, &str)> {
     let mut open = 1;
     let (end, _) = text.match_indices(['{', '}']).find(|(_, brace)| {

@@ -1,4 +1,12 @@
-//! Stack files: finding their images, and writing pins into them.
+//! Reads stack files, and writes pinned images into them.
+//!
+//! A stack file is never regenerated. [`write()`] replaces values at the positions that the YAML parser reports, so
+//! comments and formatting are preserved.
+//!
+//! - `tree.rs` parses YAML, and `yaml.rs` locates each service's image.
+//! - `variables.rs` substitutes variables as `docker stack deploy` does.
+//! - `env_file.rs` reads the files that are passed with `--env-file`.
+//! - `dropped.rs` collects information that Docker discards during a deploy.
 
 mod dropped;
 mod env_file;

@@ -1,10 +1,10 @@
-//! A YAML document with the line of each value, its anchors and its merge keys.
+//! A YAML tree that records the line of each value, and resolves anchors and merge keys.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use granit_parser::{Event, Parser, ScalarStyle};
 
-/// The most mappings that one mapping merges, which bounds the work for each service.
+/// The maximum number of mappings that one mapping may merge with `<<`. This limit bounds the work per service.
 const MERGES: usize = 256;
 
 pub(super) enum Node {
@@ -15,32 +15,35 @@ pub(super) enum Node {
 
 #[derive(Clone, Copy)]
 pub(super) struct Entry {
-    /// The line of the key.
+    /// The line number of the entry's key.
     pub line: usize,
     pub value: usize,
 }
 
-/// A mapping or list whose end is still to come.
+/// A mapping or list that is still being parsed.
 struct Open {
     node: usize,
-    /// The key that waits for its value, and its line.
+    /// The key whose value comes next, and the key's line number.
     key: Option<(String, usize)>,
 }
 
-/// All nodes of a document, its root first; an alias is the index of the node that it names.
+/// The nodes of a YAML document, with the root at index 0. An alias is stored as the index of the node that it refers
+/// to.
 #[derive(Default)]
 pub(super) struct Tree {
     pub nodes: Vec<Node>,
     pub lines: Vec<usize>,
-    /// The nodes that have an alias which is not the value of an `image`, or that are defined for another purpose.
+    /// The anchored nodes that are used for something other than an `image`, either through an alias or where the node
+    /// is defined.
     pub used_otherwise: BTreeSet<usize>,
 }
 
 impl Tree {
-    /// Reads the first document: Docker ignores the others.
+    /// Parses the first YAML document in `text`. Docker ignores any later documents.
     pub(super) fn read(text: &str) -> Result<Self, String> {
         let (mut tree, mut open, mut anchors) = (Self::default(), Vec::<Open>::new(), BTreeMap::new());
-        // Docker takes the escape `\'`, which YAML lacks. No image has it, and its replacement moves no position.
+        // Docker accepts the escape `\'`, which is not valid YAML. No image contains it, and the replacement has the
+        // same length, so positions stay valid.
         let text = text.trim_start_matches('\u{feff}').replace("\\'", "_'");
         for event in Parser::new_from_str(&text) {
             let (event, span) = event.map_err(|error| format!("line {}: {}", error.marker().line(), error.info()))?;
@@ -105,7 +108,8 @@ impl Tree {
                 entries.insert(key, Entry { line, value: node });
             }
             _ => match &self.nodes[node] {
-                // YAML's own limit for a key. Through aliases, a longer one would be copied without bounds.
+                // This is YAML's own limit for a key. Without the limit, aliases could copy a huge key any number of
+                // times.
                 Node::Text { value, .. } if value.len() <= 1024 => parent.key = Some((value.clone(), line)),
                 _ => return Err(format!("line {line}: a key must be a string of at most 1024 bytes")),
             },
@@ -113,7 +117,7 @@ impl Tree {
         Ok(())
     }
 
-    /// Returns a mapping and those that it merges, the strongest first.
+    /// Returns a mapping and all mappings that it merges with `<<`, highest precedence first.
     fn layers(&self, map: usize) -> Result<Vec<&BTreeMap<String, Entry>>, String> {
         let (mut found, mut todo, mut seen) = (Vec::new(), vec![map], BTreeSet::new());
         while let Some(next) = todo.pop() {
@@ -135,7 +139,7 @@ impl Tree {
         Ok(found)
     }
 
-    /// Returns the entries of a mapping, with those that it merges; none of anything else.
+    /// Returns the entries of a mapping, including merged entries. The result is empty if the node is not a mapping.
     pub(super) fn entries(&self, map: usize) -> Result<BTreeMap<&str, Entry>, String> {
         let all = self.layers(map)?.into_iter().rev().flatten().filter(|(key, _)| *key != "<<");
         Ok(all.map(|(key, entry)| (key.as_str(), *entry)).collect())
@@ -145,7 +149,7 @@ impl Tree {
         if let Node::Text { value, .. } = &self.nodes[node] { Some(value) } else { None }
     }
 
-    /// Returns the items of a list; none of anything else.
+    /// Returns the items of a list, or an empty slice if the node is not a list.
     pub(super) fn items(&self, node: usize) -> &[usize] {
         if let Node::List(items) = &self.nodes[node] { items } else { &[] }
     }

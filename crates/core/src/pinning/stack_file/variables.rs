@@ -1,14 +1,14 @@
-//! Variables in a stack file, as `docker stack deploy` replaces them (docker/cli, `compose/template`).
+//! Substitutes variables in a stack file as `docker stack deploy` does (see `compose/template` in docker/cli).
 
 use std::collections::BTreeMap;
 
-/// The environment, by name.
+/// Environment variables, as a map from name to value.
 pub type Variables = BTreeMap<String, String>;
 
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum Part<'a> {
     Text(&'a str),
-    /// A name, and what follows it within the braces: `:-default`.
+    /// A variable's name, and the rest of the text inside the braces, such as `:-default`.
     Variable(&'a str, &'a str),
 }
 
@@ -16,7 +16,7 @@ pub(super) fn name_end(text: &str) -> usize {
     text.find(|c: char| !c.is_ascii_alphanumeric() && c != '_').unwrap_or(text.len())
 }
 
-/// Returns the names of the variables in any value, also a malformed one.
+/// Returns the names of the variables that `text` uses. Works even if the text is malformed.
 pub(super) fn names(text: &str) -> impl Iterator<Item = &str> {
     let uses = text.split("$$").flat_map(|piece| piece.split('$').skip(1));
     uses.map(|after| after.trim_start_matches('{')).map(|after| &after[..name_end(after)])
@@ -54,7 +54,7 @@ pub(super) fn parts(mut text: &str) -> Result<Vec<Part<'_>>, String> {
         if rule.contains("${") {
             return Err(format!("Docker does not expand variables inside the default value of {name}"));
         }
-        // Docker looks for these in this order, anywhere within the braces.
+        // Docker searches for these separators in this order, anywhere inside the braces.
         if let Some(sign) = [":-", "-"].into_iter().find(|sign| rule.contains(sign))
             && !rule.starts_with(sign)
         {
@@ -75,14 +75,15 @@ pub(super) fn value<'a>(part: &Part<'a>, variables: &'a Variables) -> Result<&'a
         Part::Variable(name, rule) => (*name, *rule),
     };
     let set = variables.get(name).map(String::as_str).filter(|value| !value.is_empty() || !rule.starts_with(':'));
-    // Docker puts in nothing for a variable without a default, which makes no image that anybody meant.
+    // Docker would substitute an empty string for an unset variable, but that never produces the intended image.
     set.or(rule.trim_start_matches(':').strip_prefix('-')).ok_or_else(|| format!("the variable {name} is not set"))
 }
 
-/// Replaces the variables of a value.
+/// Substitutes the variables in `text`.
 ///
 /// # Errors
-/// If one is malformed, or is not set and has no default.
+///
+/// Fails if a variable is malformed, or is unset and has no default.
 pub(crate) fn replaced(text: &str, variables: &Variables) -> Result<String, String> {
     parts(text)?.iter().map(|part| value(part, variables)).collect()
 }

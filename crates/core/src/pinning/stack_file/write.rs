@@ -9,13 +9,13 @@ use super::yaml::ImageLine;
 use crate::reference::is_equivalent;
 use crate::text::sanitize::quoted;
 
-/// A stack file with other images.
+/// The result of writing images into a stack file.
 #[derive(Clone, Debug, Default, PartialEq, Eq, serde::Serialize)]
 pub struct Written {
     #[serde(skip)]
     pub text: String,
     pub changed: Vec<ChangedLine>,
-    /// What the operator has to do for the services whose lines were left alone.
+    /// The services whose lines could not be edited, each with instructions for the operator.
     pub left: Vec<LeftLine>,
 }
 
@@ -32,13 +32,14 @@ pub struct LeftLine {
     pub todo: String,
 }
 
-/// Gives services these images, by their names within the stack.
+/// Sets the images of services in the stack file `text`. `images` is indexed by each service's name within the stack.
 ///
 /// # Errors
-/// If the text is no stack file.
+///
+/// Fails if the text is not a valid stack file.
 pub fn write(text: &str, images: &BTreeMap<String, String>, variables: &Variables) -> Result<Written, String> {
     let file = yaml::read(text)?;
-    // A variable may be set only to a value that each of its uses needs.
+    // Suggest a new value for a variable only if every use of the variable needs that value.
     let mut needs: BTreeMap<Assignment<'_>, usize> = BTreeMap::new();
     for line in &file.images {
         if let Some(need) = common_image(line, images).and_then(|image| assignment(&line.text, image, variables)) {
@@ -101,13 +102,15 @@ pub fn write(text: &str, images: &BTreeMap<String, String>, variables: &Variable
     Ok(written)
 }
 
-/// Returns the image that everything which uses a line should get, if they agree.
+/// Returns the new image for a line, if all services that use the line get the same image and nothing else uses the
+/// line's anchor.
 fn common_image<'a>(line: &ImageLine, images: &'a BTreeMap<String, String>) -> Option<&'a String> {
     let image = images.get(line.services.first()?)?;
     (!line.is_aliased && line.services.iter().all(|service| images.get(service) == Some(image))).then_some(image)
 }
 
-/// Returns the line of an image with this value, without other values in it: one may be a password.
+/// Formats an `image:` line with `value` for display. Any other values on the same line are omitted, because they may
+/// be passwords.
 fn shown(text: &str, bytes: &Range<usize>, value: &str) -> String {
     let before = text[..bytes.start].rsplit(['\n', '\r']).next().unwrap_or_default();
     match before.trim_start().strip_prefix("image:").map(str::trim_start) {
@@ -120,8 +123,8 @@ fn shown(text: &str, bytes: &Range<usize>, value: &str) -> String {
     }
 }
 
-/// Returns the text that gives this image and keeps the variables of the present one, such as `${REGISTRY}/app:1`; `None` if what
-/// has to change is in a variable.
+/// Rewrites `text` so that it expands to `image` and keeps its variables, as in `${REGISTRY}/app:1`. Returns `None` if
+/// the part that must change comes from a variable.
 fn with_same_variables(text: &str, image: &str, variables: &Variables) -> Option<String> {
     let Some(last) = text.rfind(['$', '}']) else { return Some(image.to_owned()) };
     let (head, tail) = text.split_at(last + text[last..].find(['/', ':'])?);
@@ -135,7 +138,8 @@ struct Assignment<'a> {
     value: &'a str,
 }
 
-/// Returns the value for the last variable of a text by which it gives this image, if there is such a value.
+/// Returns the value that the last variable in `text` must have for the text to expand to `image`, or `None` if no
+/// value would work.
 fn assignment<'a>(text: &'a str, image: &'a str, variables: &Variables) -> Option<Assignment<'a>> {
     let all = parts(text).ok()?;
     let (at, name) = all.iter().enumerate().rev().find_map(|(at, part)| match part {

@@ -1,4 +1,4 @@
-//! The places in a stack file where services get their images, through anchors and merge keys too.
+//! Locates the image of each service in a stack file, following anchors and merge keys.
 
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -6,38 +6,41 @@ use std::ops::Range;
 use super::tree::{Node, Tree};
 use super::variables::names;
 
-/// What a stack file says about images.
+/// The images in a stack file, with their positions.
 #[derive(Default)]
 pub(crate) struct StackFile {
-    /// In the order of the file.
+    /// The `image` values, in file order.
     pub images: Vec<ImageLine>,
-    /// The services that have no image, each with its line.
+    /// The name and line number of each service that has no image.
     pub without_image: Vec<(String, usize)>,
-    /// The line of each use of each variable, in any value.
+    /// For each variable, the line number of every use anywhere in the file.
     pub variable_uses: BTreeMap<String, Vec<usize>>,
 }
 
-/// A value from which services get their image.
+/// One `image` value in a stack file. Several services can share the value through an anchor.
 pub(crate) struct ImageLine {
-    /// Their names within the stack.
+    /// The services that use this image, by their names within the stack.
     pub services: Vec<String>,
-    /// The value, with its variables.
+    /// The image as written, before variables are substituted.
     pub text: String,
-    /// The line of the value, from 1.
+    /// The 1-based line number of the value.
     pub line: usize,
-    /// The bytes of the value within its quotes; `None` if it is written with escapes or over several lines.
+    /// The byte range of the value, excluding quotes. `None` if the value contains escapes or spans several lines.
     pub bytes: Option<Range<usize>>,
-    /// Set if the value has an anchor that is used for anything else.
+    /// True if the value has a YAML anchor that is also used for something other than an image.
     pub is_aliased: bool,
 }
 
+/// Locates the images in a stack file.
+///
 /// # Errors
-/// What is wrong with the text, and where.
+///
+/// Fails if the text is not valid YAML or has no `services`, or if an image is not a string.
 pub(crate) fn read(whole: &str) -> Result<StackFile, String> {
     services(whole)?.ok_or_else(|| "not a stack file: the first YAML document has no `services`".to_owned())
 }
 
-/// Reads one of several files, which need not have any service.
+/// Locates the images in one of several stack files. Such a file does not need a `services` section.
 pub(crate) fn read_part(whole: &str) -> Result<StackFile, String> {
     Ok(services(whole)?.unwrap_or_default())
 }

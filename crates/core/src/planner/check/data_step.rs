@@ -1,4 +1,6 @@
-//! The check of a new version against the data that an earlier one wrote, by the rules in the table of products.
+//! Checks whether a new version of a database can use the data that an earlier version wrote.
+//!
+//! The rules come from the table of known products, such as PostgreSQL and Elasticsearch. Start at [`check`].
 
 use std::cmp::Ordering;
 use std::collections::BTreeSet;
@@ -14,7 +16,7 @@ use crate::reference::tag::{Version, leading};
 use crate::reference::{ImageRef, same};
 use crate::swarm::{GroupKey, HealthState, Service, has_started, is_postgres};
 
-/// Returns the product that a service runs with an image, if its labels or the image's name say it.
+/// Identifies the product, such as PostgreSQL, from the service's labels or the image's name.
 pub(crate) fn named_product(service: &Service, image: &ImageRef) -> Option<&'static Product> {
     if is_postgres(service) { Some(Product::postgresql()) } else { Product::of_image(image) }
 }
@@ -23,27 +25,27 @@ fn has_versioned_data(product: &Product, service: &Service) -> bool {
     product.data_step.is_some() || (product.has_dump_formats() && service.keeps_data())
 }
 
-/// An image that a service had, beside the image under check.
+/// Compares the image being checked with a current or earlier image of the same service.
 pub(super) struct Comparison<'a> {
     case: &'a ImageCheckInput<'a>,
     service: &'a Service,
-    /// The image that the service had.
+    /// The service's current or earlier image, which serves as the baseline.
     pub before: ImageRef,
 }
 
-/// The release series of both images of a [`Comparison`], which differ.
+/// A move between two release series of a product that affects the data, such as PostgreSQL 16 to 17.
 struct Crossing {
     product: &'static Product,
     step: &'static DataStep,
     old: Version,
     new: Version,
-    /// The first release between them that the data has to pass through.
+    /// The first intermediate release that the upgrade must not skip, if any.
     skipped: Option<Version>,
-    /// Set if the newer image also holds the older server.
+    /// True if the newer image also contains the older server, as Spilo images do.
     is_bundled: bool,
 }
 
-/// An update after which the older server refuses the data.
+/// An update that cannot be rolled back, because the older server refuses the data afterwards.
 pub(crate) struct OneWay {
     pub product: &'static str,
     pub older: Version,
@@ -51,7 +53,8 @@ pub(crate) struct OneWay {
 }
 
 impl OneWay {
-    /// Compares the image under check with the one in a service's spec, to which a failed step would return.
+    /// Detects a one-way update from the service's current image, which a failed step would be rolled back to. Returns
+    /// `None` unless the update is known to be one-way.
     pub(crate) fn of(case: &ImageCheckInput<'_>, service: &Service) -> Option<Self> {
         let comparison = Comparison::with(case, service, service.image())?;
         let product = comparison.common_product()?;
@@ -66,24 +69,26 @@ impl OneWay {
 }
 
 impl<'a> Comparison<'a> {
-    /// Compares with the image that last ran healthy. The service's spec is not used for this: its image may never have started.
+    /// Creates a comparison with the last image that ran healthy. The image in the service's spec is unsuitable,
+    /// because it may never have started.
     pub(crate) fn with_last_healthy(case: &'a ImageCheckInput<'a>, service: &'a Service) -> Option<Self> {
         Self::with(case, service, &last_healthy(case.world, service)?)
     }
 
-    /// Compares with an image; `None` if that is the very reference under check.
+    /// Creates a comparison with the image `before`. Returns `None` if `before` is malformed, or is the image being
+    /// checked.
     fn with(case: &'a ImageCheckInput<'a>, service: &'a Service, before: &str) -> Option<Self> {
         let before = ImageRef::parse(before).ok().filter(|before| before.text != case.image.text)?;
         Some(Self { case, service, before })
     }
 
-    /// Returns the description of the earlier image, if known.
+    /// Returns the metadata of the earlier image, if it has been loaded.
     pub(crate) fn about_before(&self) -> Option<&'a ImageInfo> {
         let digest = self.before.digest.as_ref()?;
         self.case.facts.image_info(&self.before.by_digest(digest)).known().map(AsRef::as_ref)
     }
 
-    /// Returns the product that wrote the data, if the service's labels or the earlier image's name say it.
+    /// Identifies the product that wrote the data, from the service's labels or the earlier image's name.
     fn named_product(&self) -> Option<&'static Product> {
         named_product(self.service, &self.before)
     }
@@ -93,8 +98,10 @@ impl<'a> Comparison<'a> {
         self.service.storage.iter().flat_map(|mount| Product::all_of_data_directory(&mount.target))
     }
 
-    /// Returns the product that wrote the data. An image with a name of its own counts if it has the product's variables and
-    /// the service mounts the product's data directory: a backup tool that is built on the server's image has only the former.
+    /// Identifies the product that wrote the service's data.
+    ///
+    /// A custom-named image counts only if it sets the product's version variables and the service mounts the product's
+    /// data directory. A backup tool that is built on the server's image has the variables, but not the mount.
     pub fn product(&self) -> Option<&'static Product> {
         let is_in_image = |product: &&Product| {
             self.about_before().and_then(|it| product.configured_version(&it.config.versions)).is_some()
@@ -102,11 +109,11 @@ impl<'a> Comparison<'a> {
         self.named_product().or_else(|| self.mounted_products().find(is_in_image))
     }
 
-    /// Returns the product's version in the earlier image and in the one under check.
+    /// Returns the product's version in the earlier image and in the image being checked, in that order.
     pub fn versions(&self, product: &Product) -> (Option<Version>, Option<Version>) {
         let is_named = self.named_product().is_some();
         let of = |image: &ImageRef, about: Option<&ImageInfo>| {
-            // The tag of an image with a name of its own counts that image's releases.
+            // The tag of a custom-named image is that image's own version, not the product's version.
             let named = if is_named || Product::of_image(image).is_some() {
                 product.named_version(image, about.and_then(|about| about.note(VERSION_LABEL)))
             } else {
@@ -117,7 +124,8 @@ impl<'a> Comparison<'a> {
         (of(&self.before, self.about_before()), of(self.case.image, self.case.image_info()))
     }
 
-    /// Returns the product that wrote the data and the product under check, if they are two, and the data matters.
+    /// Returns the old and new product if the image switches to a different product, and the old product's data format
+    /// matters.
     fn products_that_differ(&self) -> Option<(&'static Product, &'static Product)> {
         let pair = self.product().zip(Product::of_image(self.case.image));
         pair.filter(|(old, new)| old.name != new.name && old.data_step.is_some())
@@ -140,21 +148,22 @@ impl<'a> Comparison<'a> {
         Some(Crossing { product, step, old: step.series(&old), new: step.series(&new), skipped, is_bundled })
     }
 
-    /// Returns whether the earlier image's server has started here, even if it never became healthy.
+    /// True if the earlier image's server has started in this service, even if it never became healthy.
     fn has_started(&self) -> bool {
         let mut tasks = self.case.world.tasks(&self.service.id).iter();
         tasks.any(|task| same(&self.before.text, &task.image) && has_started(&task.state, &task.error))
             || self.has_run()
     }
 
-    /// Returns whether the service has its volume where the official image of PostgreSQL had it before 18.
+    /// True if the service mounts its volume at the data directory that the official PostgreSQL image used before
+    /// version 18.
     fn has_old_postgres_mount(&self) -> bool {
         self.case.image.path.rsplit('/').next() == Some("postgres")
             && self.service.storage.iter().any(|mount| mount.target.trim_end_matches('/') == "/var/lib/postgresql/data")
             && !self.service.names.environment.iter().any(|name| name == "PGDATA")
     }
 
-    /// Returns whether the earlier image is known to have run on this service's data, however it fared afterwards.
+    /// True if the earlier image is known to have run on this service's data, even if it failed later.
     fn has_run(&self) -> bool {
         let (world, group, service, image) = (self.case.world, self.case.group, self.service, &self.before.text);
         let mut remembered = world.task_log(&service.id).remembered.iter();
@@ -167,10 +176,10 @@ impl<'a> Comparison<'a> {
             || world.timeline(service).proven_tasks().any(|task| same(image, &task.image))
     }
 
-    /// Returns the queries for the descriptions of both images.
+    /// Returns the queries that load the metadata of both images.
     pub(crate) fn descriptions(&self) -> impl Iterator<Item = FactQuery> {
         let image = self.case.image;
-        // If only the engine could reach the registry, further queries by pinnace would fail too.
+        // If only Docker Engine could reach the registry, further queries by pinnace would fail too.
         let ours = match self.case.facts.image(&image.text) {
             Fact::Known { value, via: FactSource::Registry, .. } => Some(image.by_digest(&value.digest)),
             _ => None,
@@ -179,7 +188,8 @@ impl<'a> Comparison<'a> {
         ours.into_iter().chain(earlier).map(FactQuery::ImageInfo)
     }
 
-    /// Returns whether the descriptions of the images can say something about the data.
+    /// True if the service may hold data whose format depends on the version, so that the images' metadata is worth
+    /// loading.
     pub(crate) fn may_hold_data(&self) -> bool {
         self.named_product()
             .into_iter()
@@ -187,7 +197,7 @@ impl<'a> Comparison<'a> {
             .any(|product| has_versioned_data(product, self.service))
     }
 
-    /// Returns whether both tags have all the numbers that decide about the data.
+    /// True if both tags give a version that is precise enough to decide compatibility without the images' metadata.
     fn is_decided_by_tags(&self) -> bool {
         let Some(product) = self.named_product() else { return false };
         let is_exact = |version: Version| match &product.data_step {
@@ -199,7 +209,8 @@ impl<'a> Comparison<'a> {
     }
 }
 
-/// Reports a change of version that changes the data. For an image that the service goes back to, it is at most a warning.
+/// Reports a version change that affects the service's data, such as a major upgrade of PostgreSQL. For a rollback, the
+/// finding is at most a warning.
 pub(crate) fn check(case: &ImageCheckInput<'_>, service: &Service) -> Option<FindingWithoutSubject> {
     let healthy = Comparison::with_last_healthy(case, service);
     let present = Comparison::with(case, service, service.image());
@@ -241,7 +252,7 @@ fn of_series<'a>(present: Option<&Comparison<'a>>, healthy: Option<&Comparison<'
     if !case.ran_in(service) {
         return of_new_image(healthy?);
     }
-    // A newer server that ran and failed afterwards has changed the data all the same.
+    // A newer server may have changed the data even if it failed afterwards.
     let comparison = present
         .into_iter()
         .chain(healthy)
@@ -263,7 +274,7 @@ fn of_new_image(comparison: &Comparison<'_>) -> Option<FindingWithoutSubject> {
     Some(if crossing.is_upgrade() { crossing.upgrade(comparison) } else { crossing.downgrade(comparison.has_run()) })
 }
 
-/// Warns if the version that wrote a volume cannot be learned, and any other version would refuse the data.
+/// Warns if the version that wrote the data is unknown, and the product needs a migration between versions.
 fn unknown_origin(comparison: &Comparison<'_>) -> Option<FindingWithoutSubject> {
     let Comparison { case, service, before } = comparison;
     let product = comparison.product()?;
@@ -286,7 +297,8 @@ fn unknown_origin(comparison: &Comparison<'_>) -> Option<FindingWithoutSubject> 
     Some(FindingWithoutSubject::new(Severity::Warning, Code::MajorJump, message, hint))
 }
 
-/// Warns if the version of the new image cannot be learned, as for a `latest` whose registry only the engine can reach.
+/// Warns if the new image's version is unknown, for example with `latest` in a registry that only Docker Engine can
+/// reach.
 fn unknown_target(comparison: &Comparison<'_>) -> Option<FindingWithoutSubject> {
     let Comparison { case, service, before } = comparison;
     let product = comparison.product().filter(|product| product.data_step.is_some() && service.keeps_data())?;
@@ -352,7 +364,8 @@ impl Crossing {
     }
 }
 
-/// Warns that the tag of a running image has moved to a version that changes the data. `case` has the tag without its digest.
+/// Warns if the service's tag points to a new version that affects the data. The image in `case` must be the tag
+/// without a digest.
 pub(super) fn behind_moved_tag(case: &ImageCheckInput<'_>, service: &Service) -> Option<FindingWithoutSubject> {
     let Crossing { product, old, new, .. } = Comparison::with(case, service, service.image())?.crossing()?;
     let (tag, name) = (case.image.tag_or_latest(), product.name);
@@ -362,8 +375,9 @@ pub(super) fn behind_moved_tag(case: &ImageCheckInput<'_>, service: &Service) ->
     Some(FindingWithoutSubject::new(Severity::Warning, Code::MajorJump, message, hint))
 }
 
-/// Returns the queries for a comparison with what the service has or had, where the tags leave its result open. A way back
-/// never waits for a registry that did not answer about its image.
+/// Returns the metadata queries that are needed if the tags alone cannot show whether the data is compatible.
+///
+/// A rollback never waits for a registry other than the one that has already answered for the target image.
 pub(crate) fn queries_beyond_tags(case: &ImageCheckInput<'_>, service: &Service) -> BTreeSet<FactQuery> {
     if !matches!(case.facts.image(&case.image.text), Fact::Known { via: FactSource::Registry, .. }) {
         return BTreeSet::new();

@@ -1,4 +1,4 @@
-//! The check that an update never runs the old and the new server of a database side by side.
+//! Checks that an update never runs a database's old and new server at the same time.
 
 use crate::finding::{Code, Finding, FindingWithoutSubject, Severity};
 use crate::swarm::{FailureAction, Service, ServiceMode, Task, TaskPair, shared_database};
@@ -7,7 +7,8 @@ use crate::text::command::Flag;
 use crate::text::quoted;
 use crate::world::World;
 
-/// Reports what can start a second server on a database's data. `starts_first` is the order of this update.
+/// Reports settings that could start a second server on a database's data. `starts_first` is true if this update uses
+/// the start-first order.
 pub(crate) fn check(service: &Service, starts_first: bool, world: &World) -> Vec<Finding> {
     let Some(data) = shared_database(service, TaskPair::OldAndNew) else { return Vec::new() };
     if service.mode.is_job() {
@@ -18,7 +19,7 @@ pub(crate) fn check(service: &Service, starts_first: bool, world: &World) -> Vec
     found.into_iter().flatten().map(|finding| finding.about(&[service], world)).collect()
 }
 
-/// Reports a server that has longer to stop than the engine waits for it.
+/// Warns if the stop grace period is so long that Docker may start the new server before the old server has stopped.
 fn slow_stop(service: &Service, data: &str, world: &World) -> Option<FindingWithoutSubject> {
     let may_run = world.health(&service.id).is_none_or(|health| health.running > 0);
     if service.stop_grace < Task::AWAITED_STOP || !may_run {

@@ -1,4 +1,4 @@
-//! The warnings about what an operator decided and a stack file would undo: a number of replicas, a rollback, a hotfix.
+//! Warns if deploying a stack file would undo an operator's earlier decision: a replica count, a rollback or a hotfix.
 
 use crate::finding::{Code, Finding, Severity};
 use crate::history::{returned, standing_hotfixes};
@@ -36,7 +36,7 @@ fn undone(input: &Inputs<'_>, service: &Service, proposed: &ProposedService, rew
         };
     }
     if input.restores_release() {
-        // To undo hotfixes is what it is for.
+        // Restoring a release is meant to undo hotfixes, so do not warn about them.
         let parts = returned::brought_back(world, group, service, proposed.after.image(), &proposed.content);
         let message = parts.map(|parts| format!("the release repeats the change to {parts}, which was rolled back"));
         return Vec::from_iter(message.map(|message| about(service, Severity::Warning, Code::BringsBack, message)));

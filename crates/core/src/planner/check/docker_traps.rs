@@ -1,4 +1,5 @@
-//! What `docker stack deploy` does without a word: it empties unset variables, and goes on without a digest.
+//! Reports two things that `docker stack deploy` does silently: replacing unset variables with empty strings, and
+//! deploying an image whose digest could not be resolved.
 
 use super::Checked;
 use crate::finding::{Code, Finding, Severity};
@@ -43,7 +44,7 @@ pub(super) fn check(input: &Inputs<'_>, draft: &Draft<'_>) -> Checked {
     checked
 }
 
-/// Returns one message and one hint for all the unset or empty variables that a service passes on to its tasks.
+/// Returns one message and one hint that cover all unset or empty variables that a service passes through to its tasks.
 fn without_values(variables: &[&str], gap: &VariableGap) -> (String, String) {
     if let [variable] = variables {
         let (what, hint) = describe(variable, gap);
@@ -89,7 +90,7 @@ fn unresolved(input: &Inputs<'_>, proposed: &ProposedService) -> Option<Finding>
             ("did not let Docker look up", "check your `docker login`")
         }
         FailedLookup::Denied => ("did not let Docker look up", "if the image is private, add `--with-registry-auth`"),
-        // Other findings speak of a wrong tag, or of an image that was built on the nodes.
+        // Other findings cover a wrong tag, and an image that was built on the nodes.
         FailedLookup::NotFound if image.digest.is_none() => return None,
         FailedLookup::NotFound => ("does not have", ""),
         FailedLookup::Unavailable => {

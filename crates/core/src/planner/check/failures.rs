@@ -1,4 +1,4 @@
-//! Findings about services in which an image failed before, or fails now.
+//! Warns about an image that has failed before or is failing now, in the same service or in another service.
 
 use super::image_check_input::{ImageCheckInput, ImageCheckReason};
 use crate::finding::{Code, Finding, FindingWithoutSubject, Severity};
@@ -10,11 +10,13 @@ use crate::text::{Hint, join_names};
 use crate::timeline::Workload;
 use crate::world::World;
 
-/// The most services that a message names.
+/// The maximum number of services to list in a message.
 const NAMES: usize = 3;
 
-/// Warns about the services in which the image failed before. Unless the plan is a rollback, also about those in which it
-/// was rolled back: whoever did that saw a fault that no task shows.
+/// Warns about each service in which the image has failed before.
+///
+/// Unless the plan is a rollback, also warns if the image was rolled back in the service. Whoever rolled it back may
+/// have seen a fault that the tasks do not show.
 pub(crate) fn failed_before(case: &ImageCheckInput<'_>) -> Vec<Finding> {
     let texts = texts(case);
     let found = case.each(|service| {
@@ -38,11 +40,13 @@ pub(crate) fn failed_before(case: &ImageCheckInput<'_>) -> Vec<Finding> {
     found.into_iter().map(|finding| finding.service_hint(Hint::earlier_failure)).collect()
 }
 
-/// Warns about an image that fails now in another service of the swarm, or that failed or was rolled back in one. A service in which the image itself ran well or failed has better evidence.
+/// Warns if the image is failing, has failed or was rolled back in another service of the swarm.
+///
+/// Skips services in which the image has already run well or failed, because their own history is better evidence.
 pub(super) fn fails_elsewhere(case: &ImageCheckInput<'_>) -> Vec<Finding> {
     let texts = texts(case);
     let is_it = |image: &str| texts.iter().any(|text| same(text, image));
-    // A job runs another command of the image.
+    // A job runs a different command from the image, so its failure says little about other services.
     let is_server =
         |other: &Service| case.world.health(&other.id).is_some_and(|health| health.workload == Workload::Server);
     let failing: Vec<&Service> = case
@@ -55,7 +59,7 @@ pub(super) fn fails_elsewhere(case: &ImageCheckInput<'_>) -> Vec<Finding> {
         _ => Vec::new(),
     };
     let remembered = failed_in_others(case.world, case.facts, case.image, |other| {
-        // That service gets a finding of its own.
+        // The services being checked get a separate finding about their own failures.
         case.services.iter().all(|own| own.id != other.id)
     });
     if failing.is_empty() && failed.is_empty() && remembered.is_empty() {
@@ -89,7 +93,8 @@ pub(super) fn fails_elsewhere(case: &ImageCheckInput<'_>) -> Vec<Finding> {
     })
 }
 
-/// Lists the services in which a build has failed or was rolled back.
+/// Lists the services in which the build of `image` failed or was rolled back. Only services that pass `is_other` are
+/// included.
 pub(super) fn failed_in_others<'a>(
     world: &'a World,
     facts: &Facts,
@@ -101,19 +106,19 @@ pub(super) fn failed_in_others<'a>(
     found
 }
 
-/// Returns the texts by which services may name the image: as written, and with its digest if that is known.
+/// Returns the references under which a service may have had the image: as written, and with the digest if known.
 fn texts(case: &ImageCheckInput<'_>) -> Vec<String> {
     let pinned = case.fact().map(|fact| case.image.pinned(&fact.digest));
     [Some(case.image.text.clone()), pinned].into_iter().flatten().collect()
 }
 
-/// Returns whether an image that a service does not run now failed in it before.
+/// True if any reference in `texts`, other than the service's current image, has failed in the service before.
 fn has_failed(case: &ImageCheckInput<'_>, texts: &[String], service: &Service) -> bool {
     texts.iter().any(|text| text != service.image() && failed_here(case.world, service, text))
 }
 
-/// Returns whether the image of a failing service may be why it fails: a container of it ended. A node that rejects a task,
-/// such as for a missing folder, or cannot get the image, never started one.
+/// True if a failing service's image may be the cause, because a container has actually crashed. A task that a node
+/// rejected, for example for a missing bind mount source or a failed pull, never started a container.
 fn is_to_blame(world: &World, service: &Service) -> bool {
     let timeline = world.timeline(service);
     let mut clues = timeline.clues().into_iter().filter(|(task, _)| service.is_revision_of(task));
@@ -121,7 +126,8 @@ fn is_to_blame(world: &World, service: &Service) -> bool {
         && clues.any(|(_, clue)| clue.is_failure() && clue.concerns_image())
 }
 
-/// Names a service for the operator of a group: `n2`, or `n2 of database/storefront` in another group.
+/// Returns the name to show for `service` in a message about `group`. A db node is shown as `n2` within its own
+/// database, and as `n2 of database/storefront` elsewhere.
 fn name_in(group: &GroupKey, service: &Service) -> String {
     let other = GroupKey::of(service);
     match other.kind {
@@ -150,7 +156,7 @@ mod tests {
         service
     }
 
-    /// A task that ended so many seconds ago.
+    /// Returns a task that ended `seconds_ago` seconds ago.
     fn ended(service: &Service, state: TaskState, error: &str, seconds_ago: i64) -> Task {
         let id = format!("{}-{seconds_ago}", service.name);
         let task = sample::task(&id, service, "a", state, seconds_ago);
@@ -168,7 +174,7 @@ mod tests {
         world.apply(Observation::Tasks { service: service.id.clone(), tasks }, sample::NOW);
     }
 
-    /// Returns the messages about an image for all instances of the database `s`, each with its subject.
+    /// Checks `image` for all instances of the database `s`, and returns each finding's subject and message.
     fn said(world: &World, image: &str) -> Vec<String> {
         let group = GroupKey::parse("database/s").unwrap();
         let (image, facts, doc) = (ImageRef::parse(image).unwrap(), Facts::default(), PinDoc::default());
@@ -191,7 +197,7 @@ mod tests {
             (format!("r.io/pg:latest{one}"), exited.clone(), format!("{BAD}{one}"), &warning),
             (format!("{BAD}{two}"), exited.clone(), format!("{BAD}{one}"), &[]),
             ("r.io/pg:2".into(), exited, BAD.into(), &[]),
-            // Its node, or the way to its registry, is to blame.
+            // The node or its connection to the registry is at fault, not the image.
             (BAD.into(), (TaskState::Rejected, "No such image: r.io/pg:bad"), BAD.into(), &[]),
             (BAD.into(), (TaskState::Rejected, "invalid mount config for type \"bind\""), BAD.into(), &[]),
             (BAD.into(), (TaskState::Failed, "starting container failed: port is already allocated"), BAD.into(), &[]),
@@ -225,7 +231,7 @@ mod tests {
         );
         assert_eq!(world.state(&paused.id), HealthState::Paused);
         assert_eq!(said(&world, BAD), ["n1: bad is failing in n2 of database/other"]);
-        // A node can be why a rollout is paused.
+        // A rollout can be paused because of a node, not the image.
         learn(&mut world, &paused, vec![runs]);
         assert_eq!(said(&world, BAD), [""; 0]);
     }

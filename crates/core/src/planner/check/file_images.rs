@@ -1,4 +1,4 @@
-//! The images of a stack file: they get the checks of pins and of the gate.
+//! Checks the images in a deploy of a stack file, with both the pin checks and the checks in `stack_file.rs`.
 
 use crate::finding::{Code, Finding, Severity};
 use crate::history::rebuilt::is_bound_here;
@@ -42,7 +42,7 @@ pub(super) fn check(input: &Inputs<'_>, draft: &Draft<'_>) -> Checked {
             place: input.source().to_owned(),
         }));
     }
-    // The gate also holds an image that already runs against the rules of trust and its contract.
+    // Trust rules and contracts also apply to an image that the service already runs.
     let mut kept = Vec::new();
     for after in draft.proposed(input).map(|proposed| &proposed.after) {
         if let Some(service) = world.services.get(&after.id).filter(|service| same(service.image(), after.image()))
@@ -63,13 +63,13 @@ pub(super) fn check(input: &Inputs<'_>, draft: &Draft<'_>) -> Checked {
             if is_about(&replaced) {
                 checked.findings.push(as_placed_after(input, draft, finding));
             } else if is_about(&kept) && (finding.is(Code::NotSigned) || finding.is(Code::ContractBroken)) {
-                // Its service may have no step to block.
+                // The service may have no step to block, so block the whole plan.
                 checked.findings.push(finding.on([]));
             }
         }
     }
     for proposed in draft.proposed(input) {
-        // An id is in no repository, so no rule of trust would cover it.
+        // An image ID belongs to no repository, so apply the trust rules to the image's original name.
         let Some(tag) = proposed.rebuilt.as_ref().and_then(|rebuilt| ImageRef::parse(&rebuilt.name).ok()) else {
             continue;
         };
@@ -87,7 +87,7 @@ pub(super) fn check(input: &Inputs<'_>, draft: &Draft<'_>) -> Checked {
         let Some(proposed) = draft.proposed(input).find(|proposed| proposed.after.name == file.service) else {
             continue;
         };
-        // A pin that the last file named too is no decision against the file.
+        // A pin that the previous stack file also contained is not a decision against the file.
         let is_from_file = |service: &Service| {
             last_step_on(world.history(group), service).is_some_and(|(plan, _)| plan.deploys_file())
         };
@@ -102,7 +102,8 @@ pub(super) fn check(input: &Inputs<'_>, draft: &Draft<'_>) -> Checked {
             in_force
         };
         for mut finding in stack_file::check(group, std::slice::from_ref(file), pins, world, facts) {
-            // The gate can only refuse. Here somebody reads the plan, and may acknowledge it.
+            // A standalone check of a file can only pass or fail. In a deploy, the operator can acknowledge a warning
+            // instead.
             let mut is_certain = finding.is(Code::NotSigned);
             if !is_certain && service.is_none() {
                 is_certain = facts.why_unpullable(&file.image.text, world.candidates(&proposed.after)).is_some()
@@ -124,7 +125,8 @@ pub(super) fn check(input: &Inputs<'_>, draft: &Draft<'_>) -> Checked {
     checked
 }
 
-/// The check of a pin goes by the nodes that a service has now. A local image needs an acknowledgement if a deploy gives it others.
+/// Raises the finding about a locally built image to a warning, if the deploy lets the service run on other nodes. The
+/// pin checks consider only the service's current placement.
 fn as_placed_after(input: &Inputs<'_>, draft: &Draft<'_>, finding: Finding) -> Finding {
     let is_local = finding.is(Code::NotVerified) && finding.severity == Severity::Info;
     let mut results = draft.proposed(input).map(|proposed| &proposed.after);
@@ -141,7 +143,8 @@ fn as_placed_after(input: &Inputs<'_>, draft: &Draft<'_>, finding: Finding) -> F
     Finding { severity: Severity::Warning, message, ..finding }.hint(hint)
 }
 
-/// The build of a service stays. If the file gives it another tag, that may have been meant to name another build.
+/// Warns if the stack file changes a service's tag but keeps the digest. The new tag was probably meant to select a
+/// different build.
 fn check_new_tag(input: &Inputs<'_>, after: &Service, checked: &mut Checked) {
     let Ok(image) = ImageRef::parse(after.image()) else { return };
     let case = input.image_case(after, &image, ImageCheckReason::Pin(&input.pins));

@@ -1,4 +1,4 @@
-//! The input of every check: one image and the services that would run it.
+//! The input that all image checks share: one image, and the services that would run it.
 
 use std::collections::BTreeSet;
 
@@ -12,18 +12,19 @@ use crate::swarm::{GroupKey, Service, member_of};
 use crate::text::grouping::grouped_as_met;
 use crate::world::World;
 
-/// The reason why the services would run the image.
+/// Why the services would run the image that is being checked.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ImageCheckReason<'a> {
-    /// A pin of this document that names the image.
+    /// A pin in the given document names the image.
     Pin(&'a PinDoc),
-    /// The version manifest, used by a pin of this document or after a pin was cleared.
+    /// The image comes from the version manifest, either through a `manifest` pin in the given document or because a
+    /// pin was cleared.
     Manifest(&'a PinDoc),
-    /// A rollback to the image; also used for images that run already.
+    /// The services are being rolled back to the image, or already run the image.
     Back,
 }
 
-/// One image and the services of a group that would run it.
+/// An image to check, and the services of one group that would run it.
 pub struct ImageCheckInput<'a> {
     pub group: &'a GroupKey,
     pub services: Vec<&'a Service>,
@@ -34,17 +35,17 @@ pub struct ImageCheckInput<'a> {
 }
 
 impl<'a> ImageCheckInput<'a> {
-    /// Builds a finding about all services of the case, without a hint.
+    /// Builds a finding that applies to all services being checked. The finding has no hint.
     pub fn all(&self, severity: Severity, code: Code, message: impl Into<String>) -> Finding {
         FindingWithoutSubject::new(severity, code, message, "").about(&self.services, self.world)
     }
 
-    /// Returns the document that asks for the image; `None` for a rollback.
+    /// Returns the pin document that requests the image, or `None` for a rollback.
     pub(super) fn pins(&self) -> Option<&'a PinDoc> {
         if let ImageCheckReason::Pin(doc) | ImageCheckReason::Manifest(doc) = self.by { Some(doc) } else { None }
     }
 
-    /// Returns the registry's answer for the reference, if known: digest and platforms.
+    /// Returns the image's digest and platforms, if the registry lookup has succeeded.
     pub fn fact(&self) -> Option<&'a ResolvedImage> {
         self.facts.image(&self.image.text).known()
     }
@@ -54,7 +55,7 @@ impl<'a> ImageCheckInput<'a> {
         self.facts.image_info(&self.image.by_digest(digest)).known().map(AsRef::as_ref)
     }
 
-    /// Returns whether the image is proven to have run in this service; always `true` for a rollback.
+    /// True if the image is proven to have run in `service`. Always true for a rollback.
     pub(crate) fn ran_in(&self, service: &Service) -> bool {
         let ran = |text: &str| ran_here(self.world, service, text);
         self.by == ImageCheckReason::Back
@@ -62,20 +63,20 @@ impl<'a> ImageCheckInput<'a> {
             || self.fact().is_some_and(|fact| ran(&self.image.pinned(&fact.digest)))
     }
 
-    /// Returns whether the image ran in all services of the case before.
+    /// True if the image has run before in every service being checked.
     pub(crate) fn ran_here(&self) -> bool {
         self.services.iter().all(|service| self.ran_in(service))
     }
 
-    /// Applies a check to each service and returns the findings. Services with the same result share one finding.
+    /// Runs the check `look` for each service. Services with the same result share one finding.
     pub fn each(&self, look: impl Fn(&Service) -> Option<FindingWithoutSubject>) -> Vec<Finding> {
         let found = grouped_as_met(self.services.iter().filter_map(|service| Some((look(service)?, *service))));
         found.into_iter().map(|(said, services)| said.about(&services, self.world)).collect()
     }
 }
 
-/// Names services by their members and hosts, both sorted: `n1 on host-1, host-2`. Without known hosts, by
-/// members only.
+/// Formats a finding's subject from the services' member names and hosts, such as `n1 on host-1, host-2`. The hosts are
+/// omitted if none are known.
 pub fn subject(services: &[&Service], world: &World) -> String {
     let members: BTreeSet<String> = services.iter().map(|service| member_of(service)).collect();
     let hosts: BTreeSet<String> = services.iter().flat_map(|service| world.all_hosts(service)).collect();
@@ -85,7 +86,7 @@ pub fn subject(services: &[&Service], world: &World) -> String {
 }
 
 impl FindingWithoutSubject {
-    /// Makes it a finding about these services.
+    /// Converts the check result to a [`Finding`] about `services`.
     pub(crate) fn about(self, services: &[&Service], world: &World) -> Finding {
         let names = services.iter().map(|service| service.name.clone());
         Finding::new(self.severity, self.code, subject(services, world), self.message).hint(self.hint).on(names)

@@ -1,4 +1,5 @@
-//! Checks of an image's contents: contract, command and base image.
+//! Checks an image's metadata: whether the image meets its contract, has a command, and is built on a current base
+//! image.
 
 use crate::finding::{Code, Finding, FindingWithoutSubject, Severity};
 use crate::image::contract_check::{PlatformImage, violations};
@@ -14,7 +15,7 @@ const TITLE: &str = "org.opencontainers.image.title";
 
 /// Returns the findings about the image's contract, command and base image.
 ///
-/// Command and base image are checked only once the image's description is known.
+/// The command and the base image are checked only once the image's metadata has been loaded.
 pub fn check(case: &ImageCheckInput<'_>) -> Vec<Finding> {
     let mut found = contract(case, case.image_info());
     let Some(about) = case.image_info() else {
@@ -32,9 +33,10 @@ pub fn check(case: &ImageCheckInput<'_>) -> Vec<Finding> {
     found
 }
 
-/// Reports an image that has neither an entry point nor a command, unless the service sets a command.
-/// Extension-only images have no server and no shell (`CloudNativePG` mounts them as volumes), so a command
-/// of the service does not help there.
+/// Reports an image that has no entrypoint or command, unless the service sets its own command.
+///
+/// An extension-only image is always reported. Such an image contains no server or shell (`CloudNativePG` mounts it as
+/// a volume), so the service's command cannot help.
 fn no_command(case: &ImageCheckInput<'_>, about: &ImageInfo) -> Vec<Finding> {
     if about.has_command() {
         return Vec::new();
@@ -52,8 +54,8 @@ fn no_command(case: &ImageCheckInput<'_>, about: &ImageInfo) -> Vec<Finding> {
     })
 }
 
-/// Reports the rules that the image breaks of the contract named in the pin document. Rules about files
-/// need the layers and are left to `pinnace inspect`.
+/// Reports the image's violations of the contract that the pin document names. Rules about files need the image's
+/// layers, so only `pinnace inspect` checks those rules.
 fn contract(case: &ImageCheckInput<'_>, about: Option<&ImageInfo>) -> Vec<Finding> {
     let Some(doc) = case.pins() else { return Vec::new() };
     let contracts =
@@ -71,7 +73,7 @@ fn contract(case: &ImageCheckInput<'_>, about: Option<&ImageInfo>) -> Vec<Findin
                     report(Severity::Error, format!("contract {name}: {}", breach.message), &breach.hint);
                 }
             }
-            // An operator who sets a contract must learn that it was skipped.
+            // An operator who sets a contract needs to know that it was not checked.
             (Ok(_), None) if why_undescribed(case).is_some() => {
                 let message = format!("could not check contract {name}: the image's metadata could not be read");
                 let hint = "log in, make the registry reachable from here, or remove `contract`";
@@ -83,22 +85,24 @@ fn contract(case: &ImageCheckInput<'_>, about: Option<&ImageInfo>) -> Vec<Findin
     found
 }
 
-/// Returns why an image that exists has no description.
+/// Explains why the metadata of an existing image could not be read. Returns `None` if there is no such problem to
+/// report.
 fn why_undescribed(case: &ImageCheckInput<'_>) -> Option<String> {
     let Fact::Known { value, via, .. } = case.facts.image(&case.image.text) else { return None };
     if *via != FactSource::Registry {
         return Some("the registry answers Docker, but not pinnace".to_owned());
     }
     let why = case.facts.image_info(&case.image.by_digest(&value.digest)).failed()?;
-    // That is an error of its own.
+    // A broken image is reported as a separate error.
     if matches!(why, LookupError::Broken(_)) {
         return None;
     }
     Some(why.sentence(&case.image.host, "metadata for the image"))
 }
 
-/// Reports that the image is built on an older build of its base image. If the image names no base, `named`
-/// is used, else the base from the configuration.
+/// Reports an image that is built on an outdated build of its base image.
+///
+/// If the image's metadata names no base, the check uses `named`, or else the base from the configuration.
 pub(crate) fn outdated(
     image: &ImageRef,
     about: &ImageInfo,

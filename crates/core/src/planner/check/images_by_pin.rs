@@ -1,4 +1,4 @@
-//! The images that a pin document sets for its group, each with its services.
+//! Groups the services of a pin document by pin and image, so that each image is checked only once per pin.
 
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -15,23 +15,23 @@ use crate::text::command::Command;
 use crate::text::hint::Hint;
 use crate::world::World;
 
-/// An image that a document sets for some services, or the reason why there is none.
+/// The image that one pin gives to a set of services, or the reason why the pin gives no image.
 pub(super) struct PinnedImage<'a> {
-    /// The pin that sets the image; `None` if the pin of these services was cleared.
+    /// The pin that sets the image, or `None` if the services' pin was cleared.
     pub key: Option<PinScope>,
-    /// The cleared pin, if `key` is `None`.
+    /// The pin that was cleared. Set only if `key` is `None`.
     cleared: Option<PinScope>,
-    /// The image text with its origin, or the problem that prevents one.
+    /// The image and where it comes from, or the problem that prevents choosing an image.
     pub effective: EffectiveImage,
     /// The parsed reference; `None` if the image is unknown or malformed.
     pub image: Option<ImageRef>,
-    /// The mistake in a malformed reference: its byte offset, and a message.
+    /// The byte offset and message of the parse error, if the reference is malformed.
     pub mistake: Option<(usize, String)>,
-    /// The services that share this pin and image.
     pub services: Vec<&'a Service>,
 }
 
-/// Groups the members of a group by pin and effective image. Services without a pin, now and before, are left out.
+/// Groups the services of `group` by their pin and resulting image. Omits services that have no pin in either `doc` or
+/// `before`.
 pub(super) fn pinned_images<'a>(
     group: &GroupKey,
     doc: &PinDoc,
@@ -40,7 +40,7 @@ pub(super) fn pinned_images<'a>(
     facts: &Facts,
 ) -> Vec<PinnedImage<'a>> {
     let mut found: Vec<PinnedImage<'a>> = Vec::new();
-    // A document can have thousands of pins: their places in `found`, by pin and image.
+    // A document can have thousands of pins, so index `found` by pin and image.
     let mut places: BTreeMap<_, Vec<usize>> = BTreeMap::new();
     for service in world.members(group) {
         let effective = effective(group, doc, before, service, world, facts);
@@ -67,7 +67,8 @@ pub(super) fn pinned_images<'a>(
 }
 
 impl PinnedImage<'_> {
-    /// Returns the byte range of the pin's value in the document; for a cleared pin, that of its section's name.
+    /// Returns the byte range of the pin's value in the document. For a cleared pin, returns the range of the section's
+    /// name.
     pub fn place(&self, doc: &PinDoc) -> Range<usize> {
         let header = self.cleared.as_ref().and_then(|key| doc.headers.get(key));
         let place = self.key.as_ref().and_then(|key| doc.place.get(key)).or(header);
@@ -105,7 +106,7 @@ impl PinnedImage<'_> {
             (ImageOrigin::FallBack | ImageOrigin::Runs, _) => found.extend(self.falls_back(subject, age.as_deref())),
             _ => {}
         }
-        // An image that a service only keeps after its pin was cleared is not checked as a pin.
+        // Skip the image checks if the service only keeps its current image after its pin was cleared.
         if let (Some(image), false) = (&self.image, self.effective.origin == ImageOrigin::Runs) {
             let by = if matches!(self.effective.origin, ImageOrigin::Pin(_) | ImageOrigin::Spec(_)) {
                 ImageCheckReason::Pin(doc)
@@ -119,7 +120,8 @@ impl PinnedImage<'_> {
         found
     }
 
-    /// `age` is the hint for a manifest that is too old.
+    /// Reports which image the services use after their pin is cleared. `age` is the hint to show if the version
+    /// manifest is too old.
     fn falls_back(&self, subject: String, age: Option<&str>) -> Option<Finding> {
         let (image, version) = (self.effective.image.as_deref()?, self.effective.version.as_deref());
         let message = match (version, &self.effective.problem) {

@@ -1,8 +1,11 @@
-//! Images that are built on the nodes, and are in no registry: allowed after a separate acknowledgement (`!`, `--unverified`),
-//! unless the only node that can run one has built it.
+//! Handles *local images*, which are built on the nodes and exist in no registry.
 //!
-//! A registry answers alike for such an image and for a mistyped tag. So an image counts as local only if something says so: it
-//! ran in the service, the engine has it, or the service's present image came from no registry either.
+//! A local image needs a separate acknowledgement (`!` in the console, or `--unverified`), unless it was built on the
+//! only node that can run the service.
+//!
+//! A registry gives the same answer for a local image as for a mistyped tag. An image therefore counts as local only
+//! with further evidence: the image ran in the service, the connected Docker daemon has the image, or the service's
+//! current image is not in a registry either.
 
 use super::image_check_input::{ImageCheckInput, ImageCheckReason};
 use crate::finding::{Code, FindingWithoutSubject, Severity};
@@ -15,8 +18,10 @@ use crate::swarm::Service;
 use crate::text::command::Flag;
 use crate::world::World;
 
-/// Returns why no registry has an image without a digest. Docker Hub asks for a login for a name that it does not know, and a
-/// swarm without a registry may not reach it at all.
+/// Returns the lookup error if it suggests that no registry has the image. Always `None` for a reference with a digest.
+///
+/// Some other errors count as well as "not found": Docker Hub asks for credentials when a name is unknown, and a swarm
+/// without a registry may not reach Docker Hub at all.
 fn absence<'f>(image: &ImageRef, facts: &'f Facts) -> Option<&'f LookupError> {
     use LookupError::{Denied, ImageId, NoCredentials, NotFound, Unreachable};
     match facts.image(&image.text).failed()? {
@@ -27,10 +32,11 @@ fn absence<'f>(image: &ImageRef, facts: &'f Facts) -> Option<&'f LookupError> {
     }
 }
 
-/// Returns the queries that show whether an image is local, including those that are answered.
+/// Returns the queries that show whether an image is local, including queries that are already answered.
 pub(crate) fn queries(case: &ImageCheckInput<'_>, service: &Service) -> Vec<FactQuery> {
     if absence(case.image, case.facts).is_none() {
-        // A rollback may then depend on what the nodes have, and a build under any name needs no registry.
+        // After any failed lookup, ask the Docker daemon: a rollback may depend on a cached copy, and a local build can
+        // have any name.
         let may_be_here = case.by == ImageCheckReason::Back || case.image.digest.is_none();
         let is_unverified = may_be_here && case.facts.image(&case.image.text).failed().is_some();
         return Vec::from_iter(is_unverified.then(|| FactQuery::Local(case.image.text.clone())));
@@ -39,7 +45,8 @@ pub(crate) fn queries(case: &ImageCheckInput<'_>, service: &Service) -> Vec<Fact
     [FactQuery::Local(case.image.text.clone())].into_iter().chain(present.map(|it| FactQuery::Image(it.text))).collect()
 }
 
-/// Returns the info about an image that needs no registry, because the only node of a service has built it.
+/// Returns an informational finding if the image needs no registry, because it is a local build on the only node that
+/// can run the service.
 pub(crate) fn built_here(case: &ImageCheckInput<'_>, service: &Service) -> Option<FindingWithoutSubject> {
     let local = case.facts.local_build(&case.image.text)?;
     if !is_bound_here(case.world, service) || case.facts.needs_signature(case.image) {
@@ -51,7 +58,7 @@ pub(crate) fn built_here(case: &ImageCheckInput<'_>, service: &Service) -> Optio
     Some(FindingWithoutSubject::new(Severity::Info, Code::NotVerified, message, ""))
 }
 
-/// Returns the finding about a local image; `None` for any other.
+/// Returns the finding to report for a local image, or `None` if there is no evidence that the image is local.
 pub(crate) fn assess(case: &ImageCheckInput<'_>, service: &Service) -> Option<FindingWithoutSubject> {
     if let Some(built) = built_here(case, service) {
         return Some(built);
@@ -61,7 +68,7 @@ pub(crate) fn assess(case: &ImageCheckInput<'_>, service: &Service) -> Option<Fi
     let is_here = case.facts.is_here(&case.image.text);
     let runs_local = || {
         let Ok(present) = ImageRef::parse(service.image()) else { return false };
-        // A registry that is named and does not answer may well have it.
+        // If the image names a registry that does not answer, that registry may well have the image.
         let is_absent = absence(&present, case.facts)
             .is_some_and(|why| *why == LookupError::NotFound || present.host == "docker.io");
         let has_started =
@@ -81,7 +88,8 @@ pub(crate) fn assess(case: &ImageCheckInput<'_>, service: &Service) -> Option<Fi
     Some(FindingWithoutSubject::new(Severity::Warning, Code::NotVerified, message, hint))
 }
 
-/// Lets the connected engine's answer replace what old tasks suggest about its node: the image may have been pruned since.
+/// Corrects the current node's entry in `nodes` with the Docker daemon's answer about `image`. Old tasks are weaker
+/// evidence, because the image may have been pruned since.
 pub(crate) fn confirmed(
     mut nodes: Vec<CandidateNode>,
     world: &World,
@@ -97,12 +105,13 @@ pub(crate) fn confirmed(
     nodes
 }
 
-/// Returns whether the service can run only on the connected node, and that lacks the image.
+/// True if the service can run only on the current node, and that node does not have the image.
 pub(super) fn is_on_no_node(case: &ImageCheckInput<'_>, service: &Service) -> bool {
     case.facts.is_here(&case.image.text) == Some(false) && is_bound_here(case.world, service)
 }
 
-/// Says what is known of the image on the service's nodes, as clauses that follow another one.
+/// Describes which of the service's nodes have the image. Each clause starts with a semicolon, so the result can be
+/// appended to a message.
 pub(super) fn whereabouts(case: &ImageCheckInput<'_>, service: &Service) -> String {
     let world = case.world;
     let mut nodes = nodes_by_text(world, case.group, service, &case.image.text);

@@ -1,4 +1,4 @@
-//! Warns about an update that could not be rolled back, because the image that it replaces is gone.
+//! Warns if an update could not be rolled back, because the registry no longer has the current image.
 
 use super::Checked;
 use super::rollback_without_registry::is_on_all_nodes;
@@ -15,14 +15,15 @@ pub(super) fn check(input: &Inputs<'_>, draft: &Draft<'_>) -> Checked {
         let (Ok(old), Ok(new)) = (ImageRef::parse(&image.from.image), ImageRef::parse(&image.to.image)) else {
             continue;
         };
-        // Nobody goes back to what fails. Only a registry that has just answered is asked, so that no other one delays the plan.
+        // A failing image is no rollback target, so skip failing services. Query only a registry that has just
+        // answered, so that an unreachable registry cannot delay the plan.
         let has_answered = |text: &&str| matches!(facts.image(text), Fact::Known { via: FactSource::Registry, .. });
         let is_asked = old.host == new.host && [&new.text, new.without_digest()].iter().any(has_answered);
         let matters =
             is_asked && !same(&old.text, &new.text) && !world.state(&service.id).is_trouble() && !step.is_job();
         let Some(digest) = old.digest.as_ref().filter(|_| matters) else { continue };
 
-        // This look-up costs nothing of a pull allowance.
+        // This HEAD request does not count towards the registry's pull rate limit.
         let reference = old.by_digest(digest);
         if facts.head(&reference).failed() == Some(&LookupError::NotFound) {
             checked.wants.extend((!world.knows_history(&service.id)).then(|| FactQuery::Tasks(service.id.clone())));

@@ -1,6 +1,15 @@
-//! The third stage: checks read the finished draft and return findings. None changes anything, or sees what another one found.
+//! The planner's third stage: checks that read the finished draft of a plan and return findings.
 //!
-//! The checks of a pin document and of an image need no draft, so the editor and the choice of a target use them too.
+//! A check never changes the draft, and never sees the findings of another check. There are three places to start
+//! reading:
+//!
+//! - `CHECKS` lists the checks that run on every draft. `step_checks.rs` runs the checks of individual steps.
+//! - [`document`] checks a pin document, using `pin_text.rs` and `images_by_pin.rs`.
+//! - `about_image` checks one image, using `registry.rs`, `tags.rs`, `versions.rs`, `image_content.rs`, `failures.rs`
+//!   and `signatures.rs`.
+//!
+//! The last two need no draft, so the pin editor and the choice of a rollback target use them too.
+//! `running_image_checks.rs` checks the images that already run. Every other file covers one topic.
 
 pub(crate) mod data_step;
 pub(crate) mod database_order;
@@ -60,12 +69,12 @@ use crate::reference::ImageRef;
 use crate::swarm::{ChangeId, GroupKey, Service, is_postgres};
 use crate::world::World;
 
-/// What a check found, and what it has to know to be complete.
+/// The findings of a check, and the queries that must be answered before the findings are complete.
 #[derive(Default)]
 pub(super) struct Checked {
     pub findings: Vec<Finding>,
     pub wants: Vec<FactQuery>,
-    /// The changes that it warns of. The executor asks only about others.
+    /// The concurrent changes that the check has already warned about. The executor prompts only about other changes.
     pub concurrent: Vec<ChangeId>,
 }
 
@@ -85,15 +94,15 @@ pub(super) const CHECKS: [fn(&Inputs<'_>, &Draft<'_>) -> Checked; 13] = [
     stored_login::check,
 ];
 
-/// The number of newest changes whose records are read to judge an image.
+/// How many of the most recent change records are read to find out whether an image ran or failed before.
 const CHANGES: usize = 20;
 
 /// A finding about a pin document, with its position in the text.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct SpannedFinding {
-    /// The pin that the finding concerns; `None` for a mistake in the text and for a cleared pin.
+    /// The pin that the finding is about. `None` for a parse error or a cleared pin.
     pub key: Option<PinScope>,
-    /// The byte range of the document that the finding concerns.
+    /// The byte range in the pin document that the finding points to.
     pub at: Range<usize>,
     pub finding: Finding,
 }
@@ -103,7 +112,7 @@ pub fn document(group: &GroupKey, doc: &PinDoc, world: &World, facts: &Facts) ->
     edit(group, &in_force(group, world), doc, world, facts)
 }
 
-/// Does the same for a document that replaces the pins of `before`.
+/// Checks the pin document `doc` as a replacement for `before`. The findings are ordered by position, then by severity.
 pub(super) fn edit(
     group: &GroupKey,
     before: &PinDoc,
@@ -116,7 +125,7 @@ pub(super) fn edit(
         for finding in pinned.findings(group, doc, world, facts) {
             let mut at = pinned.place(doc);
             if let Some((mistake, _)) = pinned.mistake {
-                // A malformed reference is marked from the byte of its mistake; the 1 skips the opening quote.
+                // Point to the exact byte of the mistake in a malformed reference. The 1 skips the opening quote.
                 at.start = (at.start + 1 + mistake).min(at.end);
             }
             found.push(SpannedFinding { key: pinned.key.clone(), at, finding });
@@ -126,7 +135,7 @@ pub(super) fn edit(
     found
 }
 
-/// Returns the findings about one image for the services that would run it.
+/// Runs the image checks, including the signature check, for the services that would run the image.
 pub(crate) fn about_image(case: &ImageCheckInput<'_>) -> Vec<Finding> {
     [beside_signature(case), signatures::check(case)].concat()
 }
@@ -150,7 +159,7 @@ pub(crate) fn beside_signature(case: &ImageCheckInput<'_>) -> Vec<Finding> {
     found
 }
 
-/// Drops the downgrade warning for services that cannot get the image at all, because it does not exist.
+/// Removes downgrade warnings for services that are already blocked because the image does not exist.
 fn drop_downgrades_to_missing_image(findings: &mut Vec<Finding>) {
     let missing = findings.iter().filter(|finding| finding.is(Code::NotFound) && finding.severity == Severity::Error);
     let blocked: BTreeSet<String> = missing.flat_map(|finding| finding.services.clone()).collect();
@@ -160,15 +169,15 @@ fn drop_downgrades_to_missing_image(findings: &mut Vec<Finding>) {
     });
 }
 
-/// Returns whether a failed look-up of an image is an error, which blocks its step. `ran`: the image ran in
-/// the service before.
+/// True if the image's lookup failed in a way that blocks the step. Set `ran` if the image has run in the service
+/// before.
 pub fn blocks(image: &ImageRef, fact: &Fact<crate::image::registry::ResolvedImage>, ran: bool) -> bool {
     fact.failed().is_some_and(|why| failure(image, why, ran).severity == Severity::Error)
 }
 
-/// Returns the queries that must be answered to check a document, without those already answered.
+/// Returns the unanswered queries that are needed to check a pin document.
 ///
-/// More queries can follow an answer: the description of an image, for example, is queried by its digest.
+/// An answer can lead to more queries. For example, an image's metadata can be requested only once its digest is known.
 pub fn queries(group: &GroupKey, doc: &PinDoc, world: &World, facts: &Facts) -> BTreeSet<FactQuery> {
     edit_queries(group, &in_force(group, world), doc, world, facts)
 }
@@ -205,15 +214,15 @@ pub(super) fn edit_queries(
     }
     wants.retain(|want| !is_answered(want, facts));
     if !images.is_empty() {
-        // Records show which images ran or failed here before.
+        // Change records show which images ran or failed in this group before.
         let history = world.history(group);
         wants.extend(unread(history, history.newest_first().take(CHANGES)));
     }
     wants
 }
 
-/// Returns the images that a document sets, as texts, each with the services that would run it. Malformed
-/// references are left out, and so are services that keep what they run.
+/// Maps each image that a pin document sets to the services that would run the image. Omits malformed references, and
+/// services that only keep their image after a pin is cleared.
 pub fn images<'a>(
     group: &GroupKey,
     doc: &PinDoc,
@@ -230,8 +239,8 @@ pub fn images<'a>(
     found
 }
 
-/// Returns the queries that must be answered to check an image. `base` is the base image from the pins,
-/// used if the image names none.
+/// Returns the queries that are needed to check an image. `base` is the base image from the pins, which is used if the
+/// image's metadata names no base.
 fn image_wants(image: &ImageRef, base: Option<&str>, facts: &Facts) -> BTreeSet<FactQuery> {
     let mut wants = BTreeSet::new();
     if image.tag.is_none() && image.digest.is_none() && !image.is_id() {
@@ -245,7 +254,7 @@ fn image_wants(image: &ImageRef, base: Option<&str>, facts: &Facts) -> BTreeSet<
     if image.digest.is_none() && facts.is_gone(&image.text) {
         wants.insert(FactQuery::Tags(image.repository().to_owned()));
     }
-    // If only the engine could reach the registry, further queries by pinnace would fail too.
+    // If only Docker Engine could reach the registry, further queries by pinnace would fail too.
     if let Fact::Known { value, via: FactSource::Registry, .. } = facts.image(&image.text) {
         let whole = image.by_digest(&value.digest);
         if let Some(about) = facts.image_info(&whole).known() {
@@ -256,7 +265,7 @@ fn image_wants(image: &ImageRef, base: Option<&str>, facts: &Facts) -> BTreeSet<
     wants
 }
 
-/// Returns the names by which a group's services can be pinned, sorted.
+/// Returns the sorted names of a group's members (services or db nodes), as they are written in pins.
 pub fn members(group: &GroupKey, world: &World) -> Vec<String> {
     let names: BTreeSet<String> = world.members(group).map(crate::swarm::member_of).collect();
     names.into_iter().collect()

@@ -1,6 +1,7 @@
-//! The checks of a change of nodes: the tasks that do not just move, the managers' majority, and what a removal loses.
+//! Checks changes to nodes: tasks that cannot move elsewhere, the managers' quorum, and the effects of removing a node.
 //!
-//! The engine refuses to remove a manager or a node that responds, unless it is forced (seen on 28.5.2). pinnace never forces it.
+//! Docker Engine refuses to remove a manager or a responsive node unless the removal is forced (observed on 28.5.2).
+//! pinnace never forces a removal.
 
 use crate::diagnosis::rejections::remedy;
 use crate::finding::{Code, Finding, Severity};
@@ -16,7 +17,7 @@ use crate::text::{Problem, clean};
 use crate::world::exposure::Exposure;
 use crate::world::rejections::Rejections;
 
-/// The way of a removed node's machine back into the swarm.
+/// The hint that explains how a removed node's machine can rejoin the swarm.
 pub const REJOIN: &str = "to use the machine again, run `docker swarm leave --force` on it, then `docker swarm join`: \
     it joins as a new node";
 
@@ -49,7 +50,9 @@ pub(super) fn check(input: &Inputs<'_>, draft: &Draft<'_>) -> Checked {
     checked
 }
 
-/// Warns of tasks that do not just move. `as_before` says what lets the node take them again: `is active`.
+/// Warns about tasks that would be lost, stay pending, or be replaced with a different image.
+///
+/// `as_before` completes the phrase "until this node … again" in hints, for example with `is active`.
 fn task_findings(input: &Inputs<'_>, tasks: &[TaskForecast], as_before: &str) -> Vec<Finding> {
     let mut found = Vec::new();
     for task in tasks {
@@ -99,14 +102,15 @@ fn task_findings(input: &Inputs<'_>, tasks: &[TaskForecast], as_before: &str) ->
     found
 }
 
-/// Returns what lets the nodes that have rejected the service of a task accept it.
+/// Returns a hint on how to make nodes accept the task's service, if those nodes have rejected the service before.
 fn rejection_hint(input: &Inputs<'_>, task: &TaskForecast) -> Option<String> {
     let service = input.world.services.get(&task.service_id)?;
     let rejections = Rejections::of(input.world, service).on_nodes_for(service);
     Some(format!("first {}", remedy(input.facts, service, &rejections)?))
 }
 
-/// Returns what the stop of a stranded instance means for its db node; empty for a task of no database.
+/// Returns a hint on how a database cluster is affected if the task cannot be rescheduled. Empty if the task is not a
+/// member of a database cluster.
 fn member_hint(input: &Inputs<'_>, task: &TaskForecast, as_before: &str) -> String {
     let service = input.world.services.get(&task.service_id);
     let Some((service, others)) = service.zip(task.other_instances) else {
@@ -173,7 +177,7 @@ fn role_finding(input: &Inputs<'_>, node: &Node, action: NodeAction, after: Mana
             "the node is the leader: changes to the swarm pause briefly while another manager takes over".to_owned();
         found.push(majority(Severity::Warning, message, "demote a different manager instead, if you can"));
     }
-    // A manager that is lost already has no vote to lose.
+    // Demoting an unreachable manager does not reduce the number of votes that are available.
     let severity = if node.is_reachable_manager() { Severity::Warning } else { Severity::Info };
     match members {
         1 => found.push(majority(severity, "1 manager remains: the swarm cannot be managed if it fails".into(), more)),
@@ -187,14 +191,15 @@ fn role_finding(input: &Inputs<'_>, node: &Node, action: NodeAction, after: Mana
     found
 }
 
-/// Describes an even number of managers, which tolerates no more losses than one manager less.
+/// Returns a message if there is an even number of managers above two. An even number tolerates no more failures than
+/// the next lower number.
 fn even(votes: ManagerVotes) -> Option<String> {
     let members = votes.members;
     let is_even = members.is_multiple_of(2) && members > 2;
     is_even.then(|| format!("{members} managers tolerate no more failures than {}", members - 1))
 }
 
-/// Returns the reason why a node cannot be removed now; `None` if it can.
+/// Returns why a node cannot be removed in its current state, or `None` if it can be removed.
 pub fn removal_obstacle(node: &Node) -> Option<Problem> {
     if node.state != NodeState::Down {
         let message = format!("the node is {}: only a node that is down can be removed", node.state);
@@ -207,7 +212,7 @@ pub fn removal_obstacle(node: &Node) -> Option<Problem> {
     Some(Problem::new(message, "demote it first with " + Command::DemoteNode(node.hostname.clone())))
 }
 
-/// Says why a node cannot be removed, else what is lost with it.
+/// Returns an error if the node cannot be removed, and otherwise warnings about the effects of the removal.
 fn removal_findings(input: &Inputs<'_>, draft: &Draft<'_>, node: &Node) -> Vec<Finding> {
     let name = input.node_name(node);
     if let Some(Problem { why, hint }) = removal_obstacle(node) {
@@ -231,7 +236,8 @@ fn removal_findings(input: &Inputs<'_>, draft: &Draft<'_>, node: &Node) -> Vec<F
     found
 }
 
-/// Returns whether a service can run on a node, and on none of the remaining ones, by its constraints and platforms alone.
+/// True if the service can run on `node` but on none of the `remaining` nodes. Only constraints and platforms are
+/// considered.
 fn is_bound(service: &Service, node: &Node, remaining: &[&Node]) -> bool {
     let fits = |nodes: &[&Node]| {
         candidates(service, nodes.iter().copied()).into_iter().any(|node| admits(&service.editable_fields, node))

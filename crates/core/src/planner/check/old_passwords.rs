@@ -1,4 +1,5 @@
-//! A password that was replaced may have leaked, and has likely stopped working. No rollback brings one back unasked.
+//! Warns before a rollback restores an old password. A password that was replaced may have leaked, and probably no
+//! longer works.
 
 use crate::diagnosis::cause::breaks_others;
 use crate::finding::{Code, Finding, Severity};
@@ -10,8 +11,8 @@ use crate::text::clean;
 use crate::text::command::Command;
 use crate::text::command::Flag;
 
-/// Warns if a service that has the `present` parts would get a password which a spec that worked had replaced. The `target` parts
-/// come from `way`.
+/// Warns if changing a service's spec from `present` to `target` would restore a password that a successful deploy
+/// replaced. `way` is the rollback target that `target` comes from, if any.
 pub(crate) fn check(
     input: &Inputs<'_>,
     service: &Service,
@@ -26,13 +27,13 @@ pub(crate) fn check(
         .map(|(_, stored)| &stored.spec.content.template.parts[..])
         .collect();
     let mut old = released.first().map(|last| replaced(last, target)).unwrap_or_default();
-    // One that no release has is newer than they are.
+    // A password that appears in no release is newer than all releases, so no release replaced it.
     old.retain(|part| released.iter().any(|parts| parts.contains(part)));
 
     let is_failed_deploy = !input.options.rollback.failed.is_empty()
         || input.members().any(|member| world.is_unsettled(member))
         || breaks_others(world, service);
-    // The present password may be older than the deploys that failed.
+    // If the rollback skips a deploy that may have worked, the current password may predate the failed deploys.
     let skips_deploy = |way: &RollbackTarget| {
         !way.is_previous_spec(service) && passed(&input.past(service), way).iter().any(|deploy| deploy.may_have_worked)
     };
@@ -49,7 +50,7 @@ pub(crate) fn check(
     let names: Vec<&str> = old.iter().map(|part| part.referred_name().unwrap_or(&part.key.name)).collect();
     let message =
         format!("this plan restores an old password or secret that a successful deploy replaced: {}", names.join(", "));
-    // The successor of a secret may be another part.
+    // A replacement secret may have a different name, so the hint excludes all secrets.
     let mut choices: Vec<&str> =
         old.iter().map(|part| if is_secret(part) { "secrets" } else { &part.key.name }).collect();
     choices.dedup();
@@ -70,7 +71,8 @@ fn is_secret(part: &SpecPart) -> bool {
     part.referred_name().is_some() && part.password().is_some()
 }
 
-/// Returns the parts of an earlier spec in whose place a later one has another password. A new secret may have any name.
+/// Returns the passwords and secrets in `earlier` that `later` has replaced. A removed secret counts as replaced if
+/// `later` adds a secret of any name.
 fn replaced<'a>(later: &'a [SpecPart], earlier: &'a [SpecPart]) -> Vec<&'a SpecPart> {
     let differences = part_differences(earlier, later);
     let has_new_secret = differences.iter().any(|part| part.from.is_none() && part.to.is_some_and(is_secret));

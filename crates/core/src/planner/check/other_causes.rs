@@ -1,4 +1,6 @@
-//! Warnings that a plan may not address why a service fails, or may cost its way back.
+//! Warns if a plan may not fix a failing service, or may make a later rollback impossible.
+//!
+//! In this module, an *edit* is a change to something other than the image, such as an environment variable.
 
 use crate::finding::{Code, Finding, Severity};
 use crate::history::{describe_edits, is_failing, offered, revisions, worked_with_other_parts};
@@ -12,16 +14,17 @@ use crate::text::{Hint, clean, plural};
 use crate::timeline::RunVerdict;
 use crate::world::{OtherEdit, World};
 
-/// Says that only the operator can undo an edit.
+/// Returns the hint for an edit that must be undone by hand, because Docker no longer has the revision that worked.
 pub(crate) fn copy_is_gone(world: &World, service: &str) -> Hint {
     "Docker no longer has the revision that worked: deploy the earlier stack file, or fix an environment variable with "
         + Command::Set(service.to_owned(), vec![Flag::EnvAdd])
         + keep_copies(world)
 }
 
-/// Ends the hint of a rollback that lacks a copy.
+/// Returns a hint suffix that suggests enabling releases, so that working revisions are saved. Empty if releases are
+/// already enabled, or were lost.
 pub(crate) fn keep_copies(world: &World) -> Hint {
-    // A new key would stand in the way of a saved one.
+    // If releases were lost, enabling them again would create a new key that gets in the way of restoring a saved key.
     if world.keeps_releases() || world.release_loss().is_some() {
         Hint::default()
     } else {
@@ -29,7 +32,8 @@ pub(crate) fn keep_copies(world: &World) -> Hint {
     }
 }
 
-/// Returns the hint for a rollout that an edit of more than the image has paused: only a rollback of that edit ends it.
+/// Returns a hint if the service's rollout is paused after a change to something other than the image. Only rolling
+/// back that change ends the pause.
 pub(crate) fn way_out_of_pause(world: &World, service: &Service) -> Option<Hint> {
     if !service.is_rollout_paused() {
         return None;
@@ -38,16 +42,16 @@ pub(crate) fn way_out_of_pause(world: &World, service: &Service) -> Option<Hint>
 }
 
 pub(crate) fn check(world: &World, service: &Service, step: &Step, is_rollback: bool) -> Option<Finding> {
-    // It may be what mends the edit.
+    // This step changes other settings too, so it may be the fix for the edit.
     if step.rewrite().is_some_and(crate::plan::Rewrite::has_other_parts) {
         return None;
     }
     let Some(image) = step.image().filter(|image| step.effect.restarts > 0 || image.restore().is_some()) else {
-        // Its write replaces no task, but it overwrites the previous spec all the same.
+        // The step replaces no tasks, but still overwrites the service's previous spec.
         let warning = other_edit(world, service, Some("this plan keeps that edit"))?;
         return worked_with_other_parts(world, service).then_some(warning);
     };
-    // Its task runs, and that proves nothing.
+    // A degraded service has a running task, but that task does not prove that the image works.
     if world.state(&service.id) == HealthState::Degraded && is_rollback {
         return None;
     }
@@ -61,7 +65,7 @@ pub(crate) fn check(world: &World, service: &Service, step: &Step, is_rollback: 
     edit_since(world, service, image).or_else(|| not_the_image(world, service, &clean(&short(service.image()))))
 }
 
-/// Says that a service fails before its update.
+/// Reports a service that is already failing, because another failure would roll back the plan's other updates too.
 pub(crate) fn already_failing(world: &World, service: &Service) -> Option<Finding> {
     let state = world.state(&service.id);
     if !state.is_loop() && !matches!(state, HealthState::Failing | HealthState::Paused) {
@@ -72,8 +76,9 @@ pub(crate) fn already_failing(world: &World, service: &Service) -> Option<Findin
     Some(about(service, Severity::Info, Code::AlreadyFailing, message).hint(hint))
 }
 
-/// Warns about an edit of more than the image after which a service has not run well. `effect` is what the plan does to the
-/// service; `None` if it leaves it alone.
+/// Warns if something other than the image has changed, and the service has not run well since.
+///
+/// `effect` describes what the plan does to the service, and is `None` if the plan leaves the service alone.
 pub(crate) fn other_edit(world: &World, service: &Service, effect: Option<&str>) -> Option<Finding> {
     let edit = edited(&world.other_edit(service)?);
     let message = format!(
@@ -83,8 +88,10 @@ pub(crate) fn other_edit(world: &World, service: &Service, effect: Option<&str>)
     Some(about(service, Severity::Warning, Code::OtherEdit, message).hint(way_out(world, service, effect.is_some())))
 }
 
-/// Warns about a rollback to an image that ran with another template than the present one. It is an info if the present image ran
-/// with that template too: the edit then came by itself, as a new password does, and not for that image.
+/// Warns about a rollback to an image that ran with different settings than the service has today.
+///
+/// The finding is only informational if the service is healthy and its current image also ran with the earlier
+/// settings. The settings then changed independently of the image, as with a new password.
 fn edit_since(world: &World, service: &Service, step: &ImageStep) -> Option<Finding> {
     let edit = edited(&world.edit_since(service, &step.to.image)?);
     let image = clean(&short(&step.to.image));
@@ -107,7 +114,7 @@ fn edit_since(world: &World, service: &Service, step: &ImageStep) -> Option<Find
     Some(about(service, severity, Code::OtherEdit, message).hint(hint))
 }
 
-/// Warns about a rollback of parts with which a service ran well before it began to fail.
+/// Warns about rolling back settings with which the service ran well before it started to fail.
 fn ran_since(world: &World, service: &Service, step: &ImageStep) -> Option<Finding> {
     let parts = step.restored_parts()?;
     let fails = world.state(&service.id).is_trouble() && !is_rolling_out(service);
@@ -122,7 +129,7 @@ fn edited(edit: &OtherEdit) -> String {
     if edit.parts.is_empty() { "more than the image".to_owned() } else { describe_edits(&edit.parts) }
 }
 
-/// Describes what a plan that leaves the edit in place may do to a service.
+/// Describes the risk to a service's tasks if the plan keeps a suspicious change to the service's settings.
 fn risk(world: &World, service: &Service) -> String {
     match world.health(&service.id).map_or(0, |health| health.running) {
         0 => "this plan keeps that edit, so the new tasks may fail too".to_owned(),
@@ -131,7 +138,8 @@ fn risk(world: &World, service: &Service) -> String {
     }
 }
 
-/// Says how an edit is undone. `is_posted` is set if the plan updates the service, which overwrites its previous spec.
+/// Returns a hint on how to undo a change to a service's settings. `is_posted` is true if the plan updates the service,
+/// which overwrites the service's previous spec.
 fn way_out(world: &World, service: &Service, is_posted: bool) -> Hint {
     let all = revisions(world, service);
     let rollback = if all.first().is_some_and(|present| is_failing(world, service, present)) {
@@ -147,7 +155,7 @@ fn way_out(world: &World, service: &Service, is_posted: bool) -> Hint {
     }
 }
 
-/// Returns whether a rollout of another image or template has not ended, which is reason enough to go back.
+/// True if the rollout of a new image or task template has not completed, which alone justifies a rollback.
 fn is_rolling_out(service: &Service) -> bool {
     let is_over = |state: &UpdateState| matches!(state, UpdateState::Completed | UpdateState::RollbackCompleted);
     service.update.as_ref().is_some_and(|update| !is_over(&update.state))
@@ -157,7 +165,8 @@ fn is_rolling_out(service: &Service) -> bool {
             .is_some_and(|previous| previous.image != service.image() || service.compared.is_some())
 }
 
-/// Warns about a rollback of a service in trouble that runs well in some of its tasks. `what` names what is rolled back.
+/// Warns that a rollback may not help, because some tasks of the unhealthy service run well. `what` names the image or
+/// revision that is being rolled back.
 fn not_the_image(world: &World, service: &Service, what: &str) -> Option<Finding> {
     let state = world.state(&service.id);
     if !(state.is_trouble() || state == HealthState::Starting) || is_rolling_out(service) {

@@ -1,4 +1,5 @@
-//! Unfinished changes: one of the plan's own group blocks it, and one that touches the same tasks is a risk.
+//! Checks for unfinished changes. An unfinished change in the plan's own group blocks the plan. A change elsewhere that
+//! affects the same tasks causes a warning.
 
 use crate::finding::Finding;
 use crate::finding::{Code, Severity};
@@ -14,7 +15,7 @@ use crate::text::hint::Hint;
 pub(crate) fn check(input: &Inputs<'_>, draft: &Draft<'_>) -> Checked {
     let mut checked = Checked::default();
 
-    // The next claim closes a change that has not begun, if its owner shows no sign of life.
+    // A change that has not started does not block the plan. The next claim closes such a change if its owner is gone.
     if let Some(ChangeEntry { ticket, .. }) = input.history.unfinished()
         && input.ends_hold.is_none()
         && (!ticket.is_unbegun() || ticket.is_foreign())
@@ -52,7 +53,7 @@ pub(crate) fn check(input: &Inputs<'_>, draft: &Draft<'_>) -> Checked {
 }
 
 fn wait_or_end(ticket: &ChangeTicket) -> Hint {
-    // A question, such as that of a hold, never ends by itself.
+    // A change that is waiting for an answer, such as a held canary, never ends by itself.
     let lead = if ticket.labels.question().is_some() {
         "end that change first with "
     } else {
@@ -61,7 +62,7 @@ fn wait_or_end(ticket: &ChangeTicket) -> Hint {
     lead + Command::Resume(ticket.name(), Vec::new())
 }
 
-/// Names the image that the rollback of a canary returns to.
+/// If the plan ends a held canary, reports the image that the canary is rolled back to.
 fn ended_canary(input: &Inputs<'_>) -> Option<Finding> {
     let hold = input.ends_hold.as_ref().filter(|hold| hold.stands)?;
     let service = input.world.service_named(&hold.service)?;

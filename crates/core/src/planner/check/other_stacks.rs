@@ -1,4 +1,5 @@
-//! What a deploy means for the services of other stacks.
+//! Checks how a deploy affects the services of other stacks, through rotated secrets and configs or through shared DNS
+//! names.
 
 use std::collections::BTreeSet;
 
@@ -32,7 +33,8 @@ fn base_of(name: &str) -> &str {
     Rotation::split_name(name).map_or(name, |(base, _)| base)
 }
 
-/// Names the services that keep an earlier version of a secret or config which gets a new one, or may in a dry run.
+/// Reports services in other stacks that keep the old version of a secret or config that the deploy rotates. In a dry
+/// run, this includes secrets that might be rotated.
 fn old_versions(input: &Inputs<'_>, proposal: &Proposal) -> Vec<Finding> {
     let mut rotated = Vec::new();
     for (name, step) in &proposal.resources {
@@ -64,7 +66,8 @@ fn old_versions(input: &Inputs<'_>, proposal: &Proposal) -> Vec<Finding> {
     found
 }
 
-/// Finds a name that a client uses, and to which both a service of another stack and this one answer from now on.
+/// Reports a DNS name that a client uses, and that would resolve to both this service and another stack's service after
+/// the deploy.
 fn shared_name(input: &Inputs<'_>, draft: &Draft<'_>, after: &Service, before: Option<&Service>) -> Option<Finding> {
     let world = input.world;
     let meet = |service: &Service, other: &Service| {

@@ -1,4 +1,5 @@
-//! Shepherd and Gantry give each service the build that its tag names, and so undo a rollback to an earlier build of that tag.
+//! Reports if Shepherd or Gantry may undo a rollback. These tools update each service to the current build of its tag,
+//! which reverts a rollback to an earlier build of the same tag.
 
 use crate::finding::{Code, Severity};
 use crate::planner::check::Checked;
@@ -16,7 +17,8 @@ enum Updater {
 }
 
 impl Updater {
-    /// Recognizes one that runs, or is scheduled. Other programs have these names too, and cannot reach the engine.
+    /// Recognizes a running or scheduled Shepherd or Gantry service. The service must have access to Docker Engine,
+    /// because unrelated programs use the same names.
     fn of(service: &Service) -> Option<Self> {
         let names = &service.names;
         let reaches_engine = names.mounts.iter().any(|mount| mount.contains("docker.sock"))
@@ -50,7 +52,8 @@ fn how_to_stop(updater: &Service) -> Hint {
         _ if is_scheduled(updater) => {
             Command::Line(format!("docker service update -d --label-add {SCHEDULER_LABEL}=false {name}"))
         }
-        // The key of the console would scale the selected service.
+        // Use a plain command line. The console would map `Command::Scale` to a key, which scales the selected service
+        // instead of the updater.
         ServiceMode::Replicated(_) => Command::Line(Command::Scale(updater.name.clone(), 0).line()),
         _ => Command::Line(format!("docker service rm {name}")),
     };
@@ -67,7 +70,7 @@ pub(super) fn check(input: &Inputs<'_>, draft: &Draft<'_>) -> Checked {
         input.world.services.values().filter_map(|service| Some((Updater::of(service)?, service))).collect();
     for step in draft.steps.iter().filter(|step| step.action.is_active() && !updaters.is_empty()) {
         let Some((image, service)) = step.image().zip(input.service(step)) else { continue };
-        // A refresh that fails returns to where it began.
+        // A failed refresh is rolled back to the image that it started from.
         let (earlier, later) = if goes_back { (&image.to, &image.from) } else { (&image.from, &image.to) };
         let Ok(kept) = ImageRef::parse(&earlier.image) else { continue };
         let tag = kept.without_digest();

@@ -1,4 +1,4 @@
-//! Findings about the text of a pin document: what cannot be read, and names that mean no service or one service twice.
+//! Checks the text of a pin document for parse errors, unknown names, and services that are pinned twice.
 
 use std::collections::BTreeSet;
 
@@ -10,10 +10,11 @@ use crate::text::name_list::first_names;
 use crate::text::{clean, grouped, join_names};
 use crate::world::World;
 
-/// The most lines that a finding names.
+/// The maximum number of line numbers to list in a finding.
 const LINES: usize = 3;
 
-/// Checks the text of a document. `before` is the document in force: its own flaws block no edit of other pins.
+/// Checks the text of the pin document `doc`. Unknown keys and duplicate pins that already exist in `before`, the
+/// current document, do not block an edit.
 pub(super) fn check(group: &GroupKey, doc: &PinDoc, before: &PinDoc, world: &World) -> Vec<SpannedFinding> {
     [mistakes(doc, before), unknown_names(group, doc, world), pinned_twice(group, doc, before, world)].concat()
 }
@@ -21,7 +22,7 @@ pub(super) fn check(group: &GroupKey, doc: &PinDoc, before: &PinDoc, world: &Wor
 fn mistakes(doc: &PinDoc, before: &PinDoc) -> Vec<SpannedFinding> {
     let unknown = before.slips.iter().filter(|slip| slip.code == Code::PinUnknown);
     let in_force: BTreeSet<&str> = unknown.map(|slip| slip.message.as_str()).collect();
-    // Equal mistakes become one finding in a plan, so they share a subject that stays short.
+    // A plan merges identical errors into one finding, so give them the same short subject.
     let lines = grouped(doc.slips.iter().map(|slip| (slip.message.as_str(), slip.line.to_string())));
     let finding = |slip: &pins::PinError| {
         let severity = if in_force.contains(slip.message.as_str()) { Severity::Warning } else { slip.severity };
@@ -34,7 +35,7 @@ fn mistakes(doc: &PinDoc, before: &PinDoc) -> Vec<SpannedFinding> {
     doc.slips.iter().map(finding).collect()
 }
 
-/// Reports services that are pinned under two of their names, at both pins.
+/// Reports services that are pinned under two names. The finding is attached to both pins.
 fn pinned_twice(group: &GroupKey, doc: &PinDoc, before: &PinDoc, world: &World) -> Vec<SpannedFinding> {
     let mut found = Vec::new();
     for service in world.members(group) {
@@ -60,8 +61,8 @@ fn pinned_twice(group: &GroupKey, doc: &PinDoc, before: &PinDoc, world: &World) 
     found
 }
 
-/// Reports pins for db nodes or services that the group does not have, and a group pin in a stack, whose
-/// services must be pinned by name.
+/// Reports pins for db nodes or services that are not in the group. Also reports a group-wide pin in a stack, because a
+/// stack's services must be pinned individually.
 fn unknown_names(group: &GroupKey, doc: &PinDoc, world: &World) -> Vec<SpannedFinding> {
     let mut found = Vec::new();
     let names = std::cell::LazyCell::new(|| members(group, world));
@@ -89,7 +90,7 @@ fn unknown_names(group: &GroupKey, doc: &PinDoc, world: &World) -> Vec<SpannedFi
     found
 }
 
-/// Returns the hint for a name in the wrong kind of section: a db node as a service, or the reverse.
+/// Suggests the correct section if a db node is written as `[service.NAME]`, or a service as `[node.NAME]`.
 fn other_section(key: &PinScope, known: &BTreeSet<PinScope>) -> Option<String> {
     let other = match key.clone() {
         PinScope::Service(name) => PinScope::Member(name),

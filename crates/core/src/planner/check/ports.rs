@@ -1,4 +1,5 @@
-//! The ports that a deploy moves between services, or leads elsewhere. A port of the routing mesh belongs to one service only.
+//! Checks the published ports that a deploy moves between services or points to a new target port. A port in the
+//! routing mesh can belong to only one service.
 
 use std::collections::BTreeMap;
 
@@ -13,7 +14,8 @@ fn excludes(claims: &PortClaims, port: &Port, mode: PublishMode) -> bool {
     claims.get(port).is_some_and(|held| held.excludes(mode))
 }
 
-/// Refuses the ports that no order of the steps frees in time.
+/// Reports an error for each port that another service would still publish, in any order of the steps. Also warns about
+/// ports that the probe no longer covers.
 pub(super) fn check(input: &Inputs<'_>, draft: &Draft<'_>) -> Checked {
     let mut checked = Checked::default();
     if !input.deploys_file() {
@@ -53,7 +55,7 @@ pub(super) fn check(input: &Inputs<'_>, draft: &Draft<'_>) -> Checked {
     checked
 }
 
-/// Warns of a published port that led to the probed one, and gets another target.
+/// Warns if a published port used to target the port that the probe checks, and the deploy changes the target.
 fn unprobed(before: &Service, after: &Service) -> Option<Finding> {
     let probe = Probe::of_label(after)?;
     let probed = Probe::of_label(before).map_or(probe.port, |earlier| earlier.port);

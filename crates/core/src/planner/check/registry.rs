@@ -1,4 +1,5 @@
-//! Checks against the registry: existence, access, platforms, and agreement between engine and registry.
+//! Checks an image against its registry: whether the image exists, can be accessed and supports the nodes' platforms,
+//! and whether Docker Engine gets the same answer as pinnace.
 
 use std::collections::BTreeSet;
 
@@ -18,7 +19,7 @@ use crate::text::name_list::first_names;
 use crate::text::sanitize::clean;
 use crate::text::{grouped, join_names};
 
-/// Checks that the image exists and that the nodes of its services can run it.
+/// Checks that the image exists, and that the services' nodes can run the image.
 pub fn check(case: &ImageCheckInput<'_>) -> Vec<Finding> {
     let mut found = match case.facts.image(&case.image.text) {
         Fact::Unknown | Fact::Pending => Vec::new(),
@@ -49,11 +50,12 @@ pub fn check(case: &ImageCheckInput<'_>) -> Vec<Finding> {
     found
 }
 
-/// Reports an image that lacks a part which a node of the service needs.
+/// Reports an image that one of the service's nodes cannot pull, because part of the image is missing from the
+/// registry.
 fn broken(case: &ImageCheckInput<'_>, service: &Service) -> Option<FindingWithoutSubject> {
     let why = case.facts.why_unpullable(&case.image.text, case.world.candidates(service))?;
     let mut said = failure(case.image, &why, false);
-    // Nothing may hold up a rollback that other nodes can run, or that they have cached.
+    // Never block a rollback: other nodes may be able to pull the image, or may have it cached.
     if case.by == ImageCheckReason::Back {
         said.severity = Severity::Warning;
     }
@@ -75,8 +77,8 @@ fn mistyped_tag(case: &ImageCheckInput<'_>) -> Option<FindingWithoutSubject> {
     Some(FindingWithoutSubject::new(Severity::Error, Code::NotFound, message, clean(&hint)))
 }
 
-/// Compares the engine's answer with the registry's answer to pinnace. The engine pulls as the nodes do, so
-/// a difference means that nodes may get another image, or none.
+/// Warns if Docker Engine and pinnace get different answers from the registry. Nodes pull the same way as the engine,
+/// so they may get a different image, or none.
 fn disagreement(case: &ImageCheckInput<'_>) -> Option<Finding> {
     let Fact::Known { value: ours, via: FactSource::Registry, .. } = case.facts.image(&case.image.text) else {
         return None;
@@ -107,11 +109,13 @@ fn unknown(case: &ImageCheckInput<'_>) -> Finding {
     case.all(Severity::Info, Code::PlatformsUnknown, message).hint(hint)
 }
 
-/// The most nodes that are named with one platform.
+/// The maximum number of nodes to list for each platform in a message.
 const NAMED_NODES: usize = 3;
 
-/// Compares the platforms of the image with those of the nodes, and with what the scheduler makes of them: it does not
-/// keep tasks of an image for 32-bit ARM away from other nodes.
+/// Reports nodes whose platform the image does not support.
+///
+/// The check also models the scheduler's platform filter, which does not keep tasks of a 32-bit ARM image away from
+/// other nodes.
 fn platform_findings(case: &ImageCheckInput<'_>, platforms: &[Platform]) -> Vec<Finding> {
     let Some(first) = case.services.first() else { return Vec::new() };
     let target = with_image(&first.editable_fields, &case.image.text, Some(platforms));
@@ -129,12 +133,13 @@ fn platform_findings(case: &ImageCheckInput<'_>, platforms: &[Platform]) -> Vec<
             continue;
         }
         let named = |node: &&Node| {
-            // A node that could run it is refused only for its spelling, such as `i686`.
+            // If the node could run the image, the scheduler rejects only its spelling of the architecture, such as
+            // `i686`. Show that spelling.
             let architecture = if runs(node) { &node.offer.architecture } else { &node.platform.architecture };
             (format!("{}/{architecture}", node.platform.os), names.of(node))
         };
-        // The engine gives a global service no task on a node that its platforms exclude. It is a mistake only if the
-        // present image is meant for that node; a way back must not wait even then.
+        // Docker gives a global service no task on a node with an unsupported platform. That is an error only if the
+        // current image is allowed on the node, and never blocks a rollback.
         let needs_all = matches!(service.mode, ServiceMode::Global | ServiceMode::GlobalJob)
             && case.by != ImageCheckReason::Back
             && misfit.iter().any(|node| admits(&service.editable_fields, node));
@@ -181,12 +186,12 @@ fn platform_findings(case: &ImageCheckInput<'_>, platforms: &[Platform]) -> Vec<
     found
 }
 
-/// Warns about nodes whose 32-bit ARM is older than each of the image's variants.
+/// Warns about 32-bit ARM nodes that are older than every ARM variant of the image.
 fn newer_arm(case: &ImageCheckInput<'_>, service: &Service) -> Option<FindingWithoutSubject> {
     let version = |text: &str| text.chars().find_map(|c| c.to_digit(10));
     let arm = |platform: &Option<Platform>| platform.as_ref().is_some_and(|platform| platform.architecture == "arm");
     let listed = case.image_info()?.entries.iter().filter(|entry| arm(&entry.platform));
-    // A variant that is not stated may be the oldest.
+    // An unspecified variant may be the oldest one.
     let least = listed.map(|entry| version(&entry.variant).unwrap_or(0)).min()?;
     let nodes = case.world.candidates(service).into_iter().filter(|node| node.platform.architecture == "arm");
     let older = nodes.filter(|node| version(&node.offer.architecture).is_some_and(|own| own < least));
@@ -258,7 +263,7 @@ mod tests {
         assert_eq!(check(&world(&["aarch64", "amd64"], ServiceMode::Replicated(1)), amd64()), missing(Severity::Info));
         let mut global = world(&["aarch64", "amd64"], ServiceMode::Global);
         assert_eq!(check(&global, amd64()), missing(Severity::Error));
-        // The present image does not run there either.
+        // The current image does not run on that node either.
         let mut service = global.services["web-id"].clone();
         service.editable_fields =
             with_image(&service.editable_fields, "r/web:1", Some(&[Platform::new("linux", "amd64")]));

@@ -1,6 +1,6 @@
-//! Warns if a step starts tasks that the scheduler may give to a node which has rejected such tasks before.
+//! Warns if a step's new tasks may be scheduled on a node that has rejected the service's tasks before.
 //!
-//! The scheduler prefers the node with the fewest tasks of the service, and that is the one which rejects them.
+//! This is likely, because the scheduler prefers the node that runs the fewest tasks of the service.
 
 use crate::diagnosis::rejections::{queries, remedy};
 use crate::finding::{Code, Severity};
@@ -19,12 +19,13 @@ pub(super) fn check(input: &Inputs<'_>, draft: &Draft<'_>) -> Checked {
         draft.steps.iter().filter(starts_tasks).filter(|step| step.image().is_some() || step.replicas().is_some())
     {
         let Some(service) = input.service(step) else { continue };
-        // A service in trouble has its diagnosis, and the step may be the repair. A global one is in trouble if a node rejects it.
+        // Skip unhealthy services: the diagnosis covers them, and this step may be the repair. A global service is
+        // already unhealthy if a node rejects it.
         if world.state(&service.id).is_trouble() || !matches!(service.mode, ServiceMode::Replicated(1..)) {
             continue;
         }
         let target = draft.subject(service);
-        // A step that only adds the digest to a tag brings no other image.
+        // Adding a digest to the same tag does not count as a new image.
         let new_image = step.image().map(|image| image.to.image.as_str());
         let image = new_image.filter(|image| without_digest(image) != service.image()).unwrap_or(service.image());
         let may_repeat = same(image, service.image()) || !target.names.mounts.is_empty();

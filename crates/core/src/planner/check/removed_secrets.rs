@@ -1,4 +1,5 @@
-//! The check that the secrets and configs of a spec exist: the engine refuses to store a spec that names a removed one.
+//! Checks that a service's secrets and configs still exist. Docker Engine rejects any spec that refers to a removed
+//! secret or config.
 
 use crate::finding::{Code, Finding, FindingWithoutSubject, Severity};
 use crate::image::registry::{FactQuery, Facts};
@@ -7,10 +8,12 @@ use crate::swarm::secret_reference::SecretReference;
 use crate::text::sanitize::quoted;
 use crate::world::World;
 
-/// Returns the references that may be to something removed, each with its query.
+/// Returns the service's references to secrets and configs that may have been removed, each with the query that checks
+/// it.
 ///
-/// The engine removes nothing that a present spec names, and checks each spec that is posted. Only a rollback brings in a spec
-/// unchecked, and it stays the service's last rollout while no update is accepted. So no other service costs a call.
+/// Docker Engine validates every update, and never removes a secret or config that a current spec uses. Only a rollback
+/// can restore a spec without validation, and that rollback remains the service's last rollout until an update is
+/// accepted. Other services therefore need no queries.
 fn in_doubt(service: &Service) -> impl Iterator<Item = (&SecretReference, FactQuery)> {
     let since = service.update.as_ref().and_then(|update| update.started);
     let references = if service.rollback().is_some() { &service.names.references[..] } else { &[] };
@@ -24,7 +27,7 @@ pub(crate) fn queries(service: &Service) -> impl Iterator<Item = FactQuery> {
     in_doubt(service).map(|(_, query)| query)
 }
 
-/// Reports the secrets and configs of a service's spec that are known to be removed.
+/// Reports the secrets and configs that a service refers to, but that are known to have been removed.
 pub(crate) fn check(service: &Service, world: &World, facts: &Facts) -> Option<Finding> {
     let removed = in_doubt(service).filter(|(_, query)| facts.exists(query).known() == Some(&false));
     let removed: Vec<&SecretReference> = removed.map(|(reference, _)| reference).collect();
@@ -38,7 +41,7 @@ pub(crate) fn check(service: &Service, world: &World, facts: &Facts) -> Option<F
     };
     let names = each(" and ", |reference| format!("the {} {}", reference.kind.word(), reference.name));
     let message = format!("the service uses {names}, which {verb} removed, so Docker refuses every update");
-    // One command for all of them, since the engine refuses a spec in which one is left.
+    // Remove all references in one command, because Docker rejects the spec while any of them remains.
     let remove = each(" ", |reference| format!("--{}-rm {}", reference.kind.word(), quoted(&reference.name)));
     let add = each(" ", |reference| {
         format!("--{}-add {}", reference.kind.word(), quoted(&format!("source=NAME{}", reference.options)))

@@ -1,5 +1,7 @@
-//! Checks of another number of replicas: a rollout that any edit would resume, data that two tasks must not share, room
-//! for the new tasks, and who sets the number again.
+//! Checks a change to a service's replica count.
+//!
+//! The checks cover a rollout that scaling would resume, data that two tasks must not share, room for the new tasks,
+//! and tools that would reset the count.
 
 use super::planned_update::one_shot;
 use super::room::remedy;
@@ -17,7 +19,7 @@ use crate::timeline::Timeline;
 use crate::world::World;
 use crate::world::rejections::Rejections;
 
-/// The largest number of new tasks that are placed to find out whether they fit.
+/// The maximum number of new tasks whose placement is simulated.
 const PLACED: u64 = 1000;
 
 pub(crate) fn check(group: &GroupKey, service: &Service, from: u64, to: u64, world: &World) -> Vec<Finding> {
@@ -26,10 +28,12 @@ pub(crate) fn check(group: &GroupKey, service: &Service, from: u64, to: u64, wor
     found.chain(resets(group, service, to, world)).collect()
 }
 
-/// Returns an error while a rollout is running, paused or rolling back: any edit resumes it, and the engine then replaces
-/// more tasks with its image. `tasks` is the service's task history, `to` the new number of replicas.
+/// Reports a rollout that is running, paused or rolling back. Scaling would resume the rollout, and give more tasks the
+/// rollout's image.
+///
+/// `tasks` is the service's task history, and `to` is the new replica count.
 pub fn rollout(service: &Service, tasks: &[Task], to: u64, now: Time) -> Option<FindingWithoutSubject> {
-    // However its last run went, stopping a one-shot that has no task left neither starts nor ends one.
+    // Scaling a one-off service to 0 is harmless once all of its tasks have ended, however the last run went.
     let stops_nothing = to == 0 && one_shot::may_end(service) && tasks.iter().all(|task| task.state.is_over());
     if Timeline::of_tasks(service, tasks).is_paused_by_its_end() || (stops_nothing && service.is_rollout_paused()) {
         return None;
@@ -80,7 +84,7 @@ pub fn databases(service: &Service, to: u64) -> Option<FindingWithoutSubject> {
     Some(FindingWithoutSubject::new(Severity::Error, Code::DatabaseReplicas, message, hint))
 }
 
-/// Warns about new tasks that write to the same mounts as the present ones.
+/// Warns if new tasks would write to the same mounts as the existing tasks.
 fn shared_storage(service: &Service, from: u64, to: u64) -> Option<FindingWithoutSubject> {
     if to <= from.max(1) || service.has_shared_data() || shared_database(service, TaskPair::Replicas).is_some() {
         return None;
@@ -95,7 +99,8 @@ fn shared_storage(service: &Service, from: u64, to: u64) -> Option<FindingWithou
     Some(FindingWithoutSubject::new(Severity::Warning, Code::SharedStorage, message, hint))
 }
 
-/// Warns before a database instance of the pgEdge control plane is stopped or started: the control plane does both too.
+/// Warns before stopping or starting a pgEdge database instance, because the control plane also stops and starts
+/// instances.
 fn control_plane(service: &Service, from: u64, to: u64) -> Option<FindingWithoutSubject> {
     let (message, hint) = match (from, to) {
         (_, 0) if is_postgres(service) => (
@@ -112,7 +117,8 @@ fn control_plane(service: &Service, from: u64, to: u64) -> Option<FindingWithout
     Some(FindingWithoutSubject::new(Severity::Warning, Code::WillBeOverwritten, message, hint))
 }
 
-/// Names who sets the number of replicas again.
+/// Reports the tools that may reset the replica count: an autoscaler, `docker stack deploy` or the pgEdge control
+/// plane.
 fn resets(group: &GroupKey, service: &Service, to: u64, world: &World) -> Vec<Finding> {
     let mut found = Vec::new();
     let info = |message: &str| {
@@ -140,8 +146,8 @@ fn resets(group: &GroupKey, service: &Service, to: u64, world: &World) -> Vec<Fi
     found
 }
 
-/// Returns the label by which an autoscaler finds the services that it scales: those of the projects swarm-autoscaler,
-/// docker-scaler, Sablier and Orbiter.
+/// Returns the label that puts the service under an autoscaler's control, if any. Recognizes the labels of
+/// swarm-autoscaler, docker-scaler, Sablier and Orbiter.
 fn autoscaler(service: &Service) -> Option<&str> {
     let is_one = |key: &&String| {
         key.starts_with("swarm.autoscale")
@@ -151,8 +157,9 @@ fn autoscaler(service: &Service) -> Option<&str> {
     set.map(|(key, _)| key).find(is_one).map(String::as_str)
 }
 
-/// Places new tasks of a service on the nodes that `loads` describes, and adds them to it. Returns the names of the nodes
-/// with room for at least one, and a warning if some fit nowhere.
+/// Simulates scheduling `added` new tasks, and records them in `loads`.
+///
+/// Returns the names of the nodes that have room for at least one task, and a warning if some tasks do not fit.
 pub(crate) fn place<'a>(
     service: &'a Service,
     added: u64,
@@ -171,7 +178,7 @@ pub(crate) fn place<'a>(
     open.sort();
     let wanted = added.min(PLACED);
     for placed in 0..wanted {
-        // The engine spreads the tasks of a service.
+        // Docker spreads a service's tasks evenly across nodes.
         let next = nodes.iter().copied().filter(|node| fits(loads, node)).min_by_key(|node| loads.tasks(node, service));
         if let Some(node) = next {
             loads.add(node, service);
@@ -207,7 +214,7 @@ mod tests {
         world
     }
 
-    /// Returns severity and code of each finding.
+    /// Returns the severity and code of each finding about scaling the service.
     fn told(service: &Service, from: u64, to: u64) -> Vec<String> {
         let group = GroupKey::of(service);
         let found = check(&group, service, from, to, &world(service));
@@ -274,7 +281,7 @@ mod tests {
             assert_eq!(found.is_some(), blocks, "{state}");
             assert!(found.is_none_or(|found| found.severity == Severity::Error && !found.hint.is_empty()));
         }
-        // If the leader is lost during a rollout, the engine never reports its end.
+        // If the leader is lost during a rollout, Docker never reports that the rollout ended.
         let service = rolls("updating");
         let ran = |seconds| [sample::task("t", &service, "a", TaskState::Running, seconds)];
         assert!(rollout(&service, &ran(5), 2, sample::NOW).is_some());

@@ -1,4 +1,7 @@
-//! What failed in a deploy is a spec, and not its image alone: the same image with the missing variable is another try.
+//! Recognizes a deploy that retries a failed image with different settings.
+//!
+//! A failed deploy shows that a whole spec is broken, not necessarily the image. For example, the same image may work
+//! once a missing environment variable is added.
 
 use super::failures::failed_in_others;
 use crate::finding::{Code, Finding, Severity};
@@ -8,7 +11,8 @@ use crate::planner::{Draft, Inputs};
 use crate::reference::{ImageRef, digest_of, same};
 use crate::swarm::{PartsHash, RollbackOrigin, Service};
 
-/// Makes an info of a warning about an image, if the deploy changes what failed with it.
+/// Lowers a warning about a previously failed image to an informational finding, if the deploy changes the settings
+/// that the image failed with.
 pub(super) fn weigh(input: &Inputs<'_>, draft: &Draft<'_>, finding: Finding) -> Finding {
     let named = || draft.proposed(input).filter(|proposed| finding.services.contains(&proposed.after.name));
     let is_mended = if finding.is(Code::FailedHere) || finding.is(Code::BringsBack) {
@@ -34,7 +38,8 @@ fn changes_all_that_fail(input: &Inputs<'_>, draft: &Draft<'_>, image: &str) -> 
     !has_failed_elsewhere && input.world.crashing().filter(|service| same(service.image(), image)).all(is_changed)
 }
 
-/// Returns whether a service has never had the proposed spec. A person who rolled the image back may have seen any fault.
+/// True if the service has never had the proposed spec. Always false if a person rolled the image back, because that
+/// person may have seen a fault in the image itself.
 fn is_untried(input: &Inputs<'_>, proposed: &ProposedService) -> bool {
     let Inputs { world, group, .. } = *input;
     let image = proposed.after.image();
@@ -49,7 +54,8 @@ fn is_untried(input: &Inputs<'_>, proposed: &ProposedService) -> bool {
     {
         return false;
     }
-    // The journal knows labels too, which may have been the fault: that of a probe, for example.
+    // Prefer the journal to the tasks, because the journal also covers labels. A label, such as the probe's, may have
+    // caused the failure.
     let mut tries = Vec::new();
     for change in input.history.updates_of(&service.id) {
         if same(&change.image.to.image, image) && change.state != StepState::Untouched {

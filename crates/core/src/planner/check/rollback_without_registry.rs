@@ -1,5 +1,7 @@
-//! Rollbacks to an image that its registry does not verify: allowed for a digest that ran here, after a
-//! separate acknowledgement (`!`, `--unverified`).
+//! Handles rollbacks to an image that its registry cannot verify.
+//!
+//! Such a rollback is allowed if the digest has run in the service. It needs a separate acknowledgement (`!` in the
+//! console, or `--unverified`).
 
 use super::local_images::{confirmed, is_on_no_node, whereabouts};
 use crate::finding::{Code, FindingWithoutSubject, Severity};
@@ -12,11 +14,12 @@ use crate::swarm::{GroupKey, Service};
 use crate::text::command::Flag;
 use crate::world::World;
 
-/// Judges a failed look-up for a service that rolls back to the image.
+/// Returns the finding for a rollback whose target image could not be looked up.
 ///
-/// The previous spec and a digest that ran here need no registry: nodes that ran it have it cached. The result is then a warning
-/// with a separate acknowledgement. If the registry no longer has the digest, every node that may get a
-/// task must have run it, unless it is the previous spec of a failing service. Any other image stays an error.
+/// The previous spec's image, or a digest that ran in the service, may still be cached on the nodes. The finding is
+/// then a warning that needs a separate acknowledgement. If the registry no longer has the digest, every node that may
+/// get a task must have run the image, unless the target is the previous spec of a failing service. For any other
+/// image, the finding remains an error.
 pub(crate) fn assess(case: &ImageCheckInput<'_>, service: &Service, why: &LookupError) -> FindingWithoutSubject {
     let said = failure(case.image, why, true);
     if said.severity != Severity::Error {
@@ -46,7 +49,7 @@ pub(crate) fn assess(case: &ImageCheckInput<'_>, service: &Service, why: &Lookup
     FindingWithoutSubject::new(Severity::Warning, Code::NotVerified, message, hint)
 }
 
-/// True if every node that may get a task of a service has run an image, and so needs no registry for it.
+/// True if every node that may get one of the service's tasks has already run the image, and so needs no registry.
 pub(super) fn is_on_all_nodes(
     world: &World,
     facts: &Facts,
@@ -62,7 +65,8 @@ fn is_previous(service: &Service, image: &ImageRef) -> bool {
     image.text != service.image() && service.previous.as_ref().is_some_and(|previous| previous.image == image.text)
 }
 
-/// Returns whether the engine has a revision with an image that is worth a try: the previous spec, or a task that likely ran.
+/// True if Docker still has a revision with this image that is worth trying: the previous spec, or a task that probably
+/// ran.
 pub(crate) fn has_copy(world: &World, service: &Service, image: &ImageRef) -> bool {
     let past = evidence(world, service, &image.text);
     if is_previous(service, image) {
@@ -71,7 +75,7 @@ pub(crate) fn has_copy(world: &World, service: &Service, image: &ImageRef) -> bo
     image.text != service.image() && image.digest.is_some() && past.likely_ran
 }
 
-/// Explains in one clause why the registry does not verify an image.
+/// Explains in one clause why the registry could not verify an image.
 pub fn reason(image: &ImageRef, why: &LookupError) -> String {
     let host = &image.host;
     match why {
@@ -88,7 +92,7 @@ mod tests {
     use crate::swarm::{Task, TaskState};
     use crate::world::{Observation, World};
 
-    /// Returns the result for a rollback to an image whose tasks ended in `state` on some of the nodes `a` and `b`.
+    /// Returns the severity and code for a rollback to an image whose tasks ended in `state` on the given `nodes`.
     fn said(text: &str, why: &LookupError, state: &TaskState, nodes: &[&str]) -> (Severity, &'static str) {
         let service = sample::service("web", "r.io/web:2");
         let group = GroupKey::of(&service);
@@ -136,7 +140,8 @@ mod tests {
             (&digest, &LookupError::NotFound, TaskState::Shutdown, &["a", "b"], accept),
             (&digest, &LookupError::NotFound, TaskState::Shutdown, &["a"], gone),
             ("r.io/web:1", &LookupError::NotFound, TaskState::Shutdown, &["a", "b"], gone),
-            // The service pulls with its own credentials: an ordinary warning, without a separate acknowledgement.
+            // The service pulls with its own credentials, so this is an ordinary warning that needs no separate
+            // acknowledgement.
             (&digest, &LookupError::NoCredentials, TaskState::Shutdown, &["a"], (Severity::Warning, "no-credentials")),
         ] {
             assert_eq!(said(text, why, &state, nodes), expected, "{text} {why:?} {state} {nodes:?}");

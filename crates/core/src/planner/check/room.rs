@@ -1,7 +1,7 @@
-//! Checks whether the nodes have room for the new tasks of a service: reservations, host ports, plugins, and the
-//! maximum number of tasks on one node.
+//! Checks whether the nodes have room for a service's new tasks, considering reservations, host ports, plugins and the
+//! maximum replicas per node.
 //!
-//! Tasks that are not known yet could only take more room, so a finding is certain as far as nothing else changes.
+//! Tasks that have not been loaded yet can only use up more room, so missing data never causes a false finding.
 
 use crate::finding::{Code, FindingWithoutSubject, Severity};
 use crate::swarm::{
@@ -12,21 +12,24 @@ use crate::text::command::Flag;
 use crate::text::{Hint, quoted};
 use crate::world::World;
 
-/// The way in which an update replaces the tasks of a service.
+/// The order in which an update replaces tasks. The start-first variants record who chose the order, which decides the
+/// hint.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum ReplacementOrder {
-    /// An old task stops before its successor starts, and frees its place.
+    /// The old task stops first, which frees its resources for the new task.
     StopFirst,
-    /// A new task starts beside the old one, because the service's update policy says so.
+    /// The new task starts while the old task still runs, because the service's update policy says so.
     StartFirst,
-    /// The same, because the operator chose it for this plan.
+    /// The new task starts while the old task still runs, because the operator chose start-first for this plan.
     StartFirstChosen,
-    /// The same, in a plan that the operator can switch to stop-first.
+    /// The new task starts while the old task still runs, but the operator can switch this plan to stop-first.
     StartFirstOptional,
 }
 
-/// Returns the finding about an update to these editable fields; `None` if all new tasks fit, or if no node is open to
-/// the service at all, which other findings report.
+/// Reports new tasks that would not fit after the service is updated to `target`.
+///
+/// Returns `None` if all tasks fit. Also returns `None` if no node is available to the service at all, because other
+/// checks report that problem.
 pub(super) fn check(
     service: &Service,
     target: &EditableFields,
@@ -84,8 +87,7 @@ pub(super) fn check(
     Some(FindingWithoutSubject::new(Severity::Warning, Code::NoRoom, message, remedy(&refusals)))
 }
 
-/// Returns the remedy for the first refusal that is not only an unavailable node. `refusals` are those of all nodes that the
-/// service may run on.
+/// Returns a hint on how to make room for a task. `refusals` lists why each eligible node cannot take the task.
 pub(super) fn remedy(refusals: &[(&Node, Refusal)]) -> Hint {
     let is_inactive = refusals.iter().any(|(node, _)| node.availability != Availability::Active);
     // An unavailable node is the cause only if no other node refuses.
@@ -114,7 +116,7 @@ mod tests {
 
     const GB: u64 = 1 << 30;
 
-    /// Returns a world of nodes with 4 GB each, `a` to `c`, and a service with tasks on the named ones.
+    /// Returns a world with the nodes `a` to `c`, each with 4 GB, and the service's tasks on the nodes in `on`.
     fn world(service: &Service, on: &[&str], paused: &[&str]) -> World {
         let mut world = World::default();
         let nodes = ["a", "b", "c"].map(|name| {
@@ -187,12 +189,12 @@ mod tests {
                  limit of 1 per node)"
                     .into(),
             ),
-            // Other findings report that no node is open.
+            // Other checks report that no node is available.
             (&limited, &["a", "b", "c"], StopFirst, String::new()),
         ] {
             assert_eq!(told(service, &all, paused, order), wanted, "{:?} {order:?}", service.needs);
         }
-        // A service of which nothing runs needs no room beside an old task.
+        // A service without running tasks needs no extra room for start-first.
         assert_eq!(told(&limited, &[], &[], StartFirst), "");
     }
 }

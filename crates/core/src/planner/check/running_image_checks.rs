@@ -1,4 +1,5 @@
-//! Checks of running images, pinned or not: existence in the registry, newer builds and versions, drift.
+//! Checks the images that services currently run, whether pinned or not. The checks cover images that are missing from
+//! the registry, newer builds and versions, and drift from the pins.
 
 use std::collections::BTreeSet;
 
@@ -15,12 +16,12 @@ use crate::text::command::Flag;
 use crate::text::grouped;
 use crate::world::World;
 
-/// Returns whether a service runs permanently. Jobs and services with 0 replicas are not checked.
+/// True unless the service is a job or is scaled to 0. The images of such services are not checked.
 fn runs(service: &Service) -> bool {
     !matches!(service.mode, ServiceMode::Replicated(0)) && !service.mode.is_job()
 }
 
-/// Returns the findings about the images that a group runs. Findings about the pins of a document come from
+/// Returns the findings about the images that a group currently runs. To check a pin document instead, use
 /// `check::document`.
 pub fn check(group: &GroupKey, in_force: &PinDoc, world: &World, facts: &Facts) -> Vec<Finding> {
     let mut found = Vec::new();
@@ -32,14 +33,14 @@ pub fn check(group: &GroupKey, in_force: &PinDoc, world: &World, facts: &Facts) 
         if let Some(tag) = moved_tag(&image, facts) {
             let mut case = ImageCheckInput { services: case.services.clone(), image: &tag, ..case };
             found.extend(case.each(|service| tags::tag_moved(&case, service)));
-            // A pin of this tag has the finding already.
+            // If the service is pinned to this tag, the pin's check already reports the finding.
             case.services.retain(|service| in_force.effective(group, service).is_none_or(|(_, pin)| pin != tag.text));
             found.extend(case.each(|service| data_step::behind_moved_tag(&case, service)));
         }
         found.extend(case.each(|service| tags::gone(&case, service)));
-        // There is no digest to pin, and nothing to pull, if the registry does not have the image.
+        // If the registry does not have the image, there is no digest to pin and no other build to pull.
         if !facts.is_gone(&image.text) {
-            // pgEdge's control plane deploys no digests, and would take one away.
+            // pgEdge's control plane deploys images without digests, and would remove a pinned digest.
             found.extend(
                 case.each(|service| by_tag(&image).filter(|_| GroupKey::of(service).kind != GroupKind::Database)),
             );
@@ -80,31 +81,31 @@ pub fn unchecked(group: &GroupKey, world: &World, facts: &Facts) -> Vec<Finding>
     found
 }
 
-/// Returns a running image without its digest, if its tag names another image now.
+/// Returns the running image without its digest, if the registry has a new digest for the same tag.
 fn moved_tag(running: &ImageRef, facts: &Facts) -> Option<ImageRef> {
     tags::moved_to(running, facts).and_then(|_| ImageRef::parse(running.without_digest()).ok())
 }
 
-/// Returns the description of a running image, if known.
+/// Returns the metadata of a running image, if it has been loaded.
 fn about_running<'a>(image: &ImageRef, facts: &'a Facts) -> Option<&'a ImageInfo> {
     let named = || facts.image(&image.text).known().map(|fact| fact.digest.clone());
     facts.image_info(&image.by_digest(&image.digest.clone().or_else(named)?)).known().map(AsRef::as_ref)
 }
 
-/// Returns whether an answer about a reference can change what is known of a service's image: it is about the same repository, or
-/// may be about the base image.
+/// True if a registry's answer about `answered` can affect the findings about `image`. This is the case if both are in
+/// the same repository, or if `answered` could be the base image.
 pub fn is_concerned(image: &str, answered: &ImageRef, facts: &Facts) -> bool {
-    // What cannot be parsed is looked up by its text.
+    // A malformed reference is looked up by its raw text, so any answer may apply.
     let Ok(image) = ImageRef::parse(image) else { return true };
     (&image.host, &image.path) == (&answered.host, &answered.path) || about_running(&image, facts).is_some()
 }
 
-/// Returns whether the description of a service's image was read, which says what it is built on.
+/// True if the metadata of `image`, which names the base image, has been loaded.
 pub(crate) fn is_described(image: &str, facts: &Facts) -> bool {
     ImageRef::parse(image).is_ok_and(|image| about_running(&image, facts).is_some())
 }
 
-/// Returns the name of the base image, if the image of a service is known to be built on an older build of it.
+/// Returns the name of the base image, if `image` is known to be built on an outdated build of that base.
 pub fn old_base(image: &str, facts: &Facts) -> Option<String> {
     let image = ImageRef::parse(image).ok()?;
     let about = about_running(&image, facts).filter(|about| !about.is_official(&image))?;
@@ -112,8 +113,8 @@ pub fn old_base(image: &str, facts: &Facts) -> Option<String> {
     if let BaseStatus::Outdated { name, .. } = status { Some(name) } else { None }
 }
 
-/// Returns the queries about a running image: whether its tag and digest still exist, whether the tag
-/// moved, and whether the base image changed. More queries can follow an answer.
+/// Returns the queries that show whether a running image still exists, whether its tag has a new digest, and whether
+/// its base image has changed. An answer can lead to more queries.
 pub fn wants_of(image: &str, facts: &Facts) -> BTreeSet<FactQuery> {
     let mut wants = BTreeSet::new();
     let Ok(image) = ImageRef::parse(image) else { return wants };
@@ -141,8 +142,8 @@ pub fn wants_of(image: &str, facts: &Facts) -> BTreeSet<FactQuery> {
     wants
 }
 
-/// Returns the queries that must be answered for the findings about a group, without those already
-/// answered. More queries can follow an answer.
+/// Returns the unanswered queries that are needed to check a group's running images. An answer can lead to more
+/// queries.
 pub fn queries(group: &GroupKey, world: &World, facts: &Facts) -> BTreeSet<FactQuery> {
     let mut wants = BTreeSet::new();
     for service in world.members(group).filter(|service| runs(service)) {
@@ -161,7 +162,7 @@ pub fn queries(group: &GroupKey, world: &World, facts: &Facts) -> BTreeSet<FactQ
     wants
 }
 
-/// Reports an image that runs by its tag only, without a digest.
+/// Reports a running image that has no digest, because a restart could pull a different build.
 pub(crate) fn by_tag(image: &ImageRef) -> Option<FindingWithoutSubject> {
     if image.digest.is_some() || image.is_id() {
         return None;
@@ -171,7 +172,7 @@ pub(crate) fn by_tag(image: &ImageRef) -> Option<FindingWithoutSubject> {
     Some(FindingWithoutSubject::new(Severity::Info, Code::RunsByTag, message, hint))
 }
 
-/// Reports drift: the service does not run the image of its pin in force.
+/// Reports drift, which means that the service does not run its pinned image.
 fn drifted(group: &GroupKey, in_force: &PinDoc, service: &Service, world: &World) -> Option<FindingWithoutSubject> {
     let drift = drift::of(world, group, in_force, service)?;
     let (due, has) = apart(&drift.due, &drift.has);
@@ -183,7 +184,7 @@ fn drifted(group: &GroupKey, in_force: &PinDoc, service: &Service, world: &World
     Some(FindingWithoutSubject::new(Severity::Info, Code::Drifted, message, hint))
 }
 
-/// Reports that the version manifest could not be refreshed, so that an older copy is used.
+/// Reports that the version manifest could not be reloaded, so that an older copy is in use.
 fn manifest_old(facts: &Facts) -> Option<Finding> {
     let Fact::Known { value: manifest, .. } = facts.versions() else { return None };
     let problem = manifest.problem.as_ref()?;

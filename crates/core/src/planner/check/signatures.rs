@@ -1,11 +1,13 @@
-//! The check that an image is signed by whom `[[trust]]` names. What cannot be verified counts as not signed.
+//! Checks that an image is signed as the `[[trust]]` rules require. An image whose signature cannot be verified counts
+//! as unsigned.
 
 use super::image_check_input::ImageCheckInput;
 use crate::finding::{Code, Finding, FindingWithoutSubject, Severity};
 use crate::image::registry::{Fact, Facts};
 use crate::reference::ImageRef;
 
-/// Returns the error about an image; `None` if it is signed, needs no signature, or an answer is awaited.
+/// Returns an error if the image lacks a required signature. Returns `None` if the image is signed, needs no signature,
+/// or is still being looked up.
 pub(crate) fn unsigned(image: &ImageRef, facts: &Facts) -> Option<FindingWithoutSubject> {
     let (why, hint) = match facts.signature_query(image).as_ref().map(|query| facts.signature(query)) {
         None if facts.needs_signature(image) && facts.image(&image.text).answered() => {

@@ -1,4 +1,5 @@
-//! The check for a misspelled stack, which has no pins or rollbacks and so would pass the gate.
+//! Detects a misspelled stack name. A stack that does not exist has no pins or rollbacks, so its file would pass the
+//! checks that protect them.
 
 use std::collections::BTreeSet;
 
@@ -8,10 +9,12 @@ use crate::swarm::{GroupKey, GroupKind, member_of};
 use crate::text::fuzzy::nearest;
 use crate::world::World;
 
-/// Shorter words, such as `eu` and `us`, are all near to each other.
+/// The minimum length of a word that can count as misspelled. Shorter words, such as `eu` and `us`, all resemble each
+/// other.
 const SHORTEST_WORD: usize = 3;
 
-/// Returns an error if a stack does not exist, and the file has most services of one with nearly its name.
+/// Returns an error if the stack does not exist, but an existing stack with a similar name has mostly the same services
+/// as the file.
 pub fn similar_stack(group: &GroupKey, images: &[FileImage], world: &World) -> Option<Finding> {
     if !world.member_ids(group).is_empty() {
         return None;
@@ -30,7 +33,8 @@ pub fn similar_stack(group: &GroupKey, images: &[FileImage], world: &World) -> O
     Some(Finding::new(Severity::Error, Code::SimilarStack, group.to_string(), message).hint(hint))
 }
 
-/// Returns whether one name may be a slip for the other. Another number or another word names another stack.
+/// True if `name` may be a typo for `known`. Names that differ by a number or by a whole word are considered different
+/// stacks.
 fn is_misspelt(name: &str, known: &str) -> bool {
     let words = |name: &str| name.split(['-', '_', '.']).map(str::to_lowercase).collect::<Vec<_>>();
     let (ours, theirs) = (words(name), words(known));

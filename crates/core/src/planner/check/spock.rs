@@ -1,5 +1,8 @@
-//! The minor releases of PostgreSQL from which Spock needs a setting that older ones refuse. pgEdge's control plane writes it when
-//! it updates a database. Its spec also follows a direct update, so that does not say whether the setting is there.
+//! Warns about PostgreSQL minor updates that change which settings Spock needs.
+//!
+//! From certain minor releases on, Spock needs the setting `output_plugin_libraries`, which older releases reject.
+//! pgEdge's control plane writes the setting when it updates a database. The version in the database spec also follows
+//! a direct update, so the spec does not show whether the setting is present.
 
 use super::data_step::Comparison;
 use super::image_check_input::ImageCheckReason;
@@ -15,16 +18,19 @@ use crate::text::Hint;
 use crate::text::command::Command;
 use crate::text::command::Flag;
 
-/// The first minor of each major that has `output_plugin_libraries`. Later majors all have it.
+/// For each PostgreSQL major version, the first minor release that has `output_plugin_libraries`. All releases of later
+/// major versions have the setting.
 const FIRST_MINORS: [(u64, u64); 4] = [(15, 19), (16, 15), (17, 11), (18, 5)];
 
-/// `None` if the version does not say its minor, or its major is alike in all.
+/// Returns whether Spock needs `output_plugin_libraries` on this PostgreSQL version. Returns `None` if the minor
+/// release is not given, or if all releases of the major version behave alike.
 fn needs_setting(version: &Version) -> Option<bool> {
     let (_, first) = FIRST_MINORS.iter().find(|(major, _)| *major == version.major())?;
     Some(version.numbers().get(1)? >= first)
 }
 
-/// Warns if a step gives a service a version that needs other settings than the last one that ran well.
+/// Warns if a step moves a service to a PostgreSQL version that needs different Spock settings than the last healthy
+/// version.
 pub(super) fn check(input: &Inputs<'_>, draft: &Draft<'_>, step: &Step, service: &Service) -> Option<Finding> {
     let target = ImageRef::parse(&step.image()?.to.image).ok()?;
     let has_spock = is_postgres(service) || target.tag.as_deref().is_some_and(|tag| tag.contains("-spock"));

@@ -1,4 +1,4 @@
-//! What a deploy of a stack file would do to pins and rollbacks.
+//! Checks whether deploying a stack file would undo pins or rollbacks.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -22,25 +22,26 @@ use crate::world::World;
 /// The image that a stack file gives a service.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct FileImage {
-    /// The service's whole name.
+    /// The service's full name, including the stack prefix.
     pub service: String,
     pub image: ImageRef,
-    /// Where it is named, for messages: `line 4`, `the file`.
+    /// Where the image is specified, as shown in messages: for example, `line 4` or `the file`.
     pub(crate) place: String,
 }
 
-/// The text of a stack file, with its name.
+/// The name and contents of a stack file.
 pub struct NamedText {
     pub name: String,
     pub text: String,
 }
 
-/// Reads the images of a stack's files. As for Docker, a later file overrides the earlier ones.
+/// Reads the image of each service from a stack's files. As in Docker, a later file overrides earlier files.
 ///
 /// # Errors
-/// What is wrong, in which file, and where.
+///
+/// Describes the problem, with the file name and, where possible, the line.
 pub fn images(stack: &str, files: &[NamedText], variables: &Variables) -> Result<Vec<FileImage>, String> {
-    // By service: the place of its image, and the text there.
+    // For each service: the file name, the line, and the image if there is one.
     let mut named: BTreeMap<String, (&str, usize, Option<String>)> = BTreeMap::new();
     for NamedText { name, text } in files {
         let file = if files.len() > 1 { yaml::read_part(text) } else { yaml::read(text) };
@@ -70,7 +71,7 @@ pub fn images(stack: &str, files: &[NamedText], variables: &Variables) -> Result
     Ok(all)
 }
 
-/// Returns the queries that [`check()`] needs and that are not answered.
+/// Returns the unanswered queries that [`check()`] needs.
 pub fn queries(images: &[FileImage], facts: &Facts) -> BTreeSet<FactQuery> {
     let all = images.iter().flat_map(|FileImage { image, .. }| {
         [Some(FactQuery::Image(image.text.clone())), facts.signature_query(image).map(FactQuery::Signature)]
@@ -78,7 +79,8 @@ pub fn queries(images: &[FileImage], facts: &Facts) -> BTreeSet<FactQuery> {
     all.flatten().filter(|query| !registry::is_answered(query, facts)).collect()
 }
 
-/// Returns the findings that no check of pins has: about the pins in force, about what was rolled back, and about new services.
+/// Reports images in a stack file that would undo a pin or repeat a rolled-back update, and unusable images of new
+/// services. The pin checks do not cover these cases.
 pub fn check(group: &GroupKey, images: &[FileImage], in_force: &PinDoc, world: &World, facts: &Facts) -> Vec<Finding> {
     let lasting = export::lasting_images((group, &Scope::Group), in_force, world, facts);
     let lasting: BTreeMap<_, _> = lasting.iter().map(|(service, image)| (&service.id, image)).collect();
@@ -93,7 +95,7 @@ pub fn check(group: &GroupKey, images: &[FileImage], in_force: &PinDoc, world: &
                 .cloned()
                 .or_else(|| facts.why_unpullable(&image.text, world.nodes.values()));
             let failed = why.map(|why| image::failure(image, &why, false));
-            // Both are reported, because the first may be allowed.
+            // Report both the failed lookup and the missing signature, because the operator may override the first.
             let said = failed.into_iter().chain(signatures::unsigned(image, facts));
             found.extend(said.map(|said| about(said.severity, said.code, said.message).hint(said.hint)));
             continue;
@@ -106,7 +108,7 @@ pub fn check(group: &GroupKey, images: &[FileImage], in_force: &PinDoc, world: &
         let write = Command::WriteStackFile(group.name.clone());
         let resolved = digest.as_ref().map(|digest| format!("{}@{}", image.without_digest(), digest.short()));
         let has = format!("{place} has {}", resolved.as_ref().unwrap_or(&image.text));
-        // A pin of the file's own tag holds back no build of it.
+        // A pin to the same tag as the file does not hold back new builds of that tag.
         let is_other = |(_, pin): &(_, &str)| !is_equivalent(pin, image.without_digest());
         let pinned = in_force.effective(group, service).filter(is_other).and(lasting.get(&service.id));
         if let Some(rollback) = DockerRollback::of(world, group, service)
@@ -120,7 +122,7 @@ pub fn check(group: &GroupKey, images: &[FileImage], in_force: &PinDoc, world: &
         }
         let reversal = RolledBack::of(world, group, service).find(image, digest.as_ref());
         if !is_it(service.image()) && matches!(reversal, Some(Reversal::Ordered | Reversal::AfterFailure)) {
-            // Unless the tag is the same, it tells the builds apart.
+            // Show the digest only if the tag alone cannot tell the two builds apart.
             let is_same_tag = is_equivalent(image.without_digest(), without_digest(service.image()));
             let has = if is_same_tag { has } else { format!("{place} has {}", image.short(true)) };
             let finding = about(Severity::Error, Code::BringsBack, format!("{has}, which was rolled back"));

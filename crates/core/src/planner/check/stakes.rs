@@ -1,4 +1,7 @@
-//! The findings about what a plan's stops and starts put at stake, and about the same for what runs.
+//! Reports what stopping or starting tasks puts at risk: data, a database's primary, or a cluster's majority.
+//!
+//! `check` covers the steps of a plan. [`data_at_stake`] reports the same data risks for a running service, without a
+//! plan.
 
 use std::collections::BTreeSet;
 
@@ -18,7 +21,7 @@ use crate::text::{clean, join_names, quoted};
 use crate::world::World;
 use crate::world::exposure::{Ballot, DataLoss, Exposure, Move, Voters};
 
-/// Returns what a running service would lose at its next restart.
+/// Reports the data that a running service would lose or leave behind at its next restart.
 pub fn data_at_stake(world: &World, facts: &Facts, service: &Service) -> Vec<Finding> {
     let exposure = Exposure::of(world, service);
     if service.mode == ServiceMode::Replicated(0) {
@@ -28,7 +31,7 @@ pub fn data_at_stake(world: &World, facts: &Facts, service: &Service) -> Vec<Fin
     ends.into_iter().chain(data_stays(service, exposure, &exposure.hosts(), "restart")).collect()
 }
 
-/// Returns the open queries for the image that [`data_at_stake`] needs.
+/// Returns the unanswered image queries that [`data_at_stake`] needs.
 pub fn data_queries(world: &World, facts: &Facts, service: &Service) -> Vec<FactQuery> {
     let mut wants = Vec::new();
     unprotected_data(Exposure::of(world, service), facts, service, &mut wants);
@@ -36,7 +39,8 @@ pub fn data_queries(world: &World, facts: &Facts, service: &Service) -> Vec<Fact
     wants
 }
 
-/// Returns what a new database would lose later. It has no data yet, so nothing has to be acknowledged.
+/// Reports data that a newly created database could lose in a later restart. The finding needs no acknowledgement,
+/// because there is no data yet.
 pub fn data_at_stake_later(world: &World, service: &Service) -> Option<Finding> {
     let exposure = Exposure::of(world, service);
     if let Some(loss) = exposure.data_loss(None) {
@@ -81,7 +85,7 @@ fn data_ends(service: &Service, loss: &DataLoss) -> Finding {
 pub(crate) fn moved_data_directory(service: &Service, after: &Service) -> Option<Finding> {
     Database::server(service).filter(|_| service.keeps_data())?;
     let (old, new) = (&service.names.directory_settings, &after.names.directory_settings);
-    // A first setting that names a mount only spells out where the data is.
+    // Adding a first setting that points to an existing mount only makes the current directory explicit.
     let names_mount = |setting: &DirectorySetting| {
         let levels = |mount: &WritableMount| setting.directory.as_ref()?.levels_below(&mount.target);
         old.is_empty() && service.storage.iter().any(|mount| levels(mount) == Some(0))
@@ -103,7 +107,8 @@ fn missing_mount(loss: &DataLoss) -> String {
     }
 }
 
-/// Returns the configuration of a running image from its registry, or else from the connected engine. Adds the queries for it.
+/// Returns a running image's configuration from its registry, or else from the connected Docker daemon. Adds the
+/// necessary queries to `wants`.
 fn image_config<'a>(facts: &'a Facts, reference: &str, wants: &mut Vec<FactQuery>) -> Option<&'a ImageConfig> {
     wants.push(FactQuery::Image(reference.to_owned()));
     match facts.image(reference) {
@@ -122,7 +127,7 @@ fn image_config<'a>(facts: &'a Facts, reference: &str, wants: &mut Vec<FactQuery
     facts.local(reference).known()?.as_ref()?.config.as_deref()
 }
 
-/// Reports data that ends with the tasks that a step stops.
+/// Reports data that is lost when a step stops the service's tasks, because the data is not on a persistent mount.
 fn lost_data(
     input: &Inputs<'_>,
     draft: &Draft<'_>,
@@ -146,7 +151,8 @@ fn unprotected_data(
     Some(data_ends(service, &exposure.data_loss(image)?))
 }
 
-/// Warns if a new task may start on another node than the `hosts` that have the data; without any, they are not known.
+/// Warns if a new task may start on a node that does not have the service's local data. `hosts` lists the nodes that
+/// have the data, and is empty if those nodes are unknown.
 fn data_stays(service: &Service, exposure: Exposure<'_>, hosts: &BTreeSet<&str>, verb: &str) -> Option<Finding> {
     if exposure.local_data().is_empty() {
         return None;
@@ -188,7 +194,7 @@ fn data_stays(service: &Service, exposure: Exposure<'_>, hosts: &BTreeSet<&str>,
     })
 }
 
-/// Reports what the steps put at stake.
+/// Reports the plan's risks to data, to database primaries and to cluster majorities.
 pub(super) fn check(input: &Inputs<'_>, draft: &Draft<'_>) -> Checked {
     let mut checked = Checked::default();
     let all = interruptions(input, draft);
@@ -214,7 +220,7 @@ pub(super) fn check(input: &Inputs<'_>, draft: &Draft<'_>) -> Checked {
     checked
 }
 
-/// Reports local data that a task may leave behind.
+/// Reports local data that would stay behind if the service's task moved to another node.
 fn left_data(
     input: &Inputs<'_>,
     draft: &Draft<'_>,
@@ -223,7 +229,7 @@ fn left_data(
 ) -> Option<Finding> {
     let world = input.world;
     let before = Exposure::of(world, one.service);
-    // At a restart, the labels of the new spec say whether the data matters.
+    // For a restart, the labels in the new spec decide whether the data matters.
     let data = if one.how == How::Restart { &one.service.needs.local_data } else { before.local_data() };
     let data = Some(data).filter(|data| !data.is_empty()).map(|data| clean(&data.join(", ")))?;
     match one.how {
@@ -234,7 +240,8 @@ fn left_data(
             }
             let hosts = Some(before.hosts()).filter(|hosts| !hosts.is_empty())?;
             let mut finding = data_stays(subject, Exposure::of(world, subject), &hosts, "restart")?;
-            // During an incident a rollback needs no acknowledgement, unless it risks a database that works.
+            // Rollbacks happen during incidents, so they need no acknowledgement unless they put a running database at
+            // risk.
             let is_way_back = input.is_rollback() && !(before.runs() && Database::of(subject).is_some());
             if is_way_back || (input.deploys_file() && Exposure::of(world, subject).may_share_data(hosts.len())) {
                 finding.severity = Severity::Info;
@@ -255,13 +262,13 @@ fn left_data(
             );
             Some(about(one.service, Severity::Info, Code::DataStays, message))
         }
-        // A service that was made without replicas, and never edited, has no data yet.
+        // A service that was created with 0 replicas and never updated has no data yet.
         How::Start if one.service.previous.is_none() => None,
         How::Start => data_stays(one.service, before, &hosts_at_stop(input, one.service, wants), "start"),
     }
 }
 
-/// Returns the nodes on which a stopped service ran, if the journal has its last stop.
+/// Returns the nodes on which a stopped service last ran. Empty if the journal has no record of the stop.
 fn hosts_at_stop<'a>(input: &Inputs<'a>, service: &Service, wants: &mut Vec<FactQuery>) -> BTreeSet<&'a str> {
     let history = input.history;
     for entry in history.newest_first().filter(|entry| !history.is_gone(entry)) {
@@ -280,7 +287,7 @@ fn hosts_at_stop<'a>(input: &Inputs<'a>, service: &Service, wants: &mut Vec<Fact
     BTreeSet::new()
 }
 
-/// Reports the stop of a primary whose role nothing hands over.
+/// Reports a step that stops a database primary without a switchover.
 fn unguarded_primary(
     input: &Inputs<'_>,
     draft: &Draft<'_>,
@@ -294,13 +301,14 @@ fn unguarded_primary(
     let followers = exposure.followers();
     let goes_too =
         |follower: &&Service| all.iter().any(|other| other.service.id == follower.id && other.how == one.how);
-    // `roles-unknown` speaks of an update of several members, and who stops all of them expects no writes.
+    // `roles-unknown` already covers an update of several members, and an operator who stops all members expects writes
+    // to stop.
     let is_told = if one.how == How::Restart { followers.iter().any(goes_too) } else { followers.iter().all(goes_too) };
     if followers.is_empty() || is_told {
         return None;
     }
     let message = "the primary stops without a switchover: writes stop until it is back or a replica takes over";
-    // An instance of pgEdge fails over by itself.
+    // A pgEdge instance fails over automatically.
     if is_postgres(one.service) || input.is_rollback() {
         return Some(about(one.service, Severity::Info, Code::WritesStop, message));
     }
@@ -308,16 +316,16 @@ fn unguarded_primary(
     Some(about(one.service, Severity::Warning, Code::WritesStop, message).hint(hint))
 }
 
-/// Warns if so many voters are away at one time that the rest has no majority.
+/// Warns if so many voting members of a cluster, such as etcd, would be down at once that the rest lose their majority.
 fn lost_majority(input: &Inputs<'_>, voters: &Voters<'_>, all: &[Interruption<'_>]) -> Option<Finding> {
     let (mut running, mut least) = (voters.running, voters.running);
     for one in all.iter().filter(|interruption| voters.includes(interruption.service)) {
         let health = input.world.health(&one.service.id)?;
         let left = running.saturating_sub(one.at_once.min(health.running));
         match one.how {
-            // The only member is down for as long as any other single task is.
+            // Restarting a cluster's only member is no worse than restarting any other single-task service.
             How::Restart if voters.members == 1 => {}
-            // The next step begins only once this one's tasks run.
+            // The next step starts only after the tasks of this step are running.
             How::Restart => {
                 if health.running > 0 {
                     least = least.min(left);

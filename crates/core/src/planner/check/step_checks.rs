@@ -1,4 +1,4 @@
-//! The checks of each step of a service, made once all steps are known.
+//! Runs the checks that apply to individual service steps, once all steps of the plan are known.
 
 use super::image_check_input::ImageCheckReason;
 use super::planned_update::PlannedUpdate;
@@ -31,7 +31,7 @@ pub(super) fn check(input: &Inputs<'_>, draft: &Draft<'_>) -> Checked {
         let Some(service) = input.service(step) else { continue };
         let result = draft.subject(service);
         checked.wants.extend(removed_secrets::queries(result));
-        // While the engine refuses every update, no plan does anything to a rollout.
+        // While a removed secret makes Docker refuse every update, the plan cannot affect a rollout.
         checked.findings.extend(removed_secrets::check(result, world, facts).or_else(|| rollout(input, step, result)));
         if !world.knows_history(&service.id) && (is_rollback || world.state(&service.id).is_trouble()) {
             checked.wants.push(FactQuery::Tasks(service.id.clone()));
@@ -50,7 +50,7 @@ pub(super) fn check(input: &Inputs<'_>, draft: &Draft<'_>) -> Checked {
         {
             checked.findings.extend(other_causes::already_failing(world, service));
         }
-        // The images of edited pins are checked with their document.
+        // The image of an edited pin is already checked as part of the pin document.
         if input.kind != PlanKind::Pin
             && !same(&image.to.image, service.image())
             && let Ok(target) = ImageRef::parse(&image.to.image)
@@ -72,7 +72,7 @@ pub(super) fn check(input: &Inputs<'_>, draft: &Draft<'_>) -> Checked {
     checked
 }
 
-/// Says what a step does to a rollout that has not ended.
+/// Reports how a step affects a rollout that is still running or paused.
 fn rollout(input: &Inputs<'_>, step: &Step, service: &Service) -> Option<Finding> {
     let world = input.world;
     let tasks = world.tasks(&service.id);
@@ -80,12 +80,12 @@ fn rollout(input: &Inputs<'_>, step: &Step, service: &Service) -> Option<Finding
         let found = replicas::rollout(service, tasks, count.to, input.now)?;
         FindingWithoutSubject { hint: other_causes::way_out_of_pause(world, service).unwrap_or(found.hint), ..found }
     } else {
-        // Another template is the usual way out of a pause, and out of a deploy that was cut short.
+        // A new task template is the usual way to recover from a paused rollout or an interrupted deploy.
         let is_left = service.is_rollout_paused() || last_deploy_of(world, input.service(step)?).is_some();
         let mends = step.expects.workload != Workload::Server
             || (is_left
                 && step.rewrite().is_some_and(|rewrite| rewrite.replaces == crate::plan::Replaced::ForTemplate));
-        // Other constraints are the way out of an update that waits for a node.
+        // New constraints are the way to recover from an update that is waiting for a node.
         let finds_node = input.service(step)?.constraints != service.constraints
             && tasks.iter().any(|task| task.is_unplaced() && !task.is_stopping());
         planned_update::rollout(
@@ -98,7 +98,8 @@ fn rollout(input: &Inputs<'_>, step: &Step, service: &Service) -> Option<Finding
     Some(found.about(&[service], world))
 }
 
-/// Checks the nodes of a step, its update policy, and the tool that owns its service.
+/// Checks whether an image step can roll out safely, given the nodes, the free resources, the update policy and the
+/// update order.
 fn circumstances(
     input: &Inputs<'_>,
     step: &Step,
@@ -113,8 +114,8 @@ fn circumstances(
     let restarts = step.effect.restarts > 0;
     let can_choose_order = image.pace.is_some() || input.can_switch_to_stop_first(service);
     let order = match input.world.state(&service.id) {
-        // A task that fails makes room by itself. One that stays needs none beside it, as on the way back from an update
-        // that never found any.
+        // A failing task frees its resources by itself. A task that is kept needs no extra room either, as when rolling
+        // back an update that never found room.
         HealthState::Failing | HealthState::Paused => ReplacementOrder::StopFirst,
         state if state.is_loop() || !restarts => ReplacementOrder::StopFirst,
         _ if can_choose_order && starts_first && input.options.replacing != UpdateOrderOption::StartFirst => {
@@ -128,7 +129,7 @@ fn circumstances(
     let back = input.is_rollback();
     let update = PlannedUpdate { service, target: &target, order, back, restarts, has_own_pace };
     let mut found = planned_update::check(&update, input.world, loads);
-    // A deploy waits for the run instead.
+    // A deploy waits for a running job instead of interrupting it.
     if step.is_job() && input.proposal.is_none() && input.world.timeline(service).job_state() == JobState::Running {
         found.retain(|finding| !finding.is(Code::WillRunAgain));
         let message = "the job is running: this change interrupts it, and runs it again";
@@ -140,7 +141,7 @@ fn circumstances(
     if restarts {
         found.extend(database_order::check(service, starts_first, input.world));
     }
-    // A hotfix has no option for the order.
+    // A hotfix has no option for the update order, so suggest a Docker command instead.
     for finding in found
         .iter_mut()
         .filter(|finding| image.rewrite.is_some() && starts_first && finding.is(Code::DatabaseStartFirst))
@@ -155,7 +156,8 @@ fn circumstances(
     found
 }
 
-/// Names the tool that will undo a step. Where a control plane answers, it offers that instead of the JSON for it.
+/// Reports that another tool will undo the step. If pgEdge's control plane is available, the hint suggests making the
+/// change through the control plane instead of editing the spec by hand.
 fn overwritten(
     input: &Inputs<'_>,
     draft: &Draft<'_>,
@@ -164,7 +166,7 @@ fn overwritten(
     service: &Service,
 ) -> Option<Finding> {
     let target = redone(&service.editable_fields, &edit.edits, &edit.to.image);
-    // The control plane does not overwrite what it was asked for.
+    // The control plane does not overwrite a change that it made itself.
     let said = planned_update::owner(input.group, service, &target).filter(|_| step.via().is_none())?;
     let image = &target.image;
     let Some(managed) = draft.managed.filter(|managed| managed.takes_images()) else { return Some(said) };
@@ -178,7 +180,8 @@ fn overwritten(
     };
     let undoes = match managed.layout.pin(service) {
         Some(pin) if pins::means(pin, image) => return None,
-        // Only the control plane writes an image without a digest.
+        // Only the control plane deploys an image without a digest, so this rollback restores the control plane's own
+        // image.
         None if input.is_rollback() && digest_of(image).is_none() => return None,
         None if is_of_manifest() => "may undo",
         _ => "undoes",
@@ -199,7 +202,8 @@ fn overwritten(
     Some(input.finding(Severity::Info, Code::WillBeOverwritten, message).hint(hint))
 }
 
-/// Returns a target in the form that its registry was asked about: a redeploy asks for the tag, and posts tag and digest.
+/// Returns the reference under which `target` was looked up in its registry. For example, a redeploy looks up the bare
+/// tag, but deploys the tag with a digest.
 fn as_looked_up(target: ImageRef, facts: &Facts) -> ImageRef {
     let named = facts.image(target.without_digest()).known().map(|fact| &fact.digest);
     let is_by_tag = !facts.image(&target.text).answered() && named.is_some() && named == target.digest.as_ref();

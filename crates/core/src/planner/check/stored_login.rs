@@ -1,7 +1,7 @@
-//! Credentials that a service keeps although its registry no longer takes them: tokens of ECR last twelve hours.
+//! Detects stored registry credentials that no longer work. For example, Amazon ECR tokens expire after twelve hours.
 //!
-//! No client can read them. They count as refused if the newest pull failed for an image that needs a login, and that the
-//! operator's login gets.
+//! No client can read a service's stored credentials. They count as refused if the most recent pull failed for a
+//! private image that the operator's own credentials can access.
 
 use crate::finding::{Code, Finding, Severity};
 use crate::history::unread;
@@ -14,7 +14,7 @@ use crate::swarm::{Service, Task};
 use crate::text::command::Flag;
 use crate::time::Time;
 
-/// Offers the operator's credentials for each step that would leave refused ones in its service.
+/// Suggests sending the operator's registry credentials for each service whose stored credentials seem to be refused.
 pub(super) fn check(input: &Inputs<'_>, draft: &Draft<'_>) -> Checked {
     let mut checked = Checked::default();
     for step in draft.steps.iter().filter(|step| step.action.is_active()).filter_map(Step::image) {
@@ -34,7 +34,7 @@ fn refused_login(input: &Inputs<'_>, service: &Service, host: &str, wants: &mut 
         wants.push(FactQuery::Login(host.to_owned()));
         input.facts.login(host).known() == Some(&true)
     };
-    // A rollback waits for no further lookup unless a pull is known to have failed.
+    // Do not delay a rollback with further lookups, unless a pull is known to have failed.
     if !input.is_rollback() && has_login(wants) && !input.world.knows_history(&service.id) {
         wants.push(FactQuery::Tasks(service.id.clone()));
     }
@@ -64,20 +64,21 @@ fn refused_login(input: &Inputs<'_>, service: &Service, host: &str, wants: &mut 
     Some(finding.hint("use " + flag + " to replace them with your credentials"))
 }
 
-/// Returns the newest change whose credentials stayed in a service, and when it began.
+/// Returns the name and start time of the most recent completed change that sent registry credentials to the service.
 fn last_sent(input: &Inputs<'_>, service: &Service) -> Option<(String, Time)> {
     let mut done = input.history.updates_of(&service.id).filter(|change| change.state == StepState::Done);
     let change = done.find(|change| change.image.credentials == CredentialOrigin::Operator)?;
     Some((change.entry.ticket.name(), change.began()?))
 }
 
-/// Returns the newest task that lacked its image, unless a node has since got an image that was new to the service.
+/// Returns the most recent task whose image could not be pulled, or `None` if a later task shows that pulls work again.
 fn last_failed_pull(tasks: &[Task]) -> Option<&Task> {
     let failed = tasks.iter().filter(|task| task.lacked_its_image()).max_by_key(|task| task.created)?;
     let (later, earlier): (Vec<&Task>, Vec<&Task>) =
         tasks.iter().filter(|task| task.had_its_image()).partition(|task| task.created > failed.created);
     let cached: std::collections::BTreeSet<&str> = earlier.iter().map(|task| task.image.as_str()).collect();
-    // The engine keeps five tasks of a slot, so failed ones may have pushed out all earlier ones.
+    // Docker keeps five tasks per slot, so failed tasks may have displaced all earlier ones. In that case, it is
+    // unknown which images were cached.
     let was_pulled =
         |task: &&Task| task.image == failed.image || !(cached.is_empty() || cached.contains(task.image.as_str()));
     (!later.iter().any(was_pulled)).then_some(failed)

@@ -1,4 +1,4 @@
-//! Checks of tags and digests: whether they match, and whether the tag can move.
+//! Checks an image's tag and digest: whether they match, and whether the tag may point to a different build later.
 
 use crate::finding::{Code, Finding, FindingWithoutSubject, Severity};
 use crate::image::registry::{Facts, LookupError};
@@ -26,7 +26,7 @@ pub(crate) fn no_tag(case: &ImageCheckInput<'_>) -> Option<Finding> {
     Some(case.all(Severity::Error, Code::NoTag, message).hint(hint))
 }
 
-/// Returns the findings about the tag and digest of a pin.
+/// Reports a pin whose tag and digest disagree, or whose tag is floating or has a new digest.
 pub fn check(case: &ImageCheckInput<'_>) -> Vec<Finding> {
     let ImageCheckReason::Pin(doc) = case.by else { return Vec::new() };
     let mut found = Vec::from_iter(disagree(case));
@@ -59,8 +59,7 @@ pub(super) fn disagree(case: &ImageCheckInput<'_>) -> Option<Finding> {
         let hint = format!("pin the index, which has all platforms of the image: {}", case.image.pinned(&now.digest));
         return Some(case.all(Severity::Warning, Code::ChildManifest, message).hint(hint));
     }
-    // A floating tag is expected to be ahead of the pinned digest; a fixed tag that disagrees is probably a
-    // mistake.
+    // A floating tag is expected to get ahead of the pinned digest. A fixed tag that disagrees is probably a mistake.
     let is_expected = constancy(tag).floats() || (case.ran_here() && !changes_only_tag(case));
     let severity = if is_expected { Severity::Info } else { Severity::Warning };
     let message = format!("`{tag}` now points to @{index}, but the pinned digest @{part} will run");
@@ -71,21 +70,23 @@ pub(super) fn disagree(case: &ImageCheckInput<'_>) -> Option<Finding> {
     Some(case.all(severity, Code::TagDigest, message).hint(hint))
 }
 
-/// Returns whether a service keeps its digest under another tag, as when somebody edits the version in a line that has both.
+/// True if the new image has the digest that a service already runs, but a different tag. This happens when someone
+/// edits the version in `app:1.0@sha256:…` and forgets the digest.
 pub(super) fn changes_only_tag(case: &ImageCheckInput<'_>) -> bool {
     let services = case.services.iter().filter_map(|service| case.world.services.get(&service.id));
     let mut images = services.filter_map(|service| ImageRef::parse(service.image()).ok());
     images.any(|running| running.digest == case.image.digest && running.tag != case.image.tag)
 }
 
-/// Returns the digest that the tag of a running image names now, if that is another image.
+/// Returns the new digest of a running image's tag, or `None` if the tag is not known to point to a different image.
 pub(super) fn moved_to<'a>(running: &ImageRef, facts: &'a Facts) -> Option<&'a Digest> {
     let (_, digest) = running.tag.as_ref().zip(running.digest.as_ref())?;
     let now = facts.image(running.without_digest()).known()?;
     (now.digest != *digest && !now.children.contains(digest)).then_some(&now.digest)
 }
 
-/// Reports that the tag of the running image names another image now, if `case` has that tag without a digest.
+/// Reports that the registry has a new digest for the tag that the service runs. Applies only if the image in `case` is
+/// that tag without a digest.
 pub(super) fn tag_moved(case: &ImageCheckInput<'_>, service: &Service) -> Option<FindingWithoutSubject> {
     let running =
         ImageRef::parse(service.image()).ok().filter(|running| running.without_digest() == case.image.text)?;
@@ -100,10 +101,10 @@ pub(super) fn tag_moved(case: &ImageCheckInput<'_>, service: &Service) -> Option
     Some(FindingWithoutSubject::new(Severity::Info, Code::TagMoved, message, hint))
 }
 
-/// Reports that a node cannot pull the image of a service any more.
+/// Reports a service whose current image can no longer be pulled.
 pub fn gone(case: &ImageCheckInput<'_>, service: &Service) -> Option<FindingWithoutSubject> {
     let (running, nodes) = (case.image, case.world.candidates(service));
-    // Only the tag is asked about while it names the image that runs.
+    // While the tag points to the running digest, only the tag is looked up.
     let is_named = running.digest == case.facts.digest(running.without_digest());
     let why = case.facts.why_unpullable(if is_named { running.without_digest() } else { &running.text }, nodes)?;
     let up = case.world.health(&service.id).is_some_and(|health| health.running > 0);

@@ -1,4 +1,5 @@
-//! Checks of versions: the requested ones, those of the version manifest, and those that ran here before.
+//! Compares an image's version with the versions in the pin document, in pgEdge's version manifest, and in the
+//! service's history.
 
 use std::collections::BTreeSet;
 
@@ -17,7 +18,8 @@ use crate::reference::{ImageRef, apart, same, short};
 use crate::swarm::{Service, is_postgres};
 use crate::timeline::Workload;
 
-/// Returns the findings about versions, beside those of [`data_step`]; for a rollback, only a downgrade.
+/// Returns the findings about an image's version, except for data compatibility, which [`data_step`] checks. For a
+/// rollback, only a downgrade is reported.
 pub fn check(case: &ImageCheckInput<'_>) -> Vec<Finding> {
     let Some(doc) = case.pins() else { return case.each(|service| older(case, service)) };
     let mut found = case.each(|service| mismatch(case, doc, service));
@@ -44,8 +46,8 @@ fn pg_tag(image: &ImageRef) -> Option<PgEdgeTag> {
     PgEdgeTag::parse(image.tag.as_deref()?)
 }
 
-/// Compares the versions in the image's tag with those of the pin document, by prefix as the control plane
-/// does (pgEdge control-plane, pull request 431).
+/// Reports a tag whose PostgreSQL or Spock version differs from the version in the pin document. Versions are compared
+/// by prefix, as pgEdge's control plane does (its pull request 431).
 fn mismatch(case: &ImageCheckInput<'_>, doc: &PinDoc, service: &Service) -> Option<FindingWithoutSubject> {
     if !is_postgres(service) || (doc.postgres_version.is_none() && doc.spock_version.is_none()) {
         return None;
@@ -79,16 +81,18 @@ fn mismatch(case: &ImageCheckInput<'_>, doc: &PinDoc, service: &Service) -> Opti
     Some(FindingWithoutSubject::new(Severity::Error, Code::VersionMismatch, message, hint))
 }
 
-/// Returns the releases of two tags of a repository that changed from versions to dates, or the other way.
+/// Returns both parsed tags if a repository has switched between version numbers and dates, so that the tags cannot be
+/// compared directly.
 fn releases_of_two_schemes(old: &ImageRef, new: &ImageRef) -> Option<(Release, Release)> {
     let releases = Release::parse(old.tag.as_deref()?).zip(Release::parse(new.tag.as_deref()?));
     releases.filter(|(of_old, of_new)| old.same_repository(new) && !of_old.scheme.is_comparable(of_new.scheme))
 }
 
-/// Returns whether the image under check is of an earlier year, where the numbers of the tags cannot be compared.
+/// True if the image being checked dates from an earlier year than the service's earlier image. Applies only if one tag
+/// is a date and the other is a version number.
 fn is_of_earlier_year(case: &ImageCheckInput<'_>, comparison: &Comparison<'_>) -> bool {
     let year = |release: &Release, about: Option<&ImageInfo>| {
-        // A reproducible build has a made-up time, such as 1970, which is no year of a tag either.
+        // A reproducible build has a fake timestamp, such as 1970, which `TagScheme::year` rejects.
         let built = || TagScheme::year(about?.created()?.date(0).get(..4)?);
         TagScheme::year(&release.version.major().to_string()).or_else(built)
     };
@@ -96,8 +100,8 @@ fn is_of_earlier_year(case: &ImageCheckInput<'_>, comparison: &Comparison<'_>) -
     year(&old, comparison.about_before()).zip(year(&new, case.image_info())).is_some_and(|(old, new)| new < old)
 }
 
-/// Reports an older version of the repository than the one that last ran healthy: an info if this image ran
-/// in the service before, else a warning.
+/// Reports a downgrade from the last image that ran healthy. The finding is informational if the older image has run in
+/// the service before, and a warning otherwise.
 fn older(case: &ImageCheckInput<'_>, service: &Service) -> Option<FindingWithoutSubject> {
     let comparison = Comparison::with_last_healthy(case, service)?;
     let before = &comparison.before;
@@ -107,7 +111,7 @@ fn older(case: &ImageCheckInput<'_>, service: &Service) -> Option<FindingWithout
     if !before.same_repository(case.image) || !(by_tags || by_product || is_of_earlier_year(case, &comparison)) {
         return None;
     }
-    // A step back that changes the data has a finding that says more.
+    // A downgrade that affects the data gets a more specific finding.
     if by_product && data_step::check(case, service).is_some() {
         return None;
     }
@@ -123,14 +127,15 @@ fn older(case: &ImageCheckInput<'_>, service: &Service) -> Option<FindingWithout
     Some(FindingWithoutSubject::new(Severity::Warning, Code::Downgrade, message, hint))
 }
 
-/// Returns whether a periodic service had an image before. It may have had it only between two runs, so no task proves that.
+/// True if a periodic service had `image` in an earlier spec. The image may have been set only between two runs, in
+/// which case no task shows it.
 fn was_scheduled_with(case: &ImageCheckInput<'_>, service: &Service, image: &str) -> bool {
     case.world.timeline(service).workload == Workload::Periodic
         && images_had(case.world, service)[1..].iter().any(|earlier| same(earlier, image))
 }
 
-/// Warns about another base system under a database: its C library sorts text differently, which can
-/// corrupt indexes.
+/// Warns if a database's image changes its base system, such as from Alpine to Debian. A different C library sorts text
+/// differently, which can corrupt indexes.
 fn family(case: &ImageCheckInput<'_>, service: &Service) -> Option<FindingWithoutSubject> {
     let comparison = Comparison::with_last_healthy(case, service)?;
     if !comparison.product()?.sorts_by_c_library || case.ran_in(service) {
@@ -144,13 +149,14 @@ fn family(case: &ImageCheckInput<'_>, service: &Service) -> Option<FindingWithou
         (old_tag.or_else(|| by_note(comparison.about_before())), new_tag.or_else(|| by_note(case.image_info())));
     let differ = match (&old, &new) {
         (Some(old), Some(new)) => old.differs_from(new),
-        // A tag without a base follows the newest one. One image's annotation is not enough: few images have it.
+        // A tag that names no base follows the newest base. An annotation on only one image is not enough evidence,
+        // because few images have one.
         _ => is_in_a_tag,
     };
     if !differ {
         return None;
     }
-    // An image on Alpine says so in its tag.
+    // Alpine-based images say so in their tag.
     let is_alpine = [&old, &new].into_iter().flatten().any(|base| base.to_string() == "alpine");
     let unnamed = if is_alpine { "another base" } else { "an unknown base" };
     let [old, new] = [old, new].map(|base| base.map_or_else(|| unnamed.to_owned(), |base| base.to_string()));
@@ -166,8 +172,8 @@ fn unstable(case: &ImageCheckInput<'_>, manifest: &VersionManifest) -> Option<Fi
     Some(case.all(Severity::Warning, Code::VersionUnstable, message).hint("pin a stable image of the same version"))
 }
 
-/// Returns the PostgreSQL and Spock versions by which a pin is compared with the version manifest: those of
-/// the document, else those in the tag, else those that run.
+/// Returns the PostgreSQL and Spock versions under which to look up a pin in the version manifest. The versions come
+/// from the pin document, or else from the pin's tag, or else from the running service.
 fn compared(case: &ImageCheckInput<'_>, doc: &PinDoc, service: &Service) -> Option<(String, String)> {
     let tag = pg_tag(case.image);
     let running = asked(doc, service, case.world);
@@ -179,7 +185,7 @@ fn compared(case: &ImageCheckInput<'_>, doc: &PinDoc, service: &Service) -> Opti
     ))
 }
 
-/// Compares a pin with the version manifest's image for its version.
+/// Reports whether a pinned image matches the image that the version manifest lists for the same version.
 fn beside_the_manifest(case: &ImageCheckInput<'_>, doc: &PinDoc, service: &Service) -> Option<FindingWithoutSubject> {
     let manifest = case.facts.versions().known()?;
     if !is_postgres(service) {
@@ -214,8 +220,9 @@ fn beside_the_manifest(case: &ImageCheckInput<'_>, doc: &PinDoc, service: &Servi
     Some(FindingWithoutSubject::new(Severity::Info, Code::DiffersFromManifest, message, hint))
 }
 
-/// Returns whether a checked image is the manifest's from another registry: a mirror keeps path and tag, perhaps behind a
-/// prefix of its own, and a copy under any name keeps the digest.
+/// True if the image being checked is a copy of the version manifest's image in another registry.
+///
+/// A mirror keeps the path and tag, possibly under a prefix. A copy under any other name keeps the digest.
 fn is_mirrored(of_entry: &ImageRef, case: &ImageCheckInput<'_>) -> bool {
     let image = case.image;
     let has_name = image.path == of_entry.path || image.path.ends_with(&format!("/{}", of_entry.path));
@@ -229,7 +236,7 @@ fn is_mirrored(of_entry: &ImageRef, case: &ImageCheckInput<'_>) -> bool {
 fn equals(entry: &VersionEntry, case: &ImageCheckInput<'_>, doc: &PinDoc, service: &Service) -> FindingWithoutSubject {
     let message =
         format!("this is the manifest image for {}; the pin keeps it even if the manifest changes", entry.label());
-    // Without a version in the document, the manifest is asked for the one that runs: that would drop an upgrade.
+    // Without a version in the document, `manifest` resolves to the running version, which would undo a pinned upgrade.
     let followed = image_of_manifest(doc, service, case.world, case.facts);
     let is_same = followed.is_some_and(|image| image == entry.image);
     let hint = if is_same { "set `image = \"manifest\"` to follow the manifest instead" } else { "" };
@@ -262,7 +269,7 @@ pub(super) fn newer_version(case: &ImageCheckInput<'_>, service: &Service) -> Op
         Some(false) if !tags.is_some_and(|tags| tags.cut) => {
             format!("pin it once the tag is available: {} does not have it yet", image.repository())
         }
-        // The vendor's manifest says nothing about a mirror.
+        // The version manifest cannot show whether a mirror has the tag.
         None | Some(false) if !published.same_repository(image) => {
             format!("check that {} has the tag, then pin it", image.repository())
         }

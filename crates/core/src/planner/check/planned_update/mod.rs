@@ -1,5 +1,7 @@
-//! Checks of the circumstances of a change: nodes, a rollout in progress, update policy, and the tool that
-//! owns the service.
+//! Checks the conditions under which a service is updated: the available nodes, any rollout in progress, the update
+//! policy, and the tool that owns the service.
+//!
+//! Start at `check`. `one_shot.rs` handles services whose tasks are meant to exit.
 
 pub mod one_shot;
 
@@ -20,18 +22,17 @@ use crate::time::Time;
 use crate::timeline::Timeline;
 use crate::world::World;
 
-/// An update whose circumstances are checked.
+/// One service's update, as the input to the checks of nodes and update policy.
 pub(crate) struct PlannedUpdate<'a> {
-    /// The service as it is now.
     pub service: &'a Service,
     pub target: &'a EditableFields,
-    /// The order in which its tasks are replaced.
     pub order: ReplacementOrder,
-    /// Set for a rollback.
+    /// True if the update is a rollback.
     pub back: bool,
-    /// Set if tasks restart, so that the scheduler chooses a node for them again.
+    /// True if the update replaces tasks, so that the scheduler places them again.
     pub restarts: bool,
-    /// Set if it does not go by the update policy; its notes then say what its pace costs.
+    /// True if the update overrides the pace in the service's update policy. The step's notes then describe the risks
+    /// of the chosen pace.
     pub has_own_pace: bool,
 }
 
@@ -65,8 +66,8 @@ pub(crate) fn check(update: &PlannedUpdate<'_>, world: &World, loads: &NodeLoads
     findings
 }
 
-/// Reports constraints that no node satisfies; `None` if one does, or if no nodes are known. `present` is the service
-/// before the plan.
+/// Reports placement constraints that no node satisfies. Returns `None` if some node does, or if no nodes are known.
+/// `present` is the service before the plan is applied.
 pub fn unplaceable(
     service: &Service,
     present: Option<&Service>,
@@ -77,7 +78,7 @@ pub fn unplaceable(
     }
     let impossible = impossible(service, nodes);
     let named = match impossible.iter().map(|(constraint, _)| *constraint).collect::<Vec<_>>() {
-        // Each is satisfied somewhere, but not all on one node.
+        // Each constraint matches some node, but no node matches all of them.
         all if all.is_empty() => service.constraints.join(" and "),
         some => some.join(", "),
     };
@@ -92,13 +93,13 @@ pub fn unplaceable(
     Some(FindingWithoutSubject::new(Severity::Error, Code::NoNodeFits, format!("no node satisfies {named}"), hint))
 }
 
-/// Says how a service becomes placeable: without the constraints, or with a label on a node.
+/// Returns a hint on how to make a service schedulable: remove or correct its constraints, or label a node.
 fn placement_remedy(service: &Service, present: Option<&Service>, impossible: &[(&str, Option<String>)]) -> String {
     let unmet: Vec<String> = match impossible {
         [] => service.constraints.clone(),
         some => some.iter().map(|(constraint, _)| (*constraint).to_owned()).collect(),
     };
-    // A constraint that the plan only adds cannot be removed from the service.
+    // A constraint that this plan adds is not on the service yet, so it cannot be removed.
     let remedy = if present.is_some_and(|present| unmet.iter().all(|rule| present.constraints.contains(rule))) {
         let flags = unmet.iter().cloned().map(Flag::ConstraintRemove).collect();
         format!("remove the constraint: {}", Command::Set(service.name.clone(), flags))
@@ -112,14 +113,14 @@ fn placement_remedy(service: &Service, present: Option<&Service>, impossible: &[
     format!("{remedy}; or label a node: {}", Command::LabelNode("NODE".to_owned(), labels))
 }
 
-/// Reports candidate nodes that take no new tasks: an update would stop the old task there and never start
-/// the new one.
+/// Reports eligible nodes that accept no new tasks. On such a node, an update would stop the old task and never start
+/// the new task.
 ///
-/// An error if none of the `candidates` takes tasks; a warning for a global service if some do not; else no
-/// finding.
+/// The finding is an error if none of the `candidates` accepts tasks. If only some do, a global service gets a warning,
+/// and other services get no finding.
 pub fn nodes(service: &Service, candidates: &[&Node]) -> Option<FindingWithoutSubject> {
     let global = matches!(service.mode, ServiceMode::Global | ServiceMode::GlobalJob);
-    // A node that is drained or down has no task of a global service, and gets the new spec when it is back.
+    // A drained or down node runs no task of a global service, and gets the new spec when it returns.
     let has_others = candidates.iter().any(|node| node.takes_tasks());
     let is_left_out = |node: &Node| {
         global && (node.availability == Availability::Drain || (has_others && node.state == NodeState::Down))
@@ -180,11 +181,12 @@ fn reruns(service: &Service, tasks: &[Task]) -> Option<FindingWithoutSubject> {
     Some(FindingWithoutSubject::new(Severity::Warning, Code::WillRunAgain, message, hint))
 }
 
-/// Reports tasks that end with exit code 0 before the change too: the new ones may do the same, and would fail it.
+/// Warns if the service's tasks already keep exiting with code 0. If the new tasks do the same, the change counts as
+/// failed.
 fn exits(service: &Service, world: &World) -> Option<FindingWithoutSubject> {
-    // Tasks that Docker has not replaced ended only once, such as in a reboot.
+    // Tasks that Docker did not replace exited only once, for example during a reboot.
     let crashes = world.health(&service.id).filter(|health| !health.is_left_down)?.crashes.as_ref()?;
-    // A single end can have been meant, such as to read a new configuration.
+    // A single exit may be intentional, for example to load a new configuration.
     if !crashes.is_without_failure() || crashes.count < 2 {
         return None;
     }
@@ -205,8 +207,10 @@ fn policy(service: &Service) -> Option<&'static str> {
     }
 }
 
-/// Names the tool that owns the service and will restore its own image; `None` if the update leaves the tag that the service
-/// has, or brings that of the stack file. An info, so that it needs no acknowledgement.
+/// Reports that `docker stack deploy` or the pgEdge control plane will restore its own image. The finding is
+/// informational, so it needs no acknowledgement.
+///
+/// Returns `None` if the update keeps the current tag, or sets the tag from the stack file.
 pub(crate) fn owner(group: &GroupKey, service: &Service, target: &EditableFields) -> Option<Finding> {
     let named = |text: &str| text.split('@').next().unwrap_or(text).to_owned();
     let is_target = |text: &str| is_equivalent(&named(text), &named(&target.image));

@@ -1,7 +1,7 @@
-//! Services whose tasks may end for good: their restart condition is `none` or `on-failure`.
+//! Predicts how Docker treats an update of a one-off service, whose restart condition is `none` or `on-failure`.
 //!
-//! The engine's updater does not know that such an end is meant. It counts any end of a new task within the monitor time as
-//! a failure, and pauses or rolls back (seen on Docker Engine 28.5).
+//! Docker's updater does not know that these tasks are meant to exit. It counts any exit within the monitor period as a
+//! failure, and then pauses or rolls back (observed on Docker Engine 28.5).
 
 use crate::finding::{Code, FindingWithoutSubject, Severity};
 use crate::plan::{EarlyEnd, Note};
@@ -11,22 +11,24 @@ use crate::text::sanitize::quoted;
 use crate::time::span;
 use crate::timeline::{Timeline, Workload};
 
-/// Returns whether a task of the service that exits with code 0 is not started again at once. Jobs have no rollouts, and are left out.
+/// True if a task that exits with code 0 is not restarted immediately. Always false for jobs, which have no rollouts.
 pub(crate) fn may_end(service: &Service) -> bool {
     (service.restart != RestartCondition::Any || Workload::of_spec(service) != Some(Workload::Server))
         && !service.mode.is_job()
 }
 
-/// Returns what the engine does when the new tasks end within the monitor time; `None` if it lets them end.
+/// Returns the failure action that Docker takes if a one-off service's new tasks exit within the monitor period, or
+/// `None` if Docker lets the update continue.
 fn reaction(service: &Service) -> Option<&FailureAction> {
     let policy = &service.policy;
     (may_end(service) && policy.halts_on_failure()).then_some(&policy.on_failure)
 }
 
-/// Predicts what the engine will do with the end of a one-shot's new tasks; `None` for other services, and if it does nothing.
+/// Returns a note that predicts Docker's reaction when a one-off service's new tasks exit. Returns `None` for other
+/// services, or if Docker does not react.
 pub(crate) fn forecast(service: &Service, tasks: &[Task], restarts: u64) -> Option<Note> {
     let is_finished = Timeline::of_tasks(service, tasks).has_finished();
-    // Many servers have `on-failure`: only a finished run shows a one-shot.
+    // Many long-running services use `on-failure` too, so only a finished run identifies a one-off service.
     if !is_finished && service.restart != RestartCondition::None {
         return None;
     }
@@ -39,7 +41,7 @@ pub(crate) fn forecast(service: &Service, tasks: &[Task], restarts: u64) -> Opti
     Some(Note::EarlyEndFails { monitor: monitor_time(&service.policy), then })
 }
 
-/// Warns that the engine will take back the update of a one-shot that ends quickly.
+/// Warns that Docker will roll back the update of a one-off service if the new task exits quickly.
 pub(super) fn rolls_back(service: &Service, tasks: &[Task]) -> Option<FindingWithoutSubject> {
     if reaction(service) != Some(&FailureAction::Rollback) || !Timeline::of_tasks(service, tasks).has_finished() {
         return None;
