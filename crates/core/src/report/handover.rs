@@ -1,4 +1,7 @@
-//! The handover: what is wrong now, what happened in the last hours, and what is still open, as Markdown for a chat.
+//! The report that `pinnace report` prints: current problems, recent events and unfinished work, as Markdown for a
+//! chat.
+//!
+//! Start at [`Handover::new`], which collects the items. [`Handover::markdown`] formats them.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write as _;
@@ -32,22 +35,21 @@ use crate::timeline::Run;
 use crate::timeline::activity::chart_start;
 use crate::world::{ConnectionState, World};
 
-/// The time that a handover covers unless told otherwise: a shift.
+/// The default period of a report, which is one work shift.
 const SHIFT: Duration = Duration::from_secs(12 * 3600);
-/// The most items of a section in Markdown, and the most characters of one.
+/// The maximum number of items in a Markdown section. `LENGTH` is the maximum number of characters in an item.
 const ITEMS: usize = 20;
 const LENGTH: usize = 640;
-/// The most stacks that get a chart, its width, and the most events below it.
+/// The maximum number of stacks that get a chart in a report.
 const CHARTS: usize = 3;
 const CHART_WIDTH: usize = 80;
 const CHART_EVENTS: usize = 12;
 
-/// The time that a handover covers.
 #[derive(Clone, Copy, Debug)]
 pub struct Period {
     since: Time,
     now: Time,
-    /// The offset of the clock, in seconds east of UTC.
+    /// The offset of the local time zone, in seconds east of UTC.
     offset: i32,
 }
 
@@ -57,50 +59,50 @@ impl Period {
         Self { since: since.unwrap_or(Time(now.0.saturating_sub(shift))), now, offset }
     }
 
-    /// Formats a time, with its date unless that is today's.
+    /// Formats a time as `HH:MM`, preceded by the date unless the date is today.
     pub fn clock(self, at: Time) -> String {
         let (date, clock) = (at.date(self.offset), at.clock(self.offset));
         if date == self.now.date(self.offset) { clock[..5].to_owned() } else { format!("{date} {}", &clock[..5]) }
     }
 }
 
-/// A handover. Each item is a sentence of plain text.
+/// A report on a cluster, a group or a service, written for whoever takes over. Each list item is a sentence of plain
+/// text.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
 pub struct Handover {
     pub cluster: String,
     pub since: Time,
     pub until: Time,
-    /// The activity charts of the stack that was named, or else of those with problems.
+    /// The activity chart of the stack that the user named, or else the charts of the stacks with problems.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub charts: Vec<Chart>,
     pub wrong: Vec<String>,
-    /// What changed or happened, the oldest first.
+    /// The changes and events of the period, oldest first.
     pub changed: Vec<String>,
-    /// The weight of each item of `changed`; `None` for one that `rolled_back` has too.
+    /// The weight of each item in `changed`. `None` marks an item that is also listed in `rolled_back`.
     #[serde(skip)]
     weights: Vec<Option<Weight>>,
     pub rolled_back: Vec<String>,
-    /// What is held, drained or not yet permanent.
+    /// Unfinished changes, drained or paused nodes, services scaled to 0, and temporary edits.
     pub open: Vec<String>,
     pub unwatched: Vec<String>,
-    /// The running services whose logs were not read.
     pub unread_logs: Vec<String>,
-    /// The last lines of services by name, if they were asked for.
+    /// The last log lines of each service, by service name. Empty unless the user asked for logs.
     pub logs: BTreeMap<String, Vec<String>>,
 }
 
-/// The order in which items are left out when too much has happened.
+/// The importance of an event in a report. If there are too many events, the lowest weights are left out first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum Weight {
-    /// A service or a registry was in trouble.
+    /// A service or a registry had a problem.
     Trouble,
-    /// A node or a service changed without pinnace.
+    /// A node or a service was changed outside pinnace.
     Event,
-    /// It has an operator and a reason.
+    /// A change made with pinnace, which records the operator and the reason.
     Change,
 }
 
-/// A group, or a part of it; `None` for the whole cluster.
+/// Limits a report to a group or to part of a group. `None` selects the whole cluster.
 type Only<'a> = Option<(&'a GroupKey, &'a Scope)>;
 
 pub fn services<'a>(world: &'a World, only: Only<'a>) -> impl Iterator<Item = &'a Service> {
@@ -110,20 +112,22 @@ pub fn services<'a>(world: &'a World, only: Only<'a>) -> impl Iterator<Item = &'
     world.services.values().filter(is_meant)
 }
 
-/// Returns the queries for the records of the changes in a period; without its record, a change is only known by a summary.
+/// Returns the queries for the journal records of the changes in `period`. Without its record, only the summary of a
+/// change is known.
 pub fn queries(world: &World, period: Period) -> BTreeSet<FactQuery> {
     let is_recent = |entry: &&ChangeEntry| HistoryEntry::Change(entry).at() >= Some(period.since);
     world.histories().flat_map(|history| unread(history, history.newest_first().filter(is_recent))).collect()
 }
 
-/// Lists the services that need attention, the worst first.
+/// Lists the services whose state needs attention, worst first.
 pub fn troubled<'a>(world: &'a World, only: Only<'a>) -> Vec<&'a Service> {
     let mut all: Vec<_> = services(world, only).filter(|service| world.state(&service.id).is_trouble()).collect();
     all.sort_by_key(|service| (world.state(&service.id), &service.name));
     all
 }
 
-/// Lists the others with which something is wrong.
+/// Lists the services that have a concern, such as logged errors, although their state needs no attention. Sorted by
+/// name.
 pub fn ailing<'a>(world: &'a World, only: Only<'a>) -> Vec<&'a Service> {
     let running = services(world, only).filter(|service| !world.state(&service.id).is_trouble());
     let mut all: Vec<_> = running.filter(|service| !concerns::of(world, service).is_empty()).collect();
@@ -131,7 +135,7 @@ pub fn ailing<'a>(world: &'a World, only: Only<'a>) -> Vec<&'a Service> {
     all
 }
 
-/// Lists the stacks that get a chart: the one that was named, or else those with problems, the worst first.
+/// Lists the stacks that get a chart: the stack that the user named, or else the stacks with problems, worst first.
 pub fn charted_stacks(world: &World, only: Only<'_>) -> Vec<GroupKey> {
     let mut groups: Vec<GroupKey> = match only {
         Some((group, _)) => vec![group.clone()],
@@ -145,7 +149,8 @@ pub fn charted_stacks(world: &World, only: Only<'_>) -> Vec<GroupKey> {
     groups
 }
 
-/// Lists the services that run again, and got new tasks or a new spec in a period: those may have crashed. The latest comes first.
+/// Lists the services that need no attention, but got new tasks or a new spec during `period` and so may have crashed.
+/// The most recent comes first.
 pub fn restarted<'a>(world: &'a World, only: Only<'a>, period: Period) -> Vec<&'a Service> {
     let last =
         |service: &Service| world.running_tasks(&service.id).map(|task| task.created).fold(service.updated, Ord::max);
@@ -156,7 +161,7 @@ pub fn restarted<'a>(world: &'a World, only: Only<'a>, period: Period) -> Vec<&'
     all
 }
 
-/// Returns the task of a service that crashed last in a period, while Docker has it.
+/// Returns the service's last task that crashed during `period`, if Docker still lists the task.
 pub fn last_crash<'a>(world: &'a World, service: &'a Service, period: Period) -> Option<&'a Task> {
     let crashed = world.timeline(service).runs.into_iter().filter(Run::has_crashed).map(|run| run.task);
     crashed.filter(|task| task.since >= Some(period.since)).max_by_key(|task| task.since)
@@ -183,7 +188,7 @@ impl Handover {
         };
         let mut entries = incident_entries(world, only);
         entries.retain(|entry| entry.until() >= Some(period.since));
-        // Each service of a deploy gets its line: a reader cannot unfold anything.
+        // Give each service of a deploy its own line, because a reader of Markdown cannot expand an entry.
         let mut unfolded = Vec::new();
         for mut episode in episodes(&entries) {
             if matches!(episode.entry, HistoryEntry::Event(event) if event.service().is_some()) {
@@ -219,7 +224,7 @@ impl Handover {
                 }
             }
         }
-        // What no console saw, the engine may still remember.
+        // The engine may remember node outages that no console recorded.
         let has_event =
             |node: &Node| entries.iter().any(|entry| entry.change().is_none() && entry.group_name() == node.hostname);
         for node in world.nodes.values().filter(|node| only.is_none() && !has_event(node)) {
@@ -234,7 +239,8 @@ impl Handover {
         all
     }
 
-    /// Returns the items of `changed` that have room, in their order: the heaviest, and of equal ones the newest.
+    /// Selects at most `ITEMS` items of `changed`, in chronological order. Higher weights are preferred, and then newer
+    /// items.
     fn weightiest(&self) -> Vec<String> {
         let mut ranked: Vec<(Weight, usize)> =
             self.weights.iter().zip(0..).filter_map(|(weight, at)| Some(((*weight)?, at))).collect();
@@ -243,7 +249,7 @@ impl Handover {
         kept.into_iter().filter_map(|at| self.changed.get(at).cloned()).collect()
     }
 
-    /// Writes it as Markdown; `offset` is that of the clock.
+    /// Formats the report as Markdown. `offset` is the local time zone, in seconds east of UTC.
     pub fn markdown(&self, offset: i32) -> String {
         let time = |at: Time| format!("{} {}", at.date(offset), &at.clock(offset)[..5]);
         let zone = match offset / 60 {
@@ -295,7 +301,7 @@ impl Handover {
     }
 }
 
-/// Writes a chart as an indented block, in which nothing counts as markup.
+/// Formats a chart as an indented code block, so that no character is interpreted as markup.
 fn chart_section(chart: &Chart, offset: i32) -> String {
     let joined = |line: &[(_, String)]| line.iter().map(|(_, text)| text.as_str()).collect::<String>();
     let mut lines: Vec<String> = chart.grid(CHART_WIDTH, usize::MAX, offset).iter().map(|line| joined(line)).collect();
@@ -310,7 +316,8 @@ fn chart_section(chart: &Chart, offset: i32) -> String {
     )
 }
 
-/// Puts each word into backquotes that Markdown or a chat would take for markup, a link or a mention.
+/// Escapes text by putting backquotes around each word that Markdown or a chat would treat as markup, a link or a
+/// mention.
 fn plain(text: &str) -> String {
     let word = |word: &str| {
         let has_markup = word.contains(['*', '[', ']', '<', '>', '`', '\\', '~', '|', '&', '$']);
@@ -369,7 +376,8 @@ fn wrong(world: &World, facts: &Facts, only: Only<'_>, period: Period, quotes: b
     all.iter().map(|item| clean(item)).collect()
 }
 
-/// The most important comes first: an item is cut at its end. The error is a line of a log, which a handover `quotes` only on request.
+/// Describes an incident with the most important part first, because a long item is truncated. The error message comes
+/// from a log, and is included only if `quotes` is true.
 fn describe_incident(
     world: &World,
     facts: &Facts,
@@ -398,7 +406,7 @@ fn describe_incident(
         .iter()
         .filter(|event| event.at >= period.since && !(has_chart && event.at >= chart_start(period.now)));
     let events = events.map(|event| format!("{} {}", period.clock(event.at), event.text));
-    // The facts about a service that runs are its concerns.
+    // For a service that keeps running, the facts would repeat the concerns.
     let known = around.places.iter().chain(around.facts.iter().filter(|_| head.fails()));
     parts.extend(known.map(|fact| statement(fact).trim_end_matches('.').to_owned()).chain(events));
     parts.join(". ")
@@ -423,7 +431,7 @@ fn describe_service(world: &World, report: &ServiceReport<'_>, period: Period) -
     let tasks = format!("{}/{} tasks running", health.running, health.desired);
     if !health.state.is_trouble() {
         let (name, symptom) = (&service.name, &diagnosis.symptom);
-        // The blame continues the name. Any other symptom is a clause of its own.
+        // The text from `blame` is a predicate that can follow the service's name. Any other symptom is a full clause.
         return match (*symptom == blame(&diagnosis.victims), health.running) {
             (true, 0) => format!("{name} has no running task, which {symptom}"),
             (true, _) => format!("{name} is running, but {symptom}"),
@@ -461,7 +469,7 @@ fn open(world: &World, only: Only<'_>, period: Period) -> Vec<String> {
     all.iter().map(|item| clean(item)).collect()
 }
 
-/// Returns whether an entry is a rollback, or a change of which something was rolled back.
+/// True if the entry is a rollback, or a change that was at least partly rolled back.
 fn went_back(entry: &HistoryEntry<'_>) -> bool {
     match entry {
         HistoryEntry::Change(change) => {
@@ -476,7 +484,8 @@ fn went_back(entry: &HistoryEntry<'_>) -> bool {
     }
 }
 
-/// Names what a change took back itself: it may not have reached the rest.
+/// Names the steps that a change rolled back, such as `; rolled back: api`. The change may never have reached its other
+/// steps.
 fn steps_back(entry: &HistoryEntry<'_>) -> String {
     let Some((change, record)) = entry.change().and_then(|change| Some((change, change.record.as_ref()?))) else {
         return String::new();
@@ -486,7 +495,7 @@ fn steps_back(entry: &HistoryEntry<'_>) -> String {
     if back.is_empty() { String::new() } else { clean(&format!("; rolled back: {}", join_names(&back, ITEMS))) }
 }
 
-/// Names the images that a rollback has replaced. No other record of their deploy may be left.
+/// Names the images that a rollback replaced, because no other record of their deploy may be left.
 fn taken_out(entry: &HistoryEntry<'_>) -> String {
     let Some(plan) = entry.change().and_then(|change| Some(&change.record.as_ref()?.plan)) else {
         return String::new();

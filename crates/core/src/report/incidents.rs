@@ -1,4 +1,5 @@
-//! The services whose trouble has one cause, with the one step that ends it.
+//! Groups failing services into incidents. An incident is a set of services whose problems have one cause, together
+//! with the next step to fix that cause.
 
 use crate::diagnosis::ServiceReport;
 use crate::diagnosis::cause::root_cause;
@@ -9,11 +10,11 @@ use crate::world::World;
 
 #[derive(Clone, Debug)]
 pub struct Incident<'r, 'a> {
-    /// The service that is blamed.
+    /// The service that is blamed for the incident.
     pub head: &'r ServiceReport<'a>,
-    /// Those that the same deploy has broken.
+    /// The other services that were broken by the same deploy as `head`.
     pub alike: Vec<&'r ServiceReport<'a>>,
-    /// Those that fail because of any of these.
+    /// The services that fail because another service of the incident fails.
     pub affected: Vec<&'r ServiceReport<'a>>,
     pub next: Option<NextStep>,
 }
@@ -25,8 +26,10 @@ impl Incident<'_, '_> {
     }
 }
 
-/// Sorts the reports with which something is wrong into incidents, in the order of their heads. A service whose culprit has no such
-/// report is an incident of its own.
+/// Groups the reports that show a problem into incidents, keeping the order of the blamed services.
+///
+/// If a service fails because of another service that has no such report, the failing service gets an incident of its
+/// own.
 pub fn incidents<'r, 'a>(world: &World, reports: &'r [ServiceReport<'a>]) -> Vec<Incident<'r, 'a>> {
     let wrong: Vec<&ServiceReport<'a>> = reports.iter().filter(|report| report.is_wrong()).collect();
     let mut victims = Vec::new();
@@ -39,7 +42,7 @@ pub fn incidents<'r, 'a>(world: &World, reports: &'r [ServiceReport<'a>]) -> Vec
         }
     }
 
-    // A culprit may be a victim itself, and two may blame each other.
+    // A culprit may itself fail because of another service, and two services may blame each other.
     while !victims.is_empty() {
         let placed = victims
             .iter()

@@ -1,4 +1,4 @@
-//! The images that a clean-up must spare: those that run, and those that a rollback may need.
+//! Lists the images that a clean-up must keep: running images, and images that a rollback may need.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -11,26 +11,26 @@ use crate::reference::ImageRef;
 use crate::swarm::{GroupKey, Service, TaskState};
 use crate::world::World;
 
-/// An image, and who needs it.
+/// An image that must be kept, with the services that need the image.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
 pub struct NeededImage {
-    /// Set if a service or a task has it now.
+    /// True if a service's current spec or a running task uses the image.
     pub runs: bool,
     pub services: BTreeSet<String>,
-    /// The tags under which services had it.
+    /// The tags under which services have used the image.
     pub tags: BTreeSet<String>,
 }
 
-/// Returns the queries to the swarm that [`needed_images`] needs.
+/// Returns the swarm queries to answer before calling [`needed_images`].
 pub fn needed_image_queries(world: &World, services: &[&Service]) -> BTreeSet<FactQuery> {
     let nothing = Facts::default();
     let all = services.iter().flat_map(|service| queries(world, &GroupKey::of(service), service, &nothing));
-    // Releases are read for all groups at once, also for those that have no service left.
+    // The caller reads the releases of all groups at once, including groups that have no service left.
     all.filter(|query| query.is_for_cluster() && !matches!(query, FactQuery::Releases { .. })).collect()
 }
 
-/// Returns the images by `repository@digest`, or by their text if no digest is known. Of the earlier ones, only those are left out
-/// that never worked.
+/// Returns the images to keep, keyed by `repository@digest`, or by the reference as written if no digest is known.
+/// Images that a service used earlier are included unless they never worked.
 pub fn needed_images(world: &World, services: &[&Service], released: &[SpecOutline]) -> BTreeMap<String, NeededImage> {
     let mut all: BTreeMap<String, NeededImage> = BTreeMap::new();
     for service in services {
@@ -40,7 +40,7 @@ pub fn needed_images(world: &World, services: &[&Service], released: &[SpecOutli
         });
         let tasks = world.tasks(&service.id).iter().filter(|task| task.state == TaskState::Running);
         let now = tasks.map(|task| task.image.as_str()).chain([service.image()]).map(|image| (image, true));
-        // Docker's own rollback goes to the previous spec, however that fared.
+        // Docker's own rollback uses the previous spec, whether or not that spec worked.
         let before = had
             .map(|candidate| &candidate.editable_fields)
             .chain(&service.previous)

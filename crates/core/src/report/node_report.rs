@@ -1,5 +1,8 @@
-//! The report on one node for its maintenance: whether its machine can be stopped, and what depends on it. It plans and
-//! changes nothing, and follows from the swarm and its journal alone.
+//! Describes a node before or during maintenance: whether the machine can be stopped, and which services depend on the
+//! node.
+//!
+//! Start at [`node_report`]. The report is built from the swarm and its journal alone, and neither plans nor changes
+//! anything.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -19,34 +22,33 @@ use crate::world::World;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct NodeReport {
-    /// The conditions in which it takes no new tasks.
+    /// The reasons why the node accepts no new tasks, such as a drain.
     pub conditions: Vec<NodeCondition>,
-    /// What the swarm still runs on it; `None` until its tasks were read, and while it does not respond.
+    /// What still runs on the node. `None` until the node's tasks have been read, and while the node does not respond.
     pub remaining: Option<RemainingTasks>,
-    /// The managers that remain without it; `None` for a worker.
+    /// A description of the managers that remain if this node stops. `None` for a worker.
     pub managers: Option<String>,
-    /// Set if the managers keep their majority without it.
+    /// True if the managers keep their majority when this node stops.
     pub keeps_majority: bool,
-    /// The services that would be down without it, those that no other node accepts first.
+    /// The services that would be down without this node. Services that no other node accepts come first.
     pub dependents: Vec<NodeDependent>,
-    /// The services that had tasks on it and miss tasks now, with the numbers of running and wanted tasks.
+    /// The services that had tasks on this node and are now missing tasks, as `(name, running, desired)`.
     pub short: Vec<(String, u64, u64)>,
-    /// The tasks that left it because it was drained or is down, with where they run now.
+    /// The tasks that left the node because of a drain or an outage, with their new nodes.
     pub moved: Vec<MovedTask>,
-    /// Services of these tasks that should have several tasks, and now run on one node alone, with its host name.
+    /// The services with several replicas that run on a single node since their tasks moved, as `(service, hostname)`.
     pub on_one_node: Vec<(String, String)>,
-    /// Each resource with its reserved and offered amounts: `1.5 of 4 CPUs`; empty if the node reports none.
+    /// The reserved and total amount of each resource, such as `1.5 of 4 CPUs`. Empty if the node reports no resources.
     pub reserved: Vec<String>,
 }
 
-/// The services with tasks on a node that have not ended, by name.
+/// The names of the services that still have unfinished tasks on a node.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct RemainingTasks {
-    /// Services with tasks that are to run there.
+    /// The services with tasks that should keep running on the node.
     pub running: BTreeSet<String>,
-    /// Services with tasks that are stopping.
     pub stopping: BTreeSet<String>,
-    /// Jobs, which run on to their end.
+    /// The jobs on the node, which keep running until they complete.
     pub jobs: BTreeSet<String>,
 }
 
@@ -60,14 +62,15 @@ impl RemainingTasks {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct NodeDependent {
     pub service: String,
-    /// Its place in a database, such as `db node n1, runs nowhere else`; empty for other services.
+    /// The service's role in a database, such as `db node n1, runs nowhere else`. Empty for other services.
     pub member: String,
-    /// The reason why no other node accepts its task; empty if one does.
+    /// The reason why no other node accepts the service's task. Empty if another node accepts the task.
     pub refusal: String,
 }
 
-/// Makes the report on a node, by its id; its tasks count if they were read at `from` or later. `None` if the swarm has no
-/// such node.
+/// Builds the report on a node. Returns `None` if the swarm has no such node.
+///
+/// The node's task list is used only if it was read at `from` or later.
 pub fn node_report(world: &World, id: &NodeId, from: Time, now: Time) -> Option<NodeReport> {
     let node = world.nodes.get(id)?;
     let tasks = world.tasks_on_node(id, from);
@@ -92,14 +95,14 @@ pub fn node_report(world: &World, id: &NodeId, from: Time, now: Time) -> Option<
     })
 }
 
-/// Returns the queries for what a report needs and does not know yet.
+/// Returns the queries that must still be answered for a complete [`node_report`].
 pub fn node_report_queries(world: &World, id: &NodeId) -> BTreeSet<FactQuery> {
     let mut queries = crate::history::condition_queries(world);
     if world.nodes.get(id).is_some_and(|node| node.state == NodeState::Ready) {
         queries.extend(drain_queries(world, &[id.to_owned()].into()));
     }
     if let Some((node, tasks)) = world.nodes.get(id).zip(world.tasks_on_node(id, Time(i64::MIN))) {
-        // The task histories tell which tasks left the node, and which ones an update replaced.
+        // The task histories show which tasks left the node, and which were replaced by an update.
         let services = left(world, node, tasks, None).into_iter().map(|task| &task.service);
         queries.extend(services.filter(|id| !world.knows_history(id)).map(|id| FactQuery::Tasks(id.to_owned())));
     }
@@ -113,7 +116,7 @@ fn remaining(world: &World, node: &Node, tasks: &[Task]) -> RemainingTasks {
     for task in tasks.iter().filter(|task| !task.state.is_over()).filter(is_left) {
         let place = match task.desired {
             TaskState::Complete => &mut remaining.jobs,
-            // The order to stop follows the drain within a moment.
+            // After a drain, the swarm is about to stop the task, even if its desired state does not show that yet.
             _ if task.desired > TaskState::Complete || node.availability == Availability::Drain => {
                 &mut remaining.stopping
             }
@@ -128,7 +131,7 @@ fn runs(task: &Task) -> bool {
     task.is_up()
 }
 
-/// Returns whether a service has a running task on another node that responds.
+/// True if the service has a running task on another node that is ready.
 fn runs_elsewhere(world: &World, node: &Node, service: &Service) -> bool {
     let responds =
         |id: &NodeId| *id != node.id && world.nodes.get(id).is_some_and(|other| other.state == NodeState::Ready);
@@ -155,7 +158,8 @@ fn dependents(world: &World, node: &Node, now: Time) -> Vec<NodeDependent> {
     found.into_values().collect()
 }
 
-/// Returns the services that miss tasks now, and of which a task on this node was the last one of its slot that started.
+/// Lists the replicated services that are missing tasks because no task has replaced their task on this node, as
+/// `(name, running, desired)`.
 fn short(world: &World, node: &Node, tasks: &[Task], by_change: bool) -> Vec<(String, u64, u64)> {
     let short = |id: &ServiceId| {
         let is_replicated = |service: &&Service| matches!(service.mode, ServiceMode::Replicated(_));
@@ -163,7 +167,8 @@ fn short(world: &World, node: &Node, tasks: &[Task], by_change: bool) -> Vec<(St
         world.services.get(id).filter(is_replicated).zip(world.health(id).filter(is_short))
     };
     let mut found = BTreeMap::new();
-    // The engine soon forgets the tasks of a service that fails again and again; the record of the drain has them.
+    // The engine soon forgets the tasks of a service that keeps failing, but the drain's journal record still lists
+    // them.
     for forecast in drained_tasks(world, node).filter(|_| by_change) {
         let Some((service, health)) = short(&forecast.service_id) else { continue };
         if !world.tasks(&service.id).iter().any(|task| runs(task) && task.slot == forecast.slot) {
@@ -182,7 +187,7 @@ fn short(world: &World, node: &Node, tasks: &[Task], by_change: bool) -> Vec<(St
     found.into_iter().map(|(name, (running, desired))| (name, running, desired)).collect()
 }
 
-/// Returns the tasks that the newest drain of a node moved away.
+/// Returns the tasks that the node's most recent drain had to move, according to the journal.
 fn drained_tasks<'a>(world: &'a World, node: &Node) -> impl Iterator<Item = &'a TaskForecast> {
     let is_drain =
         |step: &&Step| step.target() == Target::Node(&node.id) && step.node_action() == Some(NodeAction::Drain);
@@ -201,22 +206,25 @@ fn reserved(world: &World, node: &Node) -> Vec<String> {
     offered.each().map(text).collect()
 }
 
-// What became of the tasks of a node that was drained or is down: where their successors run, and which services have less
-// redundancy since.
+// The rest of this file follows the tasks that left a drained or down node: where their replacements run, and which
+// services have lost redundancy.
 
-/// The time within which a drain stops the tasks of a node: what ended longer before its last task left for another reason.
+/// The time within which a drain stops all tasks of a node. A task that ended longer than this before the node's last
+/// task was stopped for another reason.
 const TOGETHER: Duration = Duration::from_secs(120);
 
-/// A task that left a node.
+/// A task that left a node because the node was drained or went down.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct MovedTask {
     pub service: String,
-    /// The host name of its successor's node; `None` while it has none.
+    /// The hostname of the node with the replacement task. `None` until a replacement has been placed.
     pub to: Option<String>,
 }
 
-/// Returns the tasks that left a node because it was drained or is down, by the name of their service; empty for a node that
-/// takes tasks. `since` is the time of the drain, if it is known.
+/// Lists the tasks that left a node because of a drain or an outage, sorted by service name. Empty for a node that
+/// accepts tasks.
+///
+/// `since` is the time of the drain, if known.
 fn moved(world: &World, node: &Node, tasks: &[Task], since: Option<Time>) -> Vec<MovedTask> {
     let mut found: Vec<MovedTask> = Vec::new();
     for task in left(world, node, tasks, since) {
@@ -230,7 +238,7 @@ fn moved(world: &World, node: &Node, tasks: &[Task], since: Option<Time>) -> Vec
             .filter(|other| other.state > TaskState::Pending && !other.state.is_over())
             .and_then(|other| other.node.as_ref());
         let to = placed.and_then(|id| world.nodes.get(id)).map(|node| node.hostname.clone());
-        // Without a successor, a service that has all its tasks was scaled down.
+        // If a task has no replacement and its service is missing no task, the service was scaled down.
         if to.is_some() || is_wanted {
             found.push(MovedTask { service: service.name.clone(), to });
         }
@@ -239,7 +247,8 @@ fn moved(world: &World, node: &Node, tasks: &[Task], since: Option<Time>) -> Vec
     found
 }
 
-/// Returns the last task of each slot on a node, of those that ran when the node was left.
+/// Returns the tasks of replicated services that were running on the node when the node was drained or went down. Only
+/// the newest task of each slot counts.
 fn left<'a>(world: &World, node: &Node, tasks: &'a [Task], since: Option<Time>) -> Vec<&'a Task> {
     if node.takes_tasks() || node.availability == Availability::Pause && node.state == NodeState::Ready {
         return Vec::new();
@@ -266,11 +275,11 @@ fn left<'a>(world: &World, node: &Node, tasks: &'a [Task], since: Option<Time>) 
     newest.into_values().filter(left).filter(|task| !was_updated(world, task, at)).collect()
 }
 
-/// Returns whether an update replaced a task before its node was left, which was at `left` or earlier: the next task in its
-/// slot is older than that, and has another template.
+/// True if an update replaced the task before its node was drained or went down, which happened no later than `left`.
+/// In that case, the next task in the slot is older than `left` and has a different template.
 fn was_updated(world: &World, task: &Task, left: Option<Time>) -> bool {
     let history = world.tasks(&task.service);
-    // Only the service's history has the rest of the template.
+    // Only the service's task history includes the rest of the task's template.
     let task = history.iter().find(|known| known.id == task.id).unwrap_or(task);
     let later = history.iter().filter(|other| other.slot == task.slot && other.created > task.created);
     later.min_by_key(|other| other.created).is_some_and(|next| {
@@ -281,7 +290,7 @@ fn was_updated(world: &World, task: &Task, left: Option<Time>) -> bool {
     })
 }
 
-/// Returns those services of moved tasks that should have several tasks, and now run on one node alone, with its host name.
+/// Lists the services of `moved` that have several replicas but run on a single node, as `(service, hostname)`.
 fn on_one_node(world: &World, moved: &[MovedTask]) -> Vec<(String, String)> {
     let names: BTreeSet<&str> = moved.iter().map(|task| task.service.as_str()).collect();
     let alone = |service: &Service| {
@@ -294,7 +303,8 @@ fn on_one_node(world: &World, moved: &[MovedTask]) -> Vec<(String, String)> {
     names.into_iter().filter_map(|name| world.service_named(name)).filter_map(alone).collect()
 }
 
-/// Describes where the tasks of a node went, by destination: `to node-1: api, web (2 tasks); not running elsewhere: db`.
+/// Describes where the tasks of a node went, grouped by destination. For example:
+/// `not running elsewhere: db; now on node-1: api, web (2 tasks)`.
 pub fn describe_moves(moved: &[MovedTask]) -> String {
     let mut places: BTreeMap<(bool, &str), BTreeMap<&str, usize>> = BTreeMap::new();
     for task in moved {
@@ -451,7 +461,7 @@ mod tests {
             let mut tasks: Vec<Task> = [("web", 1), ("api", 1), ("db", 1), ("smaller", 2)]
                 .map(|(name, slot)| ended(name, slot, state.clone(), 60))
                 .into();
-            // A rollout replaced this one long before.
+            // A rollout replaced this task long before the drain.
             tasks.push(ended("old", 1, TaskState::Shutdown, 9000));
             world.apply(Observation::OnNode { node: "a-id".into(), tasks }, sample::NOW);
             let report = report(&world);
@@ -469,7 +479,8 @@ mod tests {
             desired: TaskState::Shutdown,
             ..sample::task("old", &web, "a", TaskState::Shutdown, 55)
         };
-        // The successor is a minute old. One with another image that is younger than the drain came from a paused rollout.
+        // The replacement is a minute old. A replacement that has another image and is newer than the drain came from a
+        // paused rollout.
         for (image, drained_ago, has_moved) in [("r/a:0", 30, false), ("r/a:0", 90, true), ("r/a:1", 30, true)] {
             let mut world = world(&[(web.clone(), &["b"])], |nodes| {
                 (nodes[0].availability, nodes[0].written) =

@@ -1,4 +1,6 @@
-//! Decides which images of a node `pinnace prune` may remove. In doubt an image stays.
+//! Decides which images `pinnace prune` may remove from a node. If in doubt, an image is kept.
+//!
+//! Start at [`PruneRule::old_images`].
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -11,16 +13,15 @@ use crate::reference::ImageRef;
 use crate::time::Time;
 use crate::world::World;
 
-/// An image in a node's store.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
 pub struct NodeImage {
     pub id: String,
-    /// Its tags, and then its `repository@digest` names.
+    /// The image's tags, followed by its `repository@digest` names.
     pub names: Vec<String>,
     pub created: Time,
-    /// The bytes that it shares with no other image.
+    /// The number of bytes that the image shares with no other image.
     pub size: u64,
-    /// Set if a container has it, even a stopped one.
+    /// True if any container uses the image, even a stopped container.
     #[serde(skip)]
     pub is_in_use: bool,
 }
@@ -35,27 +36,28 @@ impl NodeImage {
 pub struct PruneRule {
     /// The repositories that services use, or are known to have used.
     repositories: BTreeSet<String>,
-    /// The digests, ids and tags that have to stay.
+    /// The digests, ids and tags of the images that must be kept.
     spared: BTreeSet<String>,
-    /// The repositories of those images.
+    /// The repositories of the images in `spared`, which must be kept.
     repositories_in_use: BTreeSet<String>,
-    /// The digests and tags that a service is known to have had.
+    /// The digests and tags that any service is known to have used.
     earlier: BTreeSet<String>,
 }
 
-/// Returns the digest of a reference, or else its tag with the repository.
+/// Returns the key by which images are compared: the digest, or `repository:tag` if the reference has no digest.
 fn identity(image: &ImageRef) -> String {
     let by_tag = || format!("{}:{}", image.canonical_repository(), image.tag_or_latest());
     image.digest.as_ref().map_or_else(by_tag, |digest| digest.as_str().to_owned())
 }
 
 impl PruneRule {
-    /// Returns the queries for the records of all changes, which name the repositories of removed services too.
+    /// Returns the queries for the journal records of all changes. The records also name the repositories of services
+    /// that have been removed.
     pub fn queries(world: &World) -> BTreeSet<FactQuery> {
         world.histories().flat_map(|history| unread(history, history.newest_first())).collect()
     }
 
-    /// `kept` are the images that `pinnace keep` lists.
+    /// Builds the rule from the swarm's tasks and journal. `kept` contains the images that `pinnace keep` lists.
     pub fn new<'a>(world: &'a World, kept: impl Iterator<Item = &'a str>) -> Self {
         let mut rule = Self::default();
         kept.for_each(|image| rule.spare(image));
@@ -66,7 +68,7 @@ impl PruneRule {
             for step in entry.record.iter().flat_map(|record| &record.plan.steps) {
                 let Some(service) = step.service() else { continue };
                 for image in [&service.from.image, &service.to.image] {
-                    // A change that is still open may have pulled its image in advance.
+                    // An unfinished change may have pulled its image in advance.
                     if entry.ticket.labels.state.is_terminal() { rule.include(image) } else { rule.spare(image) }
                 }
             }
@@ -94,7 +96,8 @@ impl PruneRule {
         self.spared.contains(&image.id) || image.references().any(|name| self.spared.contains(&identity(&name)))
     }
 
-    /// Selects the old images of one node, given the images of all nodes. The caller still has to spare those that the node has built.
+    /// Selects the removable images from `own`, the images of one node. The caller must still exclude images that were
+    /// built on the node.
     pub fn old_images<'a>(&self, own: &'a [NodeImage], of_all_nodes: &[&NodeImage]) -> Vec<&'a NodeImage> {
         let mut newest_spared: BTreeMap<String, Time> = BTreeMap::new();
         for image in of_all_nodes.iter().filter(|image| self.is_spared(image)) {
@@ -103,7 +106,8 @@ impl PruneRule {
                 *newest = image.created.max(*newest);
             }
         }
-        // An image that no service has had may have been pulled for the next deploy, unless it is older than what runs.
+        // An image that no service has used may have been pulled for the next deploy, unless it is older than the
+        // images in use.
         let is_outdated = |image: &NodeImage, name: &ImageRef| {
             let repository = name.canonical_repository();
             !self.repositories_in_use.contains(&repository)

@@ -1,6 +1,7 @@
-//! The summary of a service: its state, what runs, and one line that explains it.
+//! Summarizes a service: its state, the image that runs, and one line of explanation.
 //!
-//! The console's rows and pages, `status`, `why` and the handover all show this, so that they cannot disagree.
+//! The console's rows and pages, `status`, `why` and `report` all show this summary, so they cannot disagree. Start at
+//! [`Summary::of`].
 
 use std::time::Duration;
 
@@ -16,15 +17,15 @@ use crate::text::sanitize::clean;
 use crate::time::Time;
 use crate::world::World;
 
-/// How long an automatic rollback by Docker explains a service that is well again.
+/// How long an automatic rollback by Docker is still mentioned for a service that is healthy again.
 const ROLLBACK_IS_NEWS: Duration = Duration::from_secs(24 * 3600);
 
-/// How a service is doing, the worst first. It decides the sign and the colour.
+/// A coarse rating of a service, ordered worst first. The rating decides the service's symbol and colour.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Condition {
-    /// It needs attention.
+    /// The service needs attention.
     Failing,
-    /// Its tasks run, but something is wrong or not proven yet.
+    /// The tasks are running, but something is wrong, or a recovery is not proven yet.
     AtRisk,
     Changing,
     Unknown,
@@ -47,11 +48,11 @@ impl Condition {
     }
 }
 
-/// The state of a service as people read it. Exit codes and the JSON field `state` follow [`HealthState`].
+/// The state of a service as shown to people. Exit codes and the JSON field `state` use [`HealthState`] instead.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Status {
     pub condition: Condition,
-    /// It has no blank, so that a pipe keeps its columns.
+    /// The name of the state, such as `up-again`. Contains no spaces, so that piped output keeps its columns.
     pub word: &'static str,
 }
 
@@ -70,7 +71,7 @@ impl From<HealthState> for Status {
 }
 
 impl Status {
-    /// The words that are not those of a [`HealthState`].
+    /// The values of `word` that are not the label of a [`HealthState`].
     pub const OTHER_WORDS: [&str; 9] =
         ["errors", "refusing", "silent", "at-limit", "disk-full", "moved", "off-spec", "held-back", "up-again"];
 
@@ -89,19 +90,19 @@ pub struct Summary {
     pub status: Status,
     pub running: u64,
     pub desired: u64,
-    /// The image that serves: that of the spec, unless only old tasks run.
+    /// The image in the service's spec, or the old image if only old tasks are running.
     pub image: String,
-    /// Says that tasks still run another image than the spec's.
+    /// A message such as `tasks still run 2.8.0, not 2.8.1`. `None` if no task runs an old image.
     pub old_version: Option<String>,
     pub explanation: Option<Explanation>,
 }
 
-/// The one line that says most about a service's state.
+/// The most informative single line about a service's state.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Explanation {
-    /// The words that decide. They are all that a narrow row shows.
+    /// The essential part of the explanation, which is all that a narrow row shows.
     pub brief: String,
-    /// The same with its circumstances.
+    /// The explanation with additional details, for wide rows.
     pub full: String,
     pub kind: ExplanationKind,
     pub at: Option<Time>,
@@ -109,9 +110,10 @@ pub struct Explanation {
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ExplanationKind {
-    /// It quotes an error, whose message comes last. The others are sentences of ours, which begin with what matters.
+    /// The explanation quotes an error, whose message comes last. All other kinds are pinnace's own sentences, which
+    /// begin with the important part.
     Error,
-    /// Errors have stopped.
+    /// The service has stopped logging errors.
     Recovery,
     EngineRollback,
     Other,
@@ -143,7 +145,8 @@ impl Summary {
         Self::with_report(world, facts, service, now, || ServiceReport::of(world, facts, service))
     }
 
-    /// Like [`Self::of`], for a caller that may have the report of the service already.
+    /// Summarizes a service, reusing a [`ServiceReport`] that the caller may already have. `report` is called only if a
+    /// diagnosis is needed.
     pub fn with_report<'a>(
         world: &World,
         facts: &Facts,
@@ -165,14 +168,14 @@ impl Summary {
     }
 }
 
-/// Says that tasks of a service still run another image than that of its spec.
+/// Returns a message if some tasks of the service still run an image other than the one in the spec.
 pub fn old_version(world: &World, service: &Service) -> Option<String> {
     OldVersion::of(world, service).map(|old| old.describe(service))
 }
 
 struct OldVersion<'a> {
     image: &'a str,
-    /// The number of old tasks that are meant to run. Without any, the old ones were told to stop.
+    /// The number of old tasks that are meant to keep running. Zero means that all old tasks were told to stop.
     serving: usize,
     /// The number of tasks that run the image of the spec.
     new: usize,
@@ -224,7 +227,7 @@ fn explain<'a>(
         return Some(explain_symptom(symptom, &diagnosis, is_looked_up));
     }
     if let Some(concern) = concerns::despite_running(world, service) {
-        // The state says already that these are errors.
+        // The state is already `errors`, so the explanation quotes the error itself.
         let blamed = Attribution::of_errors(world, service)
             .filter(|_| concern.kind == ConcernKind::LogsErrors)
             .unwrap_or_default();
@@ -249,7 +252,8 @@ fn explain<'a>(
         .or_else(|| automatic_rollback(service, now))
 }
 
-/// Returns the first suspect, unless the service's own error says more.
+/// Explains a failure by the diagnosis's first suspect. Returns `None` if there is no suspect, or if the service's own
+/// error is more informative.
 fn cause_elsewhere(diagnosis: &Diagnosis) -> Option<Explanation> {
     let (first, others) = diagnosis.suspects.split_first()?;
     let proven = others.iter().find(|other| other.is_certain);
@@ -263,7 +267,8 @@ fn cause_elsewhere(diagnosis: &Diagnosis) -> Option<Explanation> {
     (!is_in_error).then(|| Explanation::sentence(first.headline() + &also))
 }
 
-/// Prefers the last words of a crash, and a registry's answer about an image, to what the engine reports.
+/// Explains a symptom. A crash's last log message, or the registry's answer about the image, is preferred to the
+/// engine's error.
 fn explain_symptom(symptom: Symptom, diagnosis: &Diagnosis, is_looked_up: bool) -> Explanation {
     let reported = Explanation::from(symptom);
     let first = diagnosis.suspects.first();
@@ -291,7 +296,7 @@ fn automatic_rollback(service: &Service, now: Time) -> Option<Explanation> {
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct LastChange {
     pub at: Option<Time>,
-    /// What it changed: `image, REDIS_URL`. Empty if Docker keeps no earlier spec.
+    /// The parts of the spec that the update changed, such as `image, REDIS_URL`. Empty if Docker has no previous spec.
     pub parts: String,
 }
 
@@ -311,8 +316,10 @@ impl LastChange {
         Self { at: Self::time(world, service), parts: clean(&parts.join(", ")) }
     }
 
-    /// `docker stack deploy` writes every service of a stack, changed or not. A service that it left as it was has had its spec at
-    /// least since its oldest task with that spec.
+    /// Returns when the service's spec last really changed.
+    ///
+    /// `docker stack deploy` updates every service of a stack, even unchanged services. For those, the creation time of
+    /// the oldest task with the current spec is used.
     pub fn time(world: &World, service: &Service) -> Option<Time> {
         if !service.is_untouched_by_last_write() {
             return service.last_update();

@@ -1,4 +1,4 @@
-//! The usage of nodes, services and tasks, as `top` and the console list it.
+//! Lists the CPU, memory and disk usage of nodes, services and tasks, for `top` and the console.
 
 use std::cmp::Reverse;
 
@@ -14,7 +14,7 @@ pub enum UsageOrder {
     #[default]
     Cpu,
     Memory,
-    /// Services have no disk, and go by name.
+    /// Sorts nodes by disk usage. Services have no disk usage, and are sorted by name.
     Disk,
     Name,
 }
@@ -22,7 +22,7 @@ pub enum UsageOrder {
 #[derive(Clone, Debug, Default, Serialize)]
 pub struct UsageList {
     pub nodes: Vec<NodeRow>,
-    /// Those with running tasks.
+    /// Only services with running tasks are listed.
     pub services: Vec<ServiceRow>,
 }
 
@@ -30,7 +30,7 @@ pub struct UsageList {
 pub struct NodeRow {
     pub hostname: String,
     pub usage: Option<NodeUsage>,
-    /// Why there is no usage.
+    /// The reason why the node's usage is unknown. `None` if the node was measured.
     pub not_measured: Option<String>,
 }
 
@@ -41,7 +41,7 @@ pub struct ServiceRow {
     pub name: String,
     pub limit_nano_cpus: Option<u64>,
     pub limit_memory_bytes: Option<u64>,
-    /// The highest CPU and the highest memory among its measured tasks.
+    /// The highest CPU usage and the highest memory usage among the service's measured tasks.
     pub usage: Option<TaskUsage>,
     pub tasks: Vec<TaskRow>,
 }
@@ -52,12 +52,12 @@ pub struct TaskRow {
     pub slot: Option<u64>,
     pub node: String,
     pub usage: Option<TaskUsage>,
-    /// Why there is no usage.
+    /// The reason why the task's usage is unknown. `None` if the task was measured.
     pub not_measured: Option<String>,
 }
 
 impl UsageList {
-    /// Lists these services and all nodes, or only what is `on` one node.
+    /// Lists the usage of the given services and of all nodes. If `on` is set, only that node and its tasks are listed.
     pub fn of<'a>(
         world: &World,
         services: impl IntoIterator<Item = &'a Service>,
@@ -72,7 +72,7 @@ impl UsageList {
         }
     }
 
-    /// Puts the highest first, and what is not measured last.
+    /// Sorts the rows by usage, highest first. Rows without a measurement come last.
     pub fn sort(&mut self, order: UsageOrder) {
         let of_task = |usage: Option<TaskUsage>| match order {
             UsageOrder::Cpu => usage?.nano_cpus,
@@ -105,12 +105,13 @@ impl NodeRow {
         Self { hostname: clean(&node.hostname), usage, not_measured }
     }
 
-    /// Returns CPU, memory and disk.
+    /// Returns the gauges for CPU, memory and disk, in that order. `None` if the node was not measured.
     pub fn gauges(&self) -> Option<[Gauge; 3]> {
         self.usage.map(|usage| [usage.cpu(), usage.memory(), usage.disk()])
     }
 
-    /// Says what is almost used up, or why nothing is known; empty if neither.
+    /// Returns a warning that disk or memory is almost full, or the reason why the node was not measured. Otherwise
+    /// empty.
     pub fn note(&self) -> String {
         match (self.usage, &self.not_measured) {
             (_, Some(why)) => format!("not measured: {why}"),
@@ -146,12 +147,12 @@ impl ServiceRow {
         }
     }
 
-    /// Returns CPU and memory against its limits.
+    /// Returns the gauges for CPU and memory, in that order, relative to the service's limits.
     pub fn gauges(&self, usage: TaskUsage) -> [Gauge; 2] {
         [usage.cpu(self.limit_nano_cpus), usage.memory(self.limit_memory_bytes)]
     }
 
-    /// Says how many of its tasks are measured: `1 of 3`.
+    /// Describes how many of the service's tasks were measured, such as `1 of 3`.
     pub fn measured(&self) -> String {
         format!("{} of {}", self.tasks.iter().filter(|task| task.usage.is_some()).count(), self.tasks.len())
     }

@@ -1,4 +1,4 @@
-//! Crashes in figures: how many, how often, and how they ended.
+//! Statistics about a service's crashes: how many there were, how often they happened, and how the tasks ended.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -10,44 +10,43 @@ use crate::swarm::reason::{Reason, exit_code, reports_out_of_memory};
 use crate::text::size::memory;
 use crate::time::{Time, span};
 
-/// The newest crashes of a service: tasks with its present image and template that ended on their own, although the
-/// swarm wanted them to run.
+/// The most recent crashes of a service. A crash is a task of the current revision that ended on its own, although the
+/// swarm wanted the task to keep running.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct CrashSeries {
-    /// The number of crashes in the ten minutes before the newest one.
+    /// The number of crashes in the ten minutes up to and including the newest crash.
     pub count: u64,
-    /// The number of slots, or for a global service of nodes, in which tasks crashed.
+    /// The number of slots in which tasks crashed. For a global service, the number of nodes.
     pub places: u64,
-    /// The time from the start of the first of these tasks to the end of the last. The first counts for one interval at most.
+    /// The time from the start of the first crashed task to the last crash. The first task's lifetime counts for at
+    /// most one interval between crashes.
     pub within: Duration,
-    /// The mean time between two crashes in the same place; `None` for a single crash, or if the times differ much.
+    /// The mean time between two crashes in the same slot. `None` for a single crash, or if the intervals vary widely.
     pub every: Option<Duration>,
-    /// The exit codes, each once.
     pub exits: BTreeSet<i64>,
-    /// The engine's error about the newest crash; empty for exit code 0.
+    /// The engine's error for the newest crash. Empty for exit code 0.
     pub error: String,
-    /// The memory limit of each task in bytes; `None` for none.
+    /// The memory limit of each task, in bytes. `None` if there is no limit.
     pub memory_limit: Option<u64>,
-    /// Set if the newest error, or the container of one of these tasks, says that memory ran out.
+    /// True if the newest error, or the container of a crashed task, reports that memory ran out.
     pub is_out_of_memory: bool,
-    /// The health check, as far as it can explain the newest end.
+    /// The service's health check, as far as a failed check could explain the newest crash.
     pub health_check: HealthCheck,
-    /// The crashes in the last hour, whatever image and template the tasks had.
+    /// The number of crashes in the last hour, of any revision.
     pub last_hour: CrashCount,
 }
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct CrashCount {
-    /// The number that is known.
     pub count: u64,
-    /// Set if there were no others. The engine forgets tasks, five a slot.
+    /// True if no crash can have been missed. The engine keeps only five tasks per slot.
     pub is_complete: bool,
 }
 
 impl CrashSeries {
-    /// Describes the series: `4 crashes in 2 min, about every 26 s, exit 3`.
+    /// Describes the series, such as `4 crashes in 2 min, about every 26 s, exit 3`.
     pub fn describe(&self) -> String {
-        // One interval is no rate.
+        // A single interval is not enough to state a rate.
         let every = match self.every.filter(|_| self.count > self.places + 1).map(span) {
             None => String::new(),
             Some(every) if self.places == 1 => format!(", about every {every}"),
@@ -56,8 +55,8 @@ impl CrashSeries {
         format!("{}{every}{}", self.counted(), self.exit())
     }
 
-    /// Describes the series without its interval: `4 crashes in 2 min, exit 3`. The cause replaces an exit code that only
-    /// says that the engine killed the container.
+    /// Describes the series without the interval, such as `4 crashes in 2 min, exit 3`. If the engine killed the
+    /// container, the cause is shown instead of the exit code.
     pub fn brief(&self) -> String {
         let cause = match self.error.as_str() {
             error if Reason::of(error) == Reason::Unhealthy => ", health check failed".to_owned(),
@@ -68,19 +67,19 @@ impl CrashSeries {
         format!("{}{cause}", self.counted())
     }
 
-    /// Returns whether all of these tasks ended with exit code 0.
+    /// True if all tasks of the series exited with code 0.
     pub(crate) fn is_without_failure(&self) -> bool {
         self.exits.iter().all(|exit| *exit == 0) && !self.exits.is_empty()
     }
 
-    /// Returns whether the spec's health check can explain exit code 0. The engine reports no error for a container that it
-    /// stopped as unhealthy, if the program obeys with exit code 0.
+    /// True if a failed health check could explain exit code 0. The engine reports no error when it stops an unhealthy
+    /// container whose program then exits with 0.
     fn may_be_unhealthy(&self) -> bool {
         self.is_without_failure() && matches!(self.health_check, HealthCheck::Defined { .. })
     }
 
     fn counted(&self) -> String {
-        // A program that ends with exit code 0 did not crash, but its service should run on.
+        // A program that exits with code 0 did not crash, but the service was meant to keep running.
         let noun = match (self.is_without_failure(), self.count) {
             (true, 1) => "restart",
             (true, _) => "restarts",
@@ -95,10 +94,10 @@ impl CrashSeries {
         if exits.is_empty() { String::new() } else { format!(", exit {}", exits.join(" or ")) }
     }
 
-    /// Explains the end of a program that was killed, or may have been stopped; `None` for other ends.
+    /// Explains why the program was killed or may have been stopped. `None` if the program ended in another way.
     ///
-    /// The engine kills a container that exceeds its memory limit, and one that does not stop in time. Only the error
-    /// says which, and only sometimes: `container init was OOM-killed` (runc).
+    /// The engine kills containers that exceed their memory limit, and containers that do not stop in time. Only the
+    /// error distinguishes the two cases, and only sometimes: `container init was OOM-killed` (runc).
     pub fn explain(&self) -> Option<String> {
         if Reason::of(&self.error) == Reason::Unhealthy {
             return Some("stopped because its health check failed".to_owned());
@@ -113,14 +112,14 @@ impl CrashSeries {
         self.exits.contains(&137).then(|| format!("killed, possibly out of memory ({limit})"))
     }
 
-    /// Describes the last hour: `at least 41 in the last hour`; `None` if that adds nothing to the series.
+    /// Describes the last hour, such as `at least 41 in the last hour`. `None` if that adds nothing to the series.
     fn describe_hour(&self) -> Option<String> {
         let CrashCount { count, is_complete } = self.last_hour;
         let adds = count > self.count || (!is_complete && self.count > 1);
         adds.then(|| format!("{}{count} in the last hour", if is_complete { "" } else { "at least " }))
     }
 
-    /// Describes everything that is known of the series.
+    /// Describes the series together with its likely cause and the number of crashes in the last hour.
     pub fn describe_all(&self) -> String {
         let of_image = self.is_without_failure() && self.health_check == HealthCheck::Inherited;
         let of_image = of_image.then(|| "the task exited, or the image's health check stopped it".to_owned());
@@ -130,8 +129,10 @@ impl CrashSeries {
     }
 }
 
-/// Returns the mean time between two crashes in the same place. A mean over a run that went well, or for a place with a
-/// single crash, would describe none of them: then it is `None`.
+/// Returns the mean time between two crashes in the same slot, given the crash times of each slot.
+///
+/// Returns `None` if a mean would mislead: when the intervals are irregular, for example because one task ran well, or
+/// when a slot had only one crash.
 fn interval(places: impl Iterator<Item = Vec<Time>>) -> Option<Duration> {
     let mut intervals: Vec<Duration> = Vec::new();
     for mut ends in places {
@@ -149,9 +150,9 @@ fn interval(places: impl Iterator<Item = Vec<Time>>) -> Option<Duration> {
 }
 
 impl CrashSeries {
-    /// Sums up the newest crashes; `None` if there is none.
+    /// Summarizes the most recent crashes of the current revision. `None` if there are no crashes.
     pub(super) fn of(timeline: &Timeline<'_>) -> Option<Self> {
-        // Another revision between two crashes ended the first series.
+        // A task of another revision between two crashes ends the earlier series.
         let slots =
             timeline.slots().map(|slot| slot.iter().take_while(|run| run.is_current).filter(|run| run.has_crashed()));
         let newest = slots.clone().flatten().max_by_key(|run| run.task.since)?.task;
@@ -163,7 +164,7 @@ impl CrashSeries {
         let first_crash = *ends.iter().flatten().min()?;
         let places = ends.len() as u64;
         let every = interval(ends.into_iter());
-        // A task that ran for longer than the interval says nothing about the length of the series.
+        // A task that ran for longer than the interval must not stretch the length of the series.
         let start = tasks.clone().filter(|task| task.lifetime() < RECENT).filter_map(|task| task.created).min();
         let lead = first_crash.since(start.unwrap_or(first_crash)).min(every.unwrap_or(RECENT));
         let count = tasks.clone().count() as u64;
@@ -191,8 +192,8 @@ mod tests {
     use crate::swarm::{Service, ServiceMode, Task, TaskState};
     use crate::timeline::Health;
 
-    /// Returns the health of a service whose tasks ended so many seconds ago, each with its slot and exit code. Each task
-    /// was created 20 s before its end; a new one starts.
+    /// Returns the health of a service with ended tasks, each given as `(slot, seconds ago, exit code)`. Each task was
+    /// created 20 s before it ended, and a new task is starting.
     fn health(service: &Service, ends: &[(u64, i64, i64)], error: &str) -> Health {
         let end = |(at, (slot, ago, exit)): (usize, &(u64, i64, i64))| Task {
             slot: Some(*slot),
@@ -306,7 +307,8 @@ mod tests {
         }
     }
 
-    /// Returns the beginning in seconds ago. Each task is (state, wanted state, created, entered its state), in seconds ago.
+    /// Returns how many seconds ago the service's state began. Each task is
+    /// `(state, desired state, created, entered its state)`, with times in seconds ago.
     fn began(service: &Service, tasks: &[(TaskState, TaskState, i64, i64)]) -> Option<(i64, bool)> {
         let ago = |seconds: i64| Some(Time(sample::NOW.0 - seconds * 1000));
         let task = |(at, (state, desired, created, since)): (usize, &(TaskState, TaskState, i64, i64))| Task {
@@ -327,16 +329,16 @@ mod tests {
         let crash = |created: i64| (Failed, Shutdown, created, created - 20);
         for (tasks, wanted) in [
             (vec![(Running, Running, 5000, 4990)], None),
-            // It ran for an hour, and was not replaced.
+            // The task ran for an hour, and was not replaced.
             (vec![(Failed, Shutdown, 4000, 300)], Some((300, false))),
             // The engine forgot what was before the oldest crash.
             (vec![(Running, Running, 5, 3), crash(30), crash(60), crash(90)], Some((70, true))),
             (vec![crash(30), crash(60), (Failed, Shutdown, 9000, 90)], Some((90, false))),
-            // It crashed while it started, and then ran well for two minutes.
+            // The service crashed while starting, and then ran well for two minutes.
             (vec![crash(30), (Failed, Shutdown, 150, 30), crash(170)], Some((30, false))),
-            // One longer life does not end a loop.
+            // One longer run does not end a crash loop.
             (vec![(Failed, Shutdown, 150, 30), crash(170), crash(190)], Some((170, true))),
-            // It leaks.
+            // The program leaks memory.
             (vec![(Failed, Shutdown, 150, 30), (Failed, Shutdown, 290, 150)], Some((150, true))),
             // The node of the newest attempt went down.
             (vec![(Pending, Running, 5, 5), (TaskState::Preparing, Shutdown, 9, 9), crash(60)], Some((40, true))),

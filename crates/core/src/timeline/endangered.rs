@@ -1,16 +1,19 @@
-//! The task with the last revision that did not fail, which a crash loop is about to push out of the engine's history.
+//! Finds the *endangered task*: the task with the last revision that did not fail, which a crash loop is about to push
+//! out of the engine's task history.
 //!
-//! The world keeps that task, and the engine client its template, so that a rollback that was offered stays possible.
+//! The world keeps this task and the engine client keeps its template, so that a rollback that was offered stays
+//! possible.
 
 use super::limits::SETTLED;
 use crate::swarm::{Task, TaskState};
 use std::collections::HashMap;
 use std::time::Duration;
 
-/// The time for which it is offered after the engine listed it last.
+/// How long the endangered task remains a rollback target after the engine last listed the task.
 pub const ENDANGERED_KEPT: Duration = Duration::from_secs(3600);
 
-/// Returns it among the stored tasks of one service; `None` if none of them has ended on its own since.
+/// Returns a service's last task that stayed up and was stopped normally before later tasks began to end on their own.
+/// `None` if there is no such task.
 pub fn endangered_task<'t>(tasks: impl Iterator<Item = &'t Task> + Clone) -> Option<&'t Task> {
     let was_stopped =
         |task: &&Task| task.state == TaskState::Shutdown && task.error.is_empty() && task.exit_code.is_some();
@@ -29,7 +32,7 @@ pub fn endangered_task<'t>(tasks: impl Iterator<Item = &'t Task> + Clone) -> Opt
         .max_by_key(|task| (task.created, &task.id))
 }
 
-/// Returns whether a later task with the same image and template has ended on its own.
+/// True if a later task with the same image and template as `kept` has ended on its own.
 pub(crate) fn has_failed_since(kept: &Task, tasks: &[Task]) -> bool {
     let is_alike = |task: &&Task| (&task.image, &task.rest) == (&kept.image, &kept.rest);
     tasks.iter().filter(is_alike).any(|task| has_ended_alone(task) && task.created >= kept.created)

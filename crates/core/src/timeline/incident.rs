@@ -1,23 +1,24 @@
-//! What went wrong in a slot since its present revision last ran well there.
+//! Finds the *incident* of each slot: the failures and waits since the current revision last ran well in that slot.
 
 use super::limits::{DEFAULT_WAIT, RECENT, SETTLED, SLACK};
 use super::run::is_first;
 use super::{Run, RunState, Timeline};
 use crate::time::Time;
 
-/// When trouble began.
+/// The time at which a problem began.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Onset {
     pub at: Time,
-    /// Set if it may have begun before, because Docker has forgotten the earlier tasks.
+    /// True if the problem may have begun before `at`, because Docker has forgotten the earlier tasks.
     pub or_earlier: bool,
 }
 
 pub(super) struct Incident<'t> {
     pub slot: &'t [Run<'t>],
-    /// The newest first; none if a task only waits.
+    /// The failed runs, newest first. Empty if a task is only waiting to start.
     pub failures: Vec<&'t Run<'t>>,
-    /// The task that has run or completed since. With start-first, an older one says nothing about the failures.
+    /// The task that has run or completed since the failures. An older task does not count, because with `start-first`
+    /// it may keep running beside the failing tasks.
     pub successor: Option<&'t Run<'t>>,
     pub onset: Onset,
 }
@@ -54,7 +55,7 @@ impl<'t> Incident<'t> {
         Some(Self { slot, failures, successor, onset: Onset { at: began?, or_earlier } })
     }
 
-    /// Iterates over the crashes that are close enough to the newest failure to make a loop.
+    /// Iterates over the crashes that are close enough to the newest failure to count as one crash loop.
     pub fn crashes(&self) -> impl Iterator<Item = &'t Run<'t>> + Clone {
         let lately = self.failures.first().and_then(|newest| newest.task.since).map(|at| at.before(RECENT));
         self.failures.iter().copied().filter(move |run| run.has_crashed() && run.task.since > lately)
@@ -64,24 +65,26 @@ impl<'t> Incident<'t> {
         self.successor.is_some_and(|run| run.has_lasted)
     }
 
-    /// Returns whether its task has lived longer than those that crashed, if not yet by enough.
+    /// True if the replacement task has been up for longer than the crashed tasks were, even if not yet long enough to
+    /// end the incident.
     pub fn is_up_again(&self) -> bool {
         self.successor.is_some_and(|run| run.uptime.at_least > run.crash_time + SLACK)
     }
 
-    /// Returns whether its task has run for long enough to take a single crash for a part of its start.
+    /// True if the replacement task has been up for long enough that a single crash can be treated as part of the
+    /// startup.
     pub(super) fn has_outlived_one_crash(&self) -> bool {
         self.successor.is_some_and(|run| run.uptime.at_least >= (run.crash_time + SLACK).clamp(SETTLED, DEFAULT_WAIT))
     }
 }
 
 impl Timeline<'_> {
-    /// Returns the newest incident of each slot that has one, also if it is over.
+    /// Returns the newest incident of each slot that has one, including incidents that are over.
     pub(super) fn incidents(&self) -> Vec<Incident<'_>> {
         self.slots().filter_map(|slot| Incident::of(self, slot)).collect()
     }
 
-    /// Returns when the present trouble began; `None` if the tasks do not show it.
+    /// Returns when the current problem began. `None` if the tasks do not show a beginning.
     pub(crate) fn onset(&self) -> Option<Onset> {
         Onset::of(&self.incidents())
     }
@@ -89,7 +92,7 @@ impl Timeline<'_> {
 
 impl Onset {
     pub(super) fn of(incidents: &[Incident<'_>]) -> Option<Self> {
-        // A paused rollout outlasts the failures that caused it.
+        // If all incidents are over, use them anyway: a rollout stays paused after the failures that caused the pause.
         let all_are_over = incidents.iter().all(Incident::is_over);
         let onsets = incidents.iter().filter(|incident| all_are_over || !incident.is_over());
         onsets
@@ -113,7 +116,8 @@ mod tests {
         Time(sample::NOW.0 - seconds * 1000)
     }
 
-    /// Returns a task that has been `up` for so many seconds, and before it those that crashed after these runs, newest first.
+    /// Returns a task that has been running for `up` seconds, followed by earlier tasks that crashed after `runs`
+    /// seconds, newest first.
     fn slot(service: &Service, number: u64, up: i64, runs: &[i64]) -> Vec<Task> {
         let task = |state, since: i64| Task {
             slot: Some(number),
@@ -150,10 +154,10 @@ mod tests {
             (35, [12, 12, 12], true),
             (35, [12, 12, 9000], true),
             (35, [12, 200, 2], true),
-            // One longer life.
+            // One task ran for longer than the others.
             (2, [62, 1, 1], false),
             (130, [62, 1, 1], true),
-            // Slow leaks.
+            // Slow memory leaks.
             (100, [90, 80, 95], false),
             (390, [400, 400, 400], false),
             (200, [90, 80, 95], true),

@@ -1,12 +1,14 @@
-//! Services whose tasks are meant to end. Unless they have a job mode, the engine's updater does not know that: it counts any end
-//! within the monitor time as a failure, and pauses or rolls back (seen on 28.5).
+//! Follows services whose tasks are meant to end.
+//!
+//! Unless such a service uses a job mode, the engine's updater does not expect the tasks to end. The updater counts any
+//! exit within the monitor time as a failure, and pauses or rolls back the update (seen on Docker 28.5).
 
 use super::{Run, RunState, Timeline, Workload};
 use crate::swarm::{RestartCondition, ServiceMode, Task, TaskState, share_slot};
 
-/// Returns the newest run of a slot that began, or is due.
+/// Returns the newest run in a slot that has started or is due to start.
 pub(super) fn last_run<'s, 't>(slot: &'s [Run<'t>]) -> Option<&'s Run<'t>> {
-    // The task that waits for the next period may be evicted or replaced.
+    // Skip the task that waits for the next period, which may also have been evicted or replaced.
     slot.iter().find(|run| match run.state {
         _ if run.task.desired == TaskState::Ready => false,
         RunState::Stopped | RunState::Displaced(_) => slot[0].state != RunState::Waiting,
@@ -14,22 +16,22 @@ pub(super) fn last_run<'s, 't>(slot: &'s [Run<'t>]) -> Option<&'s Run<'t>> {
     })
 }
 
-/// Returns whether the last run of a slot has completed, and no other is due.
+/// True if the last run in a slot has completed, and no further run is due.
 pub(super) fn rests(slot: &[Run<'_>]) -> bool {
     last_run(slot).is_some_and(|run| run.state == RunState::Completed)
 }
 
-/// Where a job stands. Of several slots, the first of these counts.
+/// The progress of a job. If the job's slots are in different states, the state that is listed first applies.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum JobState {
-    /// A first attempt has a node, and any write may stop it halfway.
+    /// A first attempt has been assigned to a node. Any update of the service may stop the attempt halfway.
     Running,
-    /// An attempt failed, and Docker makes no other.
+    /// An attempt failed, and Docker does not retry the job.
     Failed,
     Retrying,
-    /// Its first attempt has no node yet.
+    /// The first attempt has not been assigned to a node yet.
     Pending,
-    /// It has completed, and Docker keeps starting it again.
+    /// The job has completed, but Docker keeps starting it again.
     Repeating,
     Completed,
 }
@@ -54,7 +56,7 @@ impl<'a> Timeline<'a> {
                 RunState::Running | RunState::Waiting if self.failed_attempts(slot[0].task) > 0 => JobState::Retrying,
                 RunState::Waiting if slot[0].task.state <= TaskState::Pending => JobState::Pending,
                 RunState::Running | RunState::Waiting => JobState::Running,
-                // A slot of an earlier run, as on a node that has left.
+                // The slot belongs to an earlier run of the job, for example on a node that has left the swarm.
                 _ if self.service.mode.is_job() && !self.service.is_up_to_date(slot[0].task) => JobState::Completed,
                 _ if self.is_retried(slot[0].task) => JobState::Retrying,
                 _ => JobState::Failed,
@@ -62,7 +64,7 @@ impl<'a> Timeline<'a> {
         states.min().unwrap_or(JobState::Completed)
     }
 
-    /// Counts the failures in a row in the slot of a task, with its spec, up to that task.
+    /// Counts the consecutive failures with the same spec in the slot of `task`, up to and including `task`.
     pub(crate) fn failed_attempts(&self, task: &Task) -> u64 {
         let since = self.runs.iter().skip_while(|run| run.task.id != task.id).take_while(|run| {
             share_slot(self.service, run.task, task)
@@ -72,7 +74,8 @@ impl<'a> Timeline<'a> {
         since.filter(|run| run.has_failed()).count() as u64
     }
 
-    /// Returns whether Docker replaces a task that failed. It retries a global job whatever its policy says (seen on 28.5).
+    /// True if Docker replaces the failed task. Docker retries a global job regardless of the restart policy (seen on
+    /// Docker 28.5).
     pub(crate) fn is_retried(&self, failed: &Task) -> bool {
         let service = self.service;
         let is_replaced =
@@ -88,7 +91,7 @@ impl<'a> Timeline<'a> {
         self.slots().filter_map(last_run).filter(|run| run.task.desired != TaskState::Remove)
     }
 
-    /// Returns a failed task that has no successor, or only one that waits for the next period.
+    /// Returns a failed task that Docker will not replace, or will only replace in the next period.
     pub(crate) fn final_failure(&self) -> Option<&Task> {
         let is_final = self.workload == Workload::Periodic || self.service.restart == RestartCondition::None;
         self.last_runs().find(|run| is_final && run.is_current && run.has_failed()).map(|run| run.task)
@@ -98,12 +101,13 @@ impl<'a> Timeline<'a> {
         !self.service.mode.is_job() && self.last_runs().any(|run| run.state == RunState::Completed)
     }
 
-    /// Returns whether it has no job mode, a task of it completed, and none runs.
+    /// True if the service has no job mode, one of its tasks has completed, and no task is still active.
     pub(crate) fn has_finished(&self) -> bool {
         self.has_completed_outside_job_mode() && self.last_runs().all(|run| run.task.state.is_over())
     }
 
-    /// Returns whether the engine's `paused` only stands for such an end: every slot has run the present spec, or still does.
+    /// True if the engine paused the update only because a task completed normally. Every slot has then run the current
+    /// spec, or is still running it.
     pub fn is_paused_by_its_end(&self) -> bool {
         let is_done = |run: &Run<'_>| {
             matches!(run.state, RunState::Running | RunState::Completed) && self.service.is_up_to_date(run.task)

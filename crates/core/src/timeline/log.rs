@@ -1,4 +1,7 @@
-//! All that is kept of the tasks of one service: those that Docker lists, and what the forgotten ones showed.
+//! Stores the tasks of one service between reads, and remembers what was learned from tasks that Docker has since
+//! forgotten.
+//!
+//! Start at [`TaskLog`], which receives task lists through `put_history` and `put_running`.
 
 use std::cmp::Reverse;
 use std::collections::{HashMap, HashSet};
@@ -16,28 +19,28 @@ use crate::swarm::{Service, Task, TaskState, UntouchedHash, tasks_by_slot};
 use crate::time::Time;
 use crate::timeline::activity::EarlierRun;
 
-/// The most clues that are remembered; about three belong to a revision.
+/// The maximum number of clues to remember per service. A revision typically has about three.
 const CLUES: usize = 24;
-/// The number of tasks from which assessing them again delays a key noticeably.
+/// The number of tasks at which assessing a service again noticeably delays a key press in the console.
 const MANY: usize = 500;
 const MINUTE: i64 = 60_000;
 const HOUR: i64 = 60 * MINUTE;
 
 #[derive(Clone, Debug, Default)]
 pub(crate) struct TaskLog {
-    /// The running ones, or all once the history was read.
+    /// The running tasks, or all tasks once the task history has been read.
     pub tasks: Vec<Task>,
     pub history_at: Option<Time>,
     pub listed_at: Time,
     pub remembered: Vec<RememberedClue>,
-    /// How long the last task that was seen starting took to run.
+    /// How long the most recently observed task took to get from `starting` to `running`.
     pub last_start: Option<Duration>,
-    /// The [`endangered_task`], and when it was listed last.
+    /// The task kept for a rollback (see [`endangered_task`]), and when the engine last listed that task.
     endangered: Option<(Box<Task>, Time)>,
-    /// The number of crashes until `counted_until`, by minute. The later ones are still listed.
+    /// The crashes up to `counted_until`, as `(minute, count)`. Later crashes are still in `tasks`.
     crashes: Vec<(i64, u64)>,
     counted_until: Time,
-    /// The time since which no task can have been missed.
+    /// The time since which no task of the service can have been missed.
     watched_since: Time,
 }
 
@@ -49,7 +52,8 @@ pub(crate) struct RememberedClue {
 }
 
 impl RememberedClue {
-    /// Returns whether it says all that another one does.
+    /// True if this clue makes `other` redundant: it has the same revision and kind, and is at least as recent and as
+    /// long.
     fn covers(&self, other: &Self) -> bool {
         let kind = |clue: &Clue| (discriminant(&clue.sign), clue.is_proof(), clue.concerns_image());
         (&self.image, &self.template, kind(&self.clue)) == (&other.image, &other.template, kind(&other.clue))
@@ -67,7 +71,7 @@ impl TaskLog {
         )
     }
 
-    /// Returns whether a long history repeats the one that was read a moment ago.
+    /// True if `listed` is a long task history that adds nothing to the history that was read a moment ago.
     pub(crate) fn is_repeated_by(&self, listed: &[Task], now: Time) -> bool {
         listed.len() >= MANY
             && listed.len() == self.tasks.len()
@@ -75,12 +79,12 @@ impl TaskLog {
             && self.tasks.iter().zip(listed).all(|(known, listed)| repeats(known, listed))
     }
 
-    /// Takes in the whole history, and returns whether it follows the last one without a gap.
+    /// Stores a complete task history. Returns true if the history continues the previous history without a gap.
     pub(crate) fn put_history(&mut self, service: &Service, mut listed: Vec<Task>, setting: Setting<'_>) -> bool {
-        // The engine client chooses by the times as they were listed.
+        // Select before `complete` corrects the times, because the engine client selects by the times as listed.
         self.keep_endangered(&listed, setting.now);
         self.complete(service, &mut listed);
-        // The engine removes the oldest first: if one that was known is still there, no newer one is missing.
+        // The engine removes the oldest tasks first. If a known ended task is still listed, no newer task is missing.
         let known: HashSet<&str> = self.tasks.iter().map(|task| task.id.as_str()).collect();
         let is_continued = listed.iter().any(|task| task.state.is_over() && known.contains(task.id.as_str()));
         for slot in tasks_by_slot(service, &listed) {
@@ -94,9 +98,9 @@ impl TaskLog {
         is_continued
     }
 
-    /// Takes in the tasks that should run, and returns whether they have changed.
+    /// Stores the list of tasks that should be running. Returns true if those tasks have changed.
     pub(crate) fn put_running(&mut self, service: &Service, mut listed: Vec<Task>, setting: Setting<'_>) -> bool {
-        // What is being removed is in no such list. While it runs, the history is read again.
+        // A task that is being removed never appears in this list. While that task runs, the history is read again.
         let is_kept = |task: &&Task| match task.desired {
             TaskState::Running => false,
             TaskState::Remove => task.state == TaskState::Running,
@@ -117,7 +121,8 @@ impl TaskLog {
         true
     }
 
-    /// Takes in that a spec is replaced. If its rollout was over, the tasks whose templates were not read have its template.
+    /// Records that the spec `old` was replaced at `at`. If the old spec's rollout had finished, running tasks with an
+    /// unknown template are given the old spec's template.
     pub(crate) fn note_update(&mut self, old: &Service, at: Option<Time>) {
         if old.is_rollout_paused() || old.update.as_ref().is_some_and(|update| update.state.is_in_progress()) {
             return;
@@ -128,7 +133,8 @@ impl TaskLog {
         }
     }
 
-    /// Takes in what the log of a replaced task shows. Docker keeps neither when it started, nor whether it worked.
+    /// Remembers whether a replaced task worked, according to the task's log. Docker keeps neither the task's start
+    /// time nor whether the task worked.
     pub(crate) fn note_earlier_run(&mut self, run: &EarlierRun) {
         let (id, sign) = match run {
             EarlierRun::Worked(task) => (task, Sign::Seen),
@@ -141,7 +147,7 @@ impl TaskLog {
         }
     }
 
-    /// Replaces the list, and remembers what the next one no longer shows.
+    /// Replaces the task list, and remembers the clues and crashes of the tasks that have disappeared or stopped.
     fn replace(&mut self, service: &Service, mut next: Vec<Task>, setting: Setting<'_>) {
         next.shrink_to_fit();
         let before = std::mem::replace(&mut self.tasks, next);
@@ -159,7 +165,8 @@ impl TaskLog {
             remember(&mut self.remembered, task, clue);
         }
 
-        // While an engine starts, its tasks can be missing for a moment. So crashes are counted up to a time, not one by one.
+        // While an engine starts, its tasks can briefly be missing. Crashes are therefore counted up to a time, not one
+        // by one.
         let crashed = timeline.runs.iter().filter(|run| run.has_crashed()).map(|run| run.task);
         let Some(until) = crashed.clone().filter(|task| is_gone(task)).filter_map(|task| task.since).max() else {
             return;
@@ -194,14 +201,16 @@ impl TaskLog {
         }
     }
 
-    /// Returns the task whose template this process holds, even if the engine has forgotten it.
+    /// Returns the task whose template this process keeps for a rollback, even if the engine has forgotten the task.
     pub fn endangered(&self, now: Time) -> Option<&Task> {
         let (task, listed) = self.endangered.as_ref()?;
         (now.since(*listed) < ENDANGERED_KEPT).then_some(task)
     }
 
-    /// Adds to listed tasks what was known of them. The engine writes new times after an election, and for ended tasks after
-    /// their engine was restarted (seen on 28.5). So the first time that was seen counts, and none is later than it can be.
+    /// Fills in newly listed tasks with what was already known about them, and corrects their timestamps.
+    ///
+    /// The engine rewrites timestamps after a leader election, and for ended tasks after their engine restarts (seen on
+    /// Docker 28.5). The first timestamp that was seen therefore counts, capped at the latest possible time.
     pub fn complete(&mut self, service: &Service, tasks: &mut [Task]) {
         let known: HashMap<&str, &Task> = self.tasks.iter().map(|task| (task.id.as_str(), task)).collect();
         let successors = successor_times(tasks);
@@ -230,7 +239,7 @@ fn remember(remembered: &mut Vec<RememberedClue>, task: &Task, clue: Clue) {
     }
 }
 
-/// Returns whether a listed task says nothing new. A later time of the same state is no news.
+/// True if `listed` adds nothing to the known task. A later timestamp for the same state does not count as new.
 fn repeats(known: &Task, listed: &Task) -> bool {
     (&known.id, &known.state, &known.desired, &known.node, &known.error, &known.message, &known.container)
         == (&listed.id, &listed.state, &listed.desired, &listed.node, &listed.error, &listed.message, &listed.container)
@@ -238,18 +247,18 @@ fn repeats(known: &Task, listed: &Task) -> bool {
         && (known.rest.is_some() || listed.rest.is_none())
 }
 
-/// Returns the latest time at which a task can have come into its state; `None` if nothing limits it.
+/// Returns the latest time at which a task can have entered its current state. `None` if there is no such limit.
 fn latest_since(service: &Service, task: &Task, successor: Option<Time>) -> Option<Time> {
     if task.state == TaskState::Running {
         // A rollout is complete once all its tasks run.
         return service.update.as_ref()?.completed.filter(|completed| task.created.is_some_and(|at| at < *completed));
     }
-    // It was told to stop when its successor was made.
+    // The task was told to stop when its replacement was created.
     let told = successor.filter(|_| task.state.is_over() && !service.policy.start_first)?;
     Some(told.after(service.stop_grace + SLACK))
 }
 
-/// Returns for each task when the next one of its series was created.
+/// Returns, for each task, when the next task in the same slot was created.
 fn successor_times(tasks: &[Task]) -> Vec<Option<Time>> {
     let mut newest_first: Vec<(usize, &Task)> = tasks.iter().enumerate().collect();
     newest_first.sort_by_key(|(_, task)| (task.series(), Reverse(task.created)));
@@ -287,7 +296,7 @@ mod tests {
         ((newest - 4).max(0)..=newest).map(crash).collect()
     }
 
-    /// Returns the count after the histories at these crashes were read.
+    /// Returns the crash count after reading the history at each of these crashes.
     fn counted(read: impl Iterator<Item = i64>) -> CrashCount {
         let service = sample::service("web", "r/web:1");
         let mut world = World::default();

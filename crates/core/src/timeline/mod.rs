@@ -1,4 +1,27 @@
-//! What the tasks of a service mean. Everything that asks whether something crashed, lasted or works reads a [`Timeline`].
+//! Interprets the tasks of one service: which tasks crashed, which stayed up, and how healthy the service is.
+//!
+//! Health, the diagnosis and the executor all read a [`Timeline`], so they follow the same rules, which
+//! `docs/concepts/states.md` describes for users. A timeline knows nothing about the changes that pinnace has made.
+//!
+//! These terms are used throughout:
+//!
+//! - A *slot* is one replica of a service, or one node of a global service. Tasks replace each other within a slot.
+//! - A *revision* is a task template together with its image.
+//! - A *run* is a task together with its interpretation, such as "crashed after 7 s".
+//! - A task has *lasted* once it has stayed up for long enough, and clearly longer than any crashed tasks of its
+//!   revision.
+//! - A *clue* is one sign that a revision worked or failed. Clues come from runs and from the journal, and only
+//!   `Evidence::weigh` turns them into a verdict. The world keeps the clues of tasks that Docker has forgotten.
+//!
+//! Start at [`Timeline::new`] and [`Run`]. The other files answer specific questions:
+//!
+//! - `health` assesses the service's state, using `incident` for the failures in each slot and `crashes` for
+//!   statistics.
+//! - `workload` tells long-running services from jobs, and `jobs` and `surplus` follow jobs.
+//! - `standing` judges a revision, and `repair` decides how long to watch a repaired service.
+//! - `log` keeps the task list between reads, and `endangered` selects the task to keep for a rollback.
+//! - `activity` counts what the tasks log.
+//! - `limits` holds the thresholds, including the times that the diagnosis compares.
 
 pub mod activity;
 mod crashes;
@@ -34,33 +57,33 @@ pub use workload::{SCHEDULER_LABEL, Workload};
 use crate::swarm::{Node, NodeId, RestartCondition, Service, Task, TaskState, share_slot, tasks_by_slot};
 use crate::time::Time;
 
-/// A node that was ready again after it had been away.
+/// The moment at which a node became ready again after an outage.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct NodeReturn {
     pub node: NodeId,
     pub at: Time,
-    /// When it was found down, if that is known.
+    /// When the node was found to be down, if known.
     pub left: Option<Time>,
 }
 
-/// What tasks are interpreted with, besides their service.
+/// The context needed to interpret a service's tasks, such as the nodes and the current time.
 #[derive(Clone, Copy, Debug)]
 pub struct Setting<'a> {
     pub nodes: &'a BTreeMap<NodeId, Node>,
     pub node_returns: &'a [NodeReturn],
-    /// Set if the journal knows the service as a job.
+    /// True if the journal records the service as a job.
     pub was_job: bool,
-    /// Set if the ended tasks were listed too, so that a service without tasks really has none.
+    /// True if the task list includes ended tasks, so that an empty list really means that the service has no tasks.
     pub has_history: bool,
-    /// What the plan of a running change knows it to be.
+    /// The service's workload according to the plan of a running change. Overrides what the spec and the tasks suggest.
     pub planned: Option<Workload>,
     pub now: Time,
-    /// A task is known to have stayed up only until it was listed.
+    /// When the tasks were listed. A task is only known to have stayed up until this time.
     pub listed_at: Time,
 }
 
 impl<'a> Setting<'a> {
-    /// For tasks that were listed just now.
+    /// Creates the context for tasks that were listed at `now`.
     pub fn at(now: Time, nodes: &'a BTreeMap<NodeId, Node>) -> Self {
         Self { nodes, node_returns: &[], was_job: false, has_history: false, planned: None, now, listed_at: now }
     }
@@ -78,14 +101,15 @@ impl<'a> Setting<'a> {
 pub struct Timeline<'a> {
     pub service: &'a Service,
     pub workload: Workload,
-    /// By slot, and within a slot the newest first.
+    /// The runs, grouped by slot, and newest first within each slot.
     pub runs: Vec<Run<'a>>,
     tasks: &'a [Task],
     setting: Setting<'a>,
 }
 
 impl<'a> Timeline<'a> {
-    /// `tasks` may hold only the running tasks, or none, if no more was read.
+    /// Interprets a service's tasks. If the task history has not been read, `tasks` may contain only the running tasks,
+    /// or none.
     pub fn new(service: &'a Service, tasks: &'a [Task], setting: Setting<'a>) -> Self {
         let workload = Workload::of(service, tasks, setting);
         let empty = Self { service, workload, runs: Vec::new(), tasks, setting };
@@ -107,7 +131,7 @@ impl<'a> Timeline<'a> {
                 RunState::Completed => true,
                 RunState::Crashed => run.has_lasted,
                 RunState::Running => run.uptime.at_least >= time_to_outlive(crash_time),
-                // Like the others, it may have spent its life waiting for its health check.
+                // Like the tasks that never came up, this task may have spent its life waiting for its health check.
                 _ => run.uptime.at_least >= time_to_outlive(longest(true)),
             };
             run.crash_time = crash_time;
@@ -115,7 +139,8 @@ impl<'a> Timeline<'a> {
         Self { runs, ..empty }
     }
 
-    /// Interprets tasks as of their last change, for questions in which neither nodes nor ages matter.
+    /// Interprets tasks as of their latest state change. Use this for questions that depend on neither the nodes nor
+    /// the current time.
     pub fn of_tasks(service: &'a Service, tasks: &'a [Task]) -> Self {
         static NODES: BTreeMap<NodeId, Node> = BTreeMap::new();
         Self::new(
@@ -125,17 +150,18 @@ impl<'a> Timeline<'a> {
         )
     }
 
-    /// Iterates over the runs of each slot, newest first.
+    /// Iterates over the slots, yielding the runs of each slot, newest first.
     pub fn slots(&self) -> impl Iterator<Item = &[Run<'a>]> + Clone {
         self.runs.chunk_by(|run, next| share_slot(self.service, run.task, next.task))
     }
 
-    /// Iterates over the tasks with the present revision that run, and have lasted.
+    /// Iterates over the running tasks of the current revision that have stayed up for long enough to count as working.
     pub(crate) fn survivors(&self) -> impl Iterator<Item = &'a Task> {
         self.runs.iter().filter(|run| run.is_current && run.is_running() && run.has_lasted).map(|run| run.task)
     }
 
-    /// Returns whether a task of its revision has failed since then. Without a time, whether none has outlived such a failure.
+    /// True if a task of the current revision has failed after `since`. With `None`, true if there is a failure that no
+    /// later task has outlived.
     pub fn has_failed_since(&self, since: Option<Time>) -> bool {
         match since {
             Some(_) => self.runs.iter().any(|run| run.is_current && run.has_failed() && run.task.since > since),
@@ -143,20 +169,22 @@ impl<'a> Timeline<'a> {
         }
     }
 
-    /// Returns when all of its present tasks were made, if that was not with the service. While one stayed, it did not restart.
+    /// Returns when the service was last restarted, which is the creation time of its oldest current task. `None` if
+    /// one of the service's original tasks is still wanted.
     pub(crate) fn restart(&self) -> Option<Time> {
         let wanted = self.tasks.iter().filter(|task| task.desired == TaskState::Running);
         wanted.filter_map(|task| task.created).min().filter(|at| at.since(self.service.created.unwrap_or(*at)) > SLACK)
     }
 
-    /// Returns whether to write it may run a job again: it is one, or is never restarted and has not served yet.
+    /// True if updating the service could run a job again. That applies to jobs and periodic services, and to a service
+    /// that is never restarted and has not yet behaved like a long-running service.
     pub(crate) fn may_be_job(&self) -> bool {
         let may_be_attempt = |run: &Run<'_>| run.has_failed() && self.server_sign(run).is_none();
         self.workload != Workload::Server
             || (self.service.restart == RestartCondition::None && self.runs.iter().all(may_be_attempt))
     }
 
-    /// Returns whether it is known that no task of a server was up at that time.
+    /// True if the service is long-running, and it is known that none of its tasks was up at `at`.
     pub(crate) fn was_down(&self, at: Time) -> bool {
         let mut known = self.runs.iter().filter(|run| run.task.created <= Some(at));
         self.workload == Workload::Server
@@ -172,7 +200,8 @@ impl<'a> Timeline<'a> {
     }
 }
 
-/// Decides which crashes of a slot ended a run that had lasted. Of the others, it keeps the longest of each kind in `early`.
+/// Sets `has_lasted` for each crashed run in a slot. Of the runs that crashed without lasting, `early` collects the
+/// longest uptime for each revision and kind of crash.
 fn compare_crashes<'a>(slot: &mut [Run<'a>], timeline: &Timeline<'_>, early: &mut Vec<Run<'a>>) {
     for at in 0..slot.len() {
         let crash = slot[at];
@@ -183,7 +212,7 @@ fn compare_crashes<'a>(slot: &mut [Run<'a>], timeline: &Timeline<'_>, early: &mu
         let later = slot[..at].iter().rev().filter_map(uptime).take(2).max();
         let earlier = slot[at + 1..].iter().filter_map(uptime).take(2).max();
         let alone = if run::may_have_died_with_its_node(crash.task, timeline.setting) { SETTLED } else { LONGEST_PULL };
-        // One longer life does not end a loop: a worker may only have waited longer for the job that kills it.
+        // One longer run does not end a crash loop: a worker may just have waited longer for the job that kills it.
         let follows_loop = slot[at + 1..].iter().map_while(uptime).count() >= 2;
         let needed = match (later, earlier) {
             (None, Some(others)) if follows_loop => time_to_outlive(others).max(alone).max(USUAL_START),
@@ -192,7 +221,7 @@ fn compare_crashes<'a>(slot: &mut [Run<'a>], timeline: &Timeline<'_>, early: &mu
         };
         slot[at].has_lasted =
             timeline.workload == Workload::Server && !crash.never_came_up && crash.uptime.at_least >= needed;
-        // The life of the first of several includes the pull, and perhaps a time before the trouble.
+        // Skip the first of several crashes. Its uptime includes the pull, and perhaps a time before the problem began.
         if slot[at].has_lasted || (later.is_some() && earlier.is_none()) {
             continue;
         }

@@ -1,4 +1,4 @@
-//! How long tasks are watched that replace tasks which crashed.
+//! Decides how long to watch new tasks that replace crashed tasks, before the repair counts as successful.
 
 use std::time::Duration;
 
@@ -9,17 +9,20 @@ use crate::time::{Time, span};
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub struct RepairWatch {
-    /// After how long those tasks crashed; zero if none did.
+    /// How long the earlier tasks ran before they crashed. Zero if no task crashed.
     crash_time: Duration,
 }
 
 impl Timeline<'_> {
-    /// Finds the crashes, of any revision, that the running tasks have not outlived yet.
+    /// Returns the watch needed for the earlier crashes, of any revision, that the running tasks have not outlived yet.
     pub fn repair_watch(&self) -> RepairWatch {
         self.repair_watch_of_change(None)
     }
 
-    /// The same for a change that began then. A task that ran until the change restarted what it uses says nothing about its successor.
+    /// Returns the watch needed after a change that started at `began`.
+    ///
+    /// Older tasks that crashed during the change are ignored, because the change may have restarted a service that
+    /// those tasks used.
     pub fn repair_watch_of_change(&self, began: Option<Time>) -> RepairWatch {
         let was_disturbed = |run: &Run<'_>| began.is_some() && run.task.created < began && run.task.since >= began;
         let crash_times = self.slots().filter(|_| self.workload == Workload::Server).filter_map(|slot| {
@@ -31,32 +34,32 @@ impl Timeline<'_> {
         RepairWatch { crash_time: crash_times.max().unwrap_or_default() }
     }
 
-    /// Returns whether a task had served, and then exited with 0 for good, as in a reboot. Its successor has no crash to outlive.
+    /// True if a task ran for a while, exited with 0 and was not restarted, as happens in a reboot. The task's
+    /// replacement then has no crash to outlive.
     pub(super) fn was_stopped_cleanly(&self, run: &Run<'_>) -> bool {
         run.task.state == TaskState::Complete
             && self.service.restart != RestartCondition::Any
             && run.uptime.at_most >= DEFAULT_WAIT
     }
 
-    /// True if every running task has been up for this long.
     pub(crate) fn have_all_run_for(&self, time: Duration) -> bool {
         self.runs.iter().filter(|run| run.is_running()).all(|run| run.uptime.at_least >= time)
     }
 
-    /// Returns whether the current revision has tasks, all of which run and have outlived those that crashed before them.
+    /// True if the current revision has tasks, and all of them are running and have outlived the earlier crashed tasks.
     pub(crate) fn has_recovered(&self) -> bool {
         let needed = self.repair_watch().length(SETTLED);
         let newest: Vec<_> = self.last_runs().filter(|run| run.is_current).collect();
         !newest.is_empty() && newest.iter().all(|run| run.is_running() && run.uptime.at_least >= needed)
     }
 
-    /// Returns whether the running tasks have not even lived as long as those that crashed before them.
+    /// True if a running task has not yet been up for as long as the earlier tasks were when they crashed.
     pub(super) fn is_too_early(&self) -> bool {
         let uptime = self.runs.iter().filter(|run| run.is_running()).map(|run| run.uptime.at_least).min();
         uptime.is_some_and(|uptime| self.repair_watch().doubt(uptime.max(SLACK)).is_some())
     }
 
-    /// Predicts by how much the watch over tasks that replace the present ones will exceed the default settle time.
+    /// Predicts how much longer than the default settle time a change would have to watch this service's new tasks.
     pub(crate) fn extra_watch(&self) -> Duration {
         let open =
             self.incidents().into_iter().filter(|incident| self.workload == Workload::Server && !incident.is_over());
@@ -68,7 +71,8 @@ impl Timeline<'_> {
 }
 
 impl RepairWatch {
-    /// Returns for how long the tasks have to stay up, unless the operator has chosen a time. A settle time of zero watches nothing.
+    /// Returns how long the new tasks must stay up, unless the operator has chosen a time. A `settle` time of zero
+    /// disables the watch.
     pub fn length(self, settle: Duration) -> Duration {
         let needed = time_to_outlive(self.crash_time);
         if needed > SETTLED && !settle.is_zero() { settle.max(needed.min(DEFAULT_WAIT)) } else { settle }
@@ -78,8 +82,11 @@ impl RepairWatch {
         format!("earlier tasks crashed; watching the new ones for {}", span(length))
     }
 
-    /// Says why tasks that stayed up for this long prove nothing yet. Whoever shortens the settle time gives up seeing the crashes
-    /// within it.
+    /// Returns a message if staying up for `watched` proves nothing yet, because earlier tasks ran for about as long or
+    /// longer before they crashed.
+    ///
+    /// Crashes within the default settle time are ignored, since an operator who shortens that time accepts missing
+    /// them.
     pub fn doubt(self, watched: Duration) -> Option<String> {
         (self.crash_time >= SETTLED && !watched.is_zero() && watched < self.crash_time + SLACK)
             .then(|| format!("too early to tell: earlier tasks ran for {} before they crashed", span(self.crash_time)))

@@ -1,4 +1,4 @@
-//! What one task means: how it stands or ended, and for how long its program was up.
+//! Interprets a single task as a [`Run`]: the task's state or how it ended, and how long its program was up.
 
 use std::time::Duration;
 
@@ -10,23 +10,24 @@ use crate::time::Time;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum RunState {
-    /// The swarm wants it to start, now or after a delay.
+    /// The swarm wants the task to start, either now or after a delay.
     Waiting,
     Running,
-    /// It ended with exit code 0, as it was meant to.
+    /// The task exited with code 0, as intended.
     Completed,
-    /// The swarm stopped it, or is doing so.
+    /// The swarm has stopped the task, or is stopping it.
     Stopped,
-    /// Its node is down, so nobody knows whether it runs.
+    /// The task's node is down, so it is unknown whether the task is running.
     Lost,
-    /// Its node or engine ended it, which says nothing about its revision.
+    /// The task was ended by its node or engine, which says nothing about the task's revision.
     Displaced(Reason),
     NeverStarted(Reason),
-    /// Its program ended by itself or failed its health check. For a server, exit code 0 is a crash too.
+    /// The program exited by itself or failed its health check. For a long-running service, exit code 0 is a crash too.
     Crashed,
 }
 
-/// Docker keeps only when a task was created and when it ended, so what it waited for in between has to be inferred.
+/// The lower and upper bound of a task's uptime. Docker keeps only when a task was created and when it ended, so any
+/// wait before the start has to be inferred.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Bounds {
     pub at_least: Duration,
@@ -37,20 +38,21 @@ pub struct Bounds {
 pub struct Run<'a> {
     pub task: &'a Task,
     pub state: RunState,
-    /// Exact while it runs. Afterwards both bounds include the pull of its image.
+    /// Exact while the task runs. For an ended task, both bounds include the time to pull the image.
     pub uptime: Bounds,
-    /// Set if it has the revision of the spec.
+    /// True if the task has the revision of the service's current spec.
     pub is_current: bool,
-    /// Set if it failed before its program started, or before its health check passed.
+    /// True if the task failed before its program started, or before its health check passed.
     pub never_came_up: bool,
-    /// Set if it completed, or outlived the crashes of its revision.
+    /// True if the task completed, or stayed up for long enough to count as working, given the crashes of its revision.
     pub has_lasted: bool,
-    /// The longest time after which a task of its revision is known to have crashed.
+    /// The longest time after which a task of the same revision is known to have crashed.
     pub crash_time: Duration,
 }
 
 impl<'a> Run<'a> {
-    /// Interprets one of the tasks of a slot, which are given newest first. Whether it has lasted depends on the other slots too.
+    /// Interprets the task `slot[at]`, where `slot` is sorted newest first. The caller sets `has_lasted` and
+    /// `crash_time`, which depend on the other slots too.
     pub(super) fn new(timeline: &Timeline<'a>, slot: &[&'a Task], at: usize) -> Self {
         let Timeline { service, workload, tasks, setting, .. } = *timeline;
         let task = slot[at];
@@ -104,28 +106,31 @@ impl<'a> Run<'a> {
     }
 }
 
-/// Returns whether a signal or a reboot ended a task, and its error names no cause.
+/// True if a signal or a reboot ended the task, and the task's error names no cause.
 fn was_killed(task: &Task) -> bool {
     let has_cause = || task.was_unhealthy() || reports_out_of_memory(&task.error);
     task.state == TaskState::Failed && matches!(task.exit_code, Some(137 | 143 | 255)) && !has_cause()
 }
 
-/// Returns whether a task was killed, and a later write to its node hides whether that restarted then.
+/// True if the task was killed, and a later update of the node object hides whether the node restarted at that time.
 pub(super) fn may_have_died_with_its_node(task: &Task, setting: Setting<'_>) -> bool {
     was_killed(task) && setting.node(task).and_then(|node| node.written) >= task.since.map(|end| end.before(SETTLED))
 }
 
-/// Returns whether a task was killed when its engine restarted, which reports that as it connects again. If another was
-/// killed shortly before, the program is the likelier cause: it may use up the memory of its machines.
+/// True if the task was killed by a restart of its engine, which reports the task's end when it reconnects.
+///
+/// If another task was killed shortly before, the program is the more likely cause, because it may be exhausting the
+/// memory of its nodes.
 fn died_with_its_node(task: &Task, tasks: &[Task], setting: Setting<'_>) -> bool {
     if !was_killed(task) {
         return false;
     }
     let Some((node, end)) = setting.node(task).zip(task.since) else { return false };
     let returns = setting.node_returns.iter().filter(|event| event.node == node.id).map(|event| event.at);
-    // A short restart leaves no event, only a write to the node. Networks and labels cause those too, and programs exit with 255.
+    // A short restart leaves no event, only an update of the node object. Networks and labels also cause such updates,
+    // and programs also exit with 255, so that exit code needs an event.
     let written = node.written.filter(|_| task.exit_code != Some(255));
-    // One restart ends its tasks together, so not one that was gone before this one was created.
+    // A restart ends its tasks together, so it cannot explain a task that ended before this task was created.
     let shortly_before = Some(end.before(RECENT))..=task.created.max(Some(end.before(SETTLED)));
     let mut others = tasks.iter().filter(|other| other.id != task.id && other.image == task.image);
     returns.chain(written).any(|at| Some(at) > task.created && at.apart(end) <= SETTLED)
@@ -141,13 +146,13 @@ fn uptime(service: &Service, state: RunState, slot: &[&Task], at: usize, listed_
             let up = listed_at.since(task.since?);
             return Some(Bounds { at_least: up, at_most: up });
         }
-        // The clock of its node was wrong, but its successor was created when it ended.
+        // The node's clock was wrong, but the replacement task was created when this task ended.
         RunState::Crashed if task.since == task.created && task.restart_limit.is_none() => replaced?,
         RunState::Completed | RunState::Crashed => task.since?,
         RunState::Displaced(_) if had_container => task.since?,
         RunState::Lost if had_container => replaced.or(task.since)?.before(USUAL_START),
         RunState::Stopped if had_container && task.error.is_empty() => {
-            // The time that it takes to stop proves nothing.
+            // The time that the task took to stop does not count as uptime.
             let told = replaced.filter(|_| !service.policy.start_first);
             told.into_iter().chain(task.since.filter(|_| task.state.is_over())).min().unwrap_or(listed_at)
         }
@@ -171,9 +176,10 @@ fn uptime(service: &Service, state: RunState, slot: &[&Task], at: usize, listed_
     Some(Bounds { at_least: at_most.saturating_sub(possible_wait), at_most })
 }
 
-/// Returns whether the oldest of so many tasks of a slot came with its service, so that Docker has forgotten none.
+/// True if `oldest` was created together with its service, so Docker has forgotten no task of the slot. `listed` is the
+/// number of tasks in the slot.
 pub(super) fn is_first(service: &Service, oldest: &Task, listed: usize) -> bool {
-    // In a full history, it may be the successor of one that crashed at once.
+    // In a full history, the oldest task may have replaced a task that crashed immediately.
     let limit = if listed < KEPT_TASKS { SETTLED } else { SLACK / 3 };
     oldest.created.zip(service.created).is_some_and(|(task, service)| task.since(service) < limit)
 }
@@ -188,13 +194,13 @@ mod tests {
     #[test]
     fn uptime_leaves_out_what_a_task_waited_for() {
         let service = sample::service("web", "r/web:1");
-        // Of the last task but one.
+        // The expected uptime is that of the second-to-last task.
         for (story, seconds) in [
             ("old-stopped:900 crashed:7 running:1", [7, 7]),
             ("old-stopped:900+30 crashed:7 running:1", [7, 7]),
             ("crashed:2 crashed:7 running:1", [7, 7]),
             ("old-stopped:900 stopped:7+10 running:1", [7, 7]),
-            // What came before is forgotten: a restart delay or a stop, perhaps.
+            // The earlier tasks are forgotten, so the task may have waited for a restart delay or a stop.
             ("crashed:20 running:1", [5, 20]),
             ("old-stopped:900 no-image:60 running:1", [0, 0]),
         ] {

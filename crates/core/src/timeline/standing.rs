@@ -1,4 +1,5 @@
-//! The one judgement of an image or a revision. Tasks and the journal give clues, and [`Evidence::weigh`] decides.
+//! Judges whether an image or a revision has worked in a service. Tasks and the journal provide clues, and only
+//! [`Evidence::weigh`] turns the clues into a verdict.
 
 use std::time::Duration;
 
@@ -11,14 +12,14 @@ use crate::time::{Time, age};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Clue {
-    /// When it failed, or until when it ran.
+    /// When the revision failed, or until when the revision ran.
     pub at: Option<Time>,
     pub sign: Sign,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Sign {
-    /// Without proof, the time may have been spent on a pull.
+    /// A task stayed up for `uptime`. Unless `is_proven` is true, the task may have spent that time pulling the image.
     Lasted {
         uptime: Duration,
         is_proven: bool,
@@ -26,16 +27,16 @@ pub(crate) enum Sign {
     Completed {
         uptime: Duration,
     },
-    /// It was seen working, which does not say for how long.
+    /// The revision was seen working, for an unknown length of time.
     Seen,
-    /// Only a run of the `needed` length outweighs it.
+    /// The revision failed. Only a run that lasts for `needed` outweighs the failure.
     Failed {
         needed: Duration,
         blames_image: bool,
     },
-    /// A node could not get the image. It may be gone, or its registry may not have answered.
+    /// A node could not pull the image. The image may have been deleted, or the registry may not have answered.
     NoImage,
-    /// No node took its task, although none was away.
+    /// No node accepted the revision's task, although all eligible nodes were available.
     Unplaced,
 }
 
@@ -44,7 +45,7 @@ impl Clue {
         Self { at, sign: Sign::Seen }
     }
 
-    /// The failure of a change. That may have been at a probe or a gate, while the tasks stayed up.
+    /// Creates the clue for a failed change. The change may have failed at a probe or a gate while the tasks stayed up.
     pub(crate) fn failed_change(at: Option<Time>) -> Self {
         Self { at, sign: Sign::Failed { needed: LONGEST_PULL, blames_image: true } }
     }
@@ -53,7 +54,7 @@ impl Clue {
         matches!(self.sign, Sign::Failed { .. })
     }
 
-    /// Returns whether it also says something about the image, whatever else the revision had.
+    /// True if the clue applies to the image itself, regardless of the rest of the revision.
     pub(crate) fn concerns_image(&self) -> bool {
         !matches!(self.sign, Sign::Failed { blames_image: false, .. } | Sign::Unplaced)
     }
@@ -68,7 +69,7 @@ impl Clue {
 }
 
 impl<'a> Timeline<'a> {
-    /// Returns what speaks for the revision of a run, if anything does.
+    /// Returns the clue that a run provides in favour of its revision, if any.
     pub(crate) fn credit(&self, run: &Run<'_>) -> Option<Clue> {
         let uptime = run.uptime.at_most;
         let healthy = run.uptime.at_least.saturating_sub(self.service.health_start.unwrap_or_default());
@@ -78,7 +79,7 @@ impl<'a> Timeline<'a> {
             RunState::Lost if run.task.has_running_container() && run.crash_time.is_zero() => Sign::Seen,
             _ if !run.has_lasted => return None,
             RunState::Running => Sign::Lasted { uptime, is_proven: true },
-            // It may have waited for its image or a node, and then crashed at once.
+            // The task may have waited for its image or a node, and then crashed immediately.
             RunState::Crashed if healthy < LONGEST_PULL => return None,
             RunState::Crashed => Sign::Lasted { uptime, is_proven: healthy >= UNATTENDED },
             _ => Sign::Lasted { uptime, is_proven: healthy >= LONGEST_PULL },
@@ -86,17 +87,17 @@ impl<'a> Timeline<'a> {
         Some(Clue { at: if run.is_running() { Some(self.setting.listed_at) } else { run.task.since }, sign })
     }
 
-    /// Iterates over the tasks that work or worked, at least likely.
+    /// Iterates over the tasks that certainly or probably worked.
     pub(crate) fn good_tasks(&self) -> impl Iterator<Item = &'a Task> + Clone {
         self.runs.iter().filter(|run| self.credit(run).is_some()).map(|run| run.task)
     }
 
-    /// Iterates over the tasks that are proven to have worked.
+    /// Iterates over the tasks that certainly worked, excluding tasks that may have spent their time pulling the image.
     pub(crate) fn proven_tasks(&self) -> impl Iterator<Item = &'a Task> {
         self.runs.iter().filter(|run| self.credit(run).is_some_and(|clue| clue.is_proof())).map(|run| run.task)
     }
 
-    /// Lists what each task says about its revision.
+    /// Lists the clue that each task provides about its revision. Inconclusive tasks are omitted.
     pub(crate) fn clues(&self) -> Vec<(&'a Task, Clue)> {
         let mut good_templates: Vec<&Task> = self.good_tasks().collect();
         good_templates.dedup_by(|task, other| task.rest == other.rest);
@@ -105,7 +106,8 @@ impl<'a> Timeline<'a> {
         let mut clues = Vec::new();
         for run in &self.runs {
             let failed = |fault| {
-                // An edit that came with the image, such as a wrong variable, is as likely the cause.
+                // An edit that came with the image, such as a wrong environment variable, is just as likely to be the
+                // cause.
                 let has_good_template = good_templates.iter().any(|good| good.shares_template(run.task));
                 let blames_image = fault == Fault::Program && (!was_edited || has_good_template);
                 Sign::Failed { needed: time_to_outlive(run.crash_time), blames_image }
@@ -130,7 +132,8 @@ impl<'a> Timeline<'a> {
         clues
     }
 
-    /// Returns whose fault it is that tasks failed which were created with an image since then; of several, the nearest to the image.
+    /// Returns what is to blame for the failed tasks that were created with `image` at or after `since`. If there are
+    /// several faults, the fault most closely related to the image is returned.
     pub(crate) fn fault(&self, image: &str, since: Option<Time>) -> Option<Fault> {
         let runs = self.runs.iter().filter(|run| run.task.created >= since && same(image, &run.task.image));
         runs.filter(|run| run.has_failed()).map(|run| run.task.reason().fault()).min()
@@ -142,34 +145,39 @@ impl<'a> Timeline<'a> {
     }
 }
 
-/// What is known about the runs of an image or a revision in a service.
+/// Whether an image or a revision is known to have worked in a service.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum RunVerdict {
     Ran,
-    /// A task or a change failed with it, and no run outweighs that.
+    /// A task or a change failed with this image or revision, and no successful run outweighs the failure.
     FailedHere,
     NotKnown,
 }
 
-/// The evidence about an image or a revision in a service.
+/// What the tasks and the journal show about whether an image or a revision works in a service.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 pub struct Evidence {
     pub verdict: RunVerdict,
-    /// The longest proven run; `None` without one, or if its length is not known.
+    /// The length of the longest proven run. `None` if there is no proven run, or if its length is unknown.
     pub longest: Option<Duration>,
-    /// Set if the image ran, and failed after its last proven run.
+    /// True if the image has worked, but failed after its last successful run.
     pub failed_last: bool,
-    /// Set if the only proof is that the image runs in another instance of the same database.
+    /// True if the only proof is that the image runs in another instance of the same database.
     pub in_sibling: bool,
-    /// Set if a node could not get the image after its last run. It may be gone, or its registry may not have answered.
+    /// True if a node could not pull the image after its last run. The image may have been deleted, or the registry may
+    /// not have answered.
     pub was_missing: bool,
-    /// Set if a task outlived the failures, although its life may have been a wait. In an outage that is enough to go by.
+    /// True if a task outlived the failures, even if the task may have spent that time waiting. During an outage, this
+    /// is enough to act on.
     pub likely_ran: bool,
 }
 
 impl Evidence {
-    /// What fails after it has lasted may fail because something else is wrong. What never lasted has failed by itself.
+    /// Combines the clues about one image or revision into a verdict.
+    ///
+    /// A revision that fails after it has worked may be failing for an external reason, so it still counts as having
+    /// run. A revision that never worked is blamed for its failures.
     pub(crate) fn weigh(clues: &[Clue]) -> Self {
         let newest =
             |counts: &dyn Fn(&Clue) -> bool| clues.iter().filter(|clue| counts(clue)).map(|clue| clue.at).max();
@@ -201,17 +209,18 @@ impl Evidence {
         }
     }
 
-    /// Returns whether the image is proven to have run, did not fail afterwards, and was not missing on a node.
+    /// True if the image is proven to have run, and has neither failed nor been unavailable to a node since.
     pub fn is_good(&self) -> bool {
         self.verdict == RunVerdict::Ran && !self.failed_last && !self.was_missing
     }
 
-    /// Returns whether a task is known to have lasted, and none failed afterwards. A change may be done after a second.
+    /// True if a task is known to have stayed up or completed, and none failed afterwards. A successful change alone is
+    /// not enough, because a change may finish after a second.
     pub(crate) fn ran_healthy(&self) -> bool {
         self.is_good() && self.longest.is_some()
     }
 
-    /// Returns whether the image failed: always, or after its last proven run.
+    /// True if the image has always failed, or failed after its last successful run.
     pub fn has_failed(&self) -> bool {
         self.verdict == RunVerdict::FailedHere || self.failed_last
     }

@@ -1,5 +1,8 @@
-//! A job that runs more often than asked. A manager that leads for the second time since its start has two orchestrators of jobs
-//! (moby#53632). Each makes a task, and once more have completed than were wanted, the engine may go on making them.
+//! Detects a job that Docker runs more often than requested.
+//!
+//! A manager that becomes the leader for the second time since it started has two job orchestrators (moby#53632). Each
+//! orchestrator creates a task, and once more tasks have completed than were requested, the engine may keep creating
+//! tasks.
 
 use super::limits::SETTLED;
 use super::{Run, RunState, Timeline};
@@ -8,10 +11,10 @@ use crate::time::Time;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Surplus {
-    /// The tasks that have completed, or are on their way.
+    /// The number of the job's tasks that have completed or are in progress.
     pub started: u64,
     pub wanted: u64,
-    /// Set if the engine keeps making more.
+    /// True if the engine keeps creating more tasks for the job.
     pub goes_on: bool,
 }
 
@@ -33,7 +36,7 @@ impl Run<'_> {
 }
 
 impl<'a> Timeline<'a> {
-    /// Iterates over the tasks of a job's present run that have completed, or may yet.
+    /// Iterates over the tasks of the job's current execution that have completed, or may still complete.
     fn attempts(&self) -> impl Iterator<Item = &Run<'a>> + Clone {
         let service = self.service;
         self.runs.iter().filter(move |run| {
@@ -45,12 +48,11 @@ impl<'a> Timeline<'a> {
         })
     }
 
-    /// Returns whether a task of a job is under way, even if enough others have completed.
+    /// True if a task of the job is running or waiting, even if enough other tasks have completed.
     pub(crate) fn has_open_attempt(&self) -> bool {
         self.attempts().any(Run::is_under_way)
     }
 
-    /// Returns when the last task of a job completed.
     pub(crate) fn last_completion(&self) -> Option<Time> {
         self.attempts().filter(|run| !run.is_under_way()).filter_map(|run| run.task.since).max()
     }
@@ -70,7 +72,8 @@ impl<'a> Timeline<'a> {
             too_many.is_some_and(|end| run.task.created >= *end)
                 && (run.is_under_way() || self.setting.is_within(SETTLED, run.task.since))
         });
-        // The engine's count is older or newer than the list, and may have a task as completed that the list has as running.
+        // The engine's count may be older or newer than the task list, and may count a task as completed that the list
+        // shows as running.
         (self.attempts().count() as u64 > wanted || self.service.completed > Some(wanted)).then_some(Surplus {
             started,
             wanted,
@@ -88,7 +91,8 @@ mod tests {
     #[test]
     fn a_job_repeats_once_a_task_follows_a_completion_too_many() {
         let service = Service { mode: ServiceMode::ReplicatedJob(1), ..sample::service("migrate", "r/app:1") };
-        // Each task with the seconds since its creation and since its end, which is 0 while it runs.
+        // Each task is given as the seconds since its creation and since its end. The second value is 0 while the task
+        // runs.
         for (tasks, expected) in [
             (&[(60, 50)][..], None),
             (&[(60, 0), (60, 0)], Some((2, false))),

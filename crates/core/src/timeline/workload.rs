@@ -1,8 +1,9 @@
-//! Long-running services, jobs and periodic services.
+//! Classifies a service as long-running, a job, or periodic.
 //!
-//! Docker reports every exit with code 0 as `complete`, whether a migration has finished or a reboot has stopped a web server. To take a
-//! server for a job hides an outage, so a service is long-running unless something shows that it is a job: its mode, a label, or a task
-//! that ended by itself about as soon as jobs do.
+//! Docker reports every exit with code 0 as `complete`, whether a migration has finished or a reboot has stopped a web
+//! server. Mistaking a long-running service for a job would hide an outage. A service therefore counts as long-running
+//! unless there is evidence of a job: the service's mode, a label, or a task that exited by itself about as quickly as
+//! jobs do.
 
 use std::time::Duration;
 
@@ -17,12 +18,12 @@ use crate::time::{Time, span};
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Workload {
-    /// It works while its tasks stay up.
+    /// A long-running service, which works as long as its tasks stay up.
     #[default]
     Server,
-    /// It works when it has completed.
+    /// A one-off service, which has succeeded once its tasks have completed.
     Job,
-    /// It works unless its last run failed. Nobody waits for the next one.
+    /// A service that runs on a schedule, and works unless its last run failed. pinnace never waits for the next run.
     Periodic,
 }
 
@@ -39,7 +40,7 @@ impl Workload {
             let age = |task: &Task| if task.is_up() { now.since(task.since.unwrap_or(now)) } else { task.lifetime() };
             was_job && tasks.iter().all(|task| age(task) < UNATTENDED)
         } else if present.is_empty() {
-            // The broken release of a server may have exited with 0 too.
+            // A broken release of a long-running service may also have exited with 0.
             earlier.into_iter().any(|task| is_meant(task) && !has_served_beside(service, task, tasks, now))
         } else {
             present.into_iter().max_by_key(|task| task.since).is_some_and(is_meant)
@@ -51,7 +52,7 @@ impl Workload {
         }
     }
 
-    /// Returns what the spec says; `None` if only the tasks can tell.
+    /// Classifies a service by its spec alone. `None` if only the tasks can show the workload.
     pub fn of_spec(service: &Service) -> Option<Self> {
         let is_scheduled = service.has_scheduler()
             || (service.mode == ServiceMode::Replicated(0) && service.restart == RestartCondition::None);
@@ -70,11 +71,11 @@ impl Workload {
 /// The label by which swarm-cronjob finds its services.
 pub const SCHEDULER_LABEL: &str = "swarm.cronjob.enable";
 
-/// The last words of names that suggest a job.
+/// A service whose name ends in one of these words is more likely to be a job.
 const JOB_NAMES: [&str; 7] = ["migrate", "migration", "migrations", "migrator", "init", "setup", "seed"];
 
 impl Service {
-    /// Returns whether its labels ask Traefik or Caddy to send requests to it.
+    /// True if the service's labels ask Traefik or Caddy to route requests to the service.
     fn is_routed_to(&self) -> bool {
         self.labels.iter().any(|(key, value)| match key.as_str() {
             "traefik.enable" => value == "true",
@@ -82,13 +83,14 @@ impl Service {
         })
     }
 
-    /// Returns whether its labels ask a scheduler to start it.
+    /// True if the service's labels ask swarm-cronjob to start the service on a schedule.
     pub fn has_scheduler(&self) -> bool {
         self.label(SCHEDULER_LABEL) == Some("true")
     }
 }
 
-/// Returns whether an earlier task had to be stopped, or a later one has run for far longer.
+/// True if other tasks show that the service is long-running despite the `completed` task: an earlier task had to be
+/// stopped, or a running task has been up for far longer.
 fn has_served_beside(service: &Service, completed: &Task, tasks: &[Task], now: Time) -> bool {
     tasks.iter().any(|task| match task.state {
         TaskState::Shutdown if service.restart != RestartCondition::Any => {
@@ -99,11 +101,12 @@ fn has_served_beside(service: &Service, completed: &Task, tasks: &[Task], now: T
     })
 }
 
-/// Returns whether a task that ended with exit code 0 ran for too long to be a job. The more else points to a job, the longer it may take.
+/// True if a task that exited with code 0 ran for too long to be a job. The limit is higher if other signs point to a
+/// job.
 fn ran_too_long(service: &Service, ended: &Task, life: Duration, setting: Setting<'_>) -> bool {
     let has_job_name = service.name.rsplit(['_', '-', '.']).next().is_some_and(|word| JOB_NAMES.contains(&word));
     match service.restart {
-        // Only a service with a long restart delay gets here, and Docker starts it again anyway.
+        // Only a service with a long restart delay gets here, and Docker restarts that service anyway.
         RestartCondition::Any => life >= LONGEST_JOB,
         // Stack files commonly give `on-failure` to every service.
         RestartCondition::OnFailure if !setting.was_job && !has_job_name => life >= DEFAULT_WAIT,
@@ -111,9 +114,9 @@ fn ran_too_long(service: &Service, ended: &Task, life: Duration, setting: Settin
     }
 }
 
-/// Returns why a task that ended should have kept running; `None` if it looks like the run of a job.
+/// Returns the reason why an ended task should have kept running. `None` if the task looks like the run of a job.
 pub(super) fn server_sign(service: &Service, ended: &Task, tasks: &[Task], setting: Setting<'_>) -> Option<String> {
-    // The engine has no error for a container that it stopped as unhealthy, if that exits with 0 (seen on 28.5).
+    // The engine reports no error when it stops an unhealthy container that then exits with 0 (seen on Docker 28.5).
     let is_restarted = service.restart == RestartCondition::Any;
     let life = if is_restarted { ended.lifetime().saturating_sub(service.restart_delay) } else { ended.lifetime() };
     if matches!(service.health_check.after(life), HealthCheck::Defined { .. }) {
@@ -128,20 +131,20 @@ pub(super) fn server_sign(service: &Service, ended: &Task, tasks: &[Task], setti
     if service.is_routed_to() {
         return Some("labels route requests to the service, so it should keep running".to_owned());
     }
-    // With another program, the image of a server may make a dump or a migration.
+    // With a different command, the image of a database or other server may be running a dump or a migration.
     let command = &service.names.command;
     let image = ImageRef::parse(&ended.image).ok().filter(|_| !command.starts_other_program);
     if let Some(product) = image.as_ref().and_then(Product::of_image) {
         return Some(format!("the service runs {}, so it should keep running", product.name));
     }
-    // Such a program may also check its configuration, and end at once.
+    // An application server may also be started just to check its configuration, and then exits immediately.
     if command.starts_app_server && life >= USUAL_START {
         return Some("the service's command starts a server or a worker".to_owned());
     }
     if ran_too_long(service, ended, life, setting) {
         return Some(format!("the task had been up for {}", span(life)));
     }
-    // The other signs rest on lives, which would include the restart delay.
+    // The remaining signs depend on task lifetimes, which would include the restart delay.
     if is_restarted {
         return None;
     }
@@ -152,7 +155,7 @@ pub(super) fn server_sign(service: &Service, ended: &Task, tasks: &[Task], setti
     {
         return Some(format!("the previous task was up for {}", span(before.lifetime())));
     }
-    // What is never restarted may take much longer on one node than on another.
+    // A task that is never restarted may be a job that takes much longer on one node than on another.
     let limit = if service.restart == RestartCondition::None { UNATTENDED } else { DEFAULT_WAIT };
     let gone = setting.now.since(ended.since?);
     let runs_on = tasks.iter().any(|task| task.is_up() && task.image == ended.image && task.since <= ended.since);

@@ -1,4 +1,5 @@
-//! The events below a chart: what was changed, which errors began and ended, and what happened to tasks and nodes.
+//! Collects the events that are listed below a chart: changes, errors that began or ended, crashes, restarts and node
+//! outages.
 
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
@@ -21,29 +22,30 @@ use crate::timeline::activity::{LoggedError, Weight};
 use crate::timeline::limits::{CERTAIN_DEPLOY, UNATTENDED};
 use crate::world::{ChartedLog, World};
 
-/// The most errors that are listed for one service.
+/// The maximum number of errors that a chart lists for one service.
 const ERRORS: usize = 2;
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ChartEvent {
     pub at: Time,
-    /// Set if the logs or the tasks do not reach back to its beginning.
+    /// True if the event may have begun before `at`, because the logs or tasks do not reach back far enough.
     pub or_earlier: bool,
     pub kind: ChartEventKind,
-    /// The services, without the prefix of the stack, or the node. One deploy can have several.
+    /// The names of the affected services without the stack prefix, or the hostname of the node. One deploy can affect
+    /// several services.
     pub subjects: Vec<String>,
-    /// What happened, without any text from a log.
+    /// A description of the event. Never contains text from a log.
     pub text: String,
-    /// The message of the error.
+    /// The error message, quoted from the service's log.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub quote: Option<String>,
-    /// The nodes on which tasks failed, or logged the error.
+    /// The hostnames of the nodes on which tasks failed or logged the error.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub nodes: Vec<String>,
-    /// The other end of the call that failed.
+    /// The service that the failing tasks tried to call, if the error names one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub call: Option<ChartCall>,
-    /// Set for a failure that has ended.
+    /// True if the event is a failure that has ended.
     pub is_over: bool,
 }
 
@@ -82,7 +84,7 @@ impl ChartEvent {
         }
     }
 
-    /// Adds where the error was logged, what it says, and which service it names.
+    /// Adds the error's message, the nodes that logged the error, and the service that the error names.
     fn with_error(mut self, world: &World, service: &Service, words: Option<&LastWords>, tasks: &[&Task]) -> Self {
         let names = |nodes: BTreeSet<&str>| nodes.into_iter().map(clean).collect();
         self.nodes = names(host_names(world, tasks.iter().filter_map(|task| task.node.as_ref())));
@@ -98,7 +100,8 @@ impl ChartEvent {
     }
 }
 
-/// Lists what was done to a stack and its nodes since a time. The last change before that is included if it is less than an hour older.
+/// Lists the changes, job runs, restarts and node events of a stack since `from`. The last earlier change is included
+/// too, if it was less than an hour before `from`.
 pub(super) fn of_stack<'a>(
     world: &'a World,
     group: &GroupKey,
@@ -142,7 +145,8 @@ pub(super) fn of_stack<'a>(
     events
 }
 
-/// One deploy often makes the same change to several services, and one failed request is logged by every service on its way.
+/// Adds an event, or merges it into an equal event of another service. One deploy often makes the same change to
+/// several services, and a failed request is logged by every service that it passes through.
 pub(super) fn add_once(events: &mut Vec<ChartEvent>, event: ChartEvent) {
     let is_same = |known: &&mut ChartEvent| {
         (known.kind, &known.text, &known.quote, known.is_over) == (event.kind, &event.text, &event.quote, event.is_over)
@@ -183,7 +187,7 @@ fn describe_deploy(deploy: &Deploy<'_>) -> String {
     }
 }
 
-/// Lists when a service's tasks began to fail or to log errors, and when that ended.
+/// Lists when a service began to crash or to log errors, and when the service recovered.
 pub(super) fn failures<'a>(
     world: &'a World,
     service: &'a Service,
@@ -221,8 +225,8 @@ pub(super) fn failures<'a>(
     events
 }
 
-/// Chooses the error that marks a service, and those that began or ended in the time of the chart. An error that a client's errors
-/// point to counts however old it is.
+/// Chooses which of a service's errors to list: the recurring error behind the service's state, and errors that began
+/// or ended during the chart. If a client's errors point to the service, older errors count too.
 fn telling_errors<'a>(
     world: &'a World,
     service: &'a Service,
@@ -230,7 +234,7 @@ fn telling_errors<'a>(
     from: Time,
 ) -> Vec<&'a LoggedError> {
     let charted = || log.into_iter().flat_map(|log| &log.errors);
-    // The chart also has the logs of replaced tasks, so it may know an earlier beginning.
+    // The chart also reads the logs of replaced tasks, so the chart may know an earlier start of the error.
     let marking = world.recurring_error(&service.id).map(|marking| {
         let earlier =
             charted().find(|error| error.sign == marking.sign && error.goes_on() && error.oldest < marking.oldest);
@@ -254,7 +258,7 @@ fn telling_errors<'a>(
 
     let mut chosen = Vec::from_iter(marking);
     for error in others {
-        // What began and ended with an error that says why adds little.
+        // An error adds little if it began and ended together with a listed error that gives the reason.
         let comes_with = |known: &LoggedError| {
             let says_why = known.requests.is_none() || known.explained.is_some();
             says_why && known.is_beginning && known.began_with(error) && known.goes_on() == error.goes_on()
@@ -267,7 +271,8 @@ fn telling_errors<'a>(
     chosen
 }
 
-/// Sums up the tasks of a service that have failed since a time, and says when it ran again.
+/// Returns one event for all tasks of the service that failed since `from`, followed by an event for the recovery, if
+/// any.
 fn crashes<'a>(world: &'a World, service: &'a Service, from: Time) -> Vec<ChartEvent> {
     let timeline = world.timeline(service);
     let failed = timeline.runs.iter().filter(|run| run.has_failed() && run.task.since >= Some(from));
@@ -281,7 +286,7 @@ fn crashes<'a>(world: &'a World, service: &'a Service, from: Time) -> Vec<ChartE
     let text = format!("{} failed: {}", counted(failed.len(), "task"), end.trim_start_matches("task: "));
     let began = health.since.filter(|_| health.state.is_trouble()).into_iter().chain(first.since).min().unwrap_or(from);
     let is_up = health.state == HealthState::Ok && !health.is_up_again() && health.workload == Workload::Server;
-    // Docker does not keep when a task started that has been replaced since.
+    // Docker does not keep the start time of a task that has been replaced.
     let was_replaced =
         timeline.runs.iter().any(|run| run.has_lasted && run.task.state.is_over() && run.task.created > last.created);
     let started = world.running_tasks(&service.id).filter_map(|task| task.since).max();

@@ -1,4 +1,7 @@
-//! Lays a chart out as lines of text, for the verbs, the console and the report. Every sign can be told apart without colour.
+//! Lays out a chart as lines of text, for commands, the console and the report. All symbols can be distinguished
+//! without colour.
+//!
+//! Start at [`Chart::grid`].
 
 use std::time::Duration;
 
@@ -10,38 +13,38 @@ use crate::text::name_list::{counted, join_names};
 use crate::time::{Time, span};
 use crate::timeline::activity::{SLICE, SLICES};
 
-/// The numbers of slices in a bar, from the finest to the coarsest. Each divides a minute.
+/// The possible numbers of time slices per bar, from finest to coarsest. Each bar length divides a minute evenly.
 const BAR_LENGTHS: [usize; 4] = [1, 2, 3, 6];
 const BARS: [char; 5] = ['▁', '▂', '▃', '▄', '▅'];
-/// The number of slices that the last column sums up: a minute, and the slice that has just begun.
+/// The number of time slices that the "last minute" column sums up: one minute, plus the slice that has just begun.
 const LAST_MINUTE: usize = 7;
-/// The width below which names are not cut, and that of the last column in its short and its long form.
+/// The basic width for service and node names, from which the layout derives its limits. `SUMMARY_WIDTHS` holds the
+/// short and the long width of the last column.
 const SHORTEST_NAME: usize = 10;
 const SUMMARY_WIDTHS: [usize; 2] = [15, 24];
-/// The most characters of an error that are quoted.
+/// The maximum number of characters to quote from an error message.
 const LONGEST_QUOTE: usize = 160;
 
 pub type ChartLine = Vec<(LineTone, String)>;
 
-/// An event whose text can be wrapped behind its lead.
+/// An event, laid out as a fixed `lead` (time, symbol and name) followed by text that may be wrapped.
 pub struct EventLine {
     pub lead: ChartLine,
     pub text: String,
-    /// The nodes at both ends of a failing call. It is the last thing to be cut.
+    /// Where the event happened, such as the nodes at both ends of a failing call. This part is truncated last.
     pub place: String,
 }
 
-/// The widths of a chart's columns.
 struct Columns {
     name: usize,
     nodes: usize,
-    /// The number of slices in a bar.
+    /// The number of time slices per bar.
     bar: usize,
     has_long_summary: bool,
 }
 
 impl Chart {
-    /// Says how the stack is doing. It continues the stack's name.
+    /// Describes the stack's state in a clause that follows the stack's name, such as `no service needs attention`.
     pub fn headline(&self, offset: i32) -> (LineTone, String) {
         let failing: Vec<&ChartRow> = self.services.iter().filter(|row| row.is_failing).collect();
         let is_of_failing = |event: &&ChartEvent| failing.iter().any(|row| event.subjects.contains(&row.member));
@@ -69,7 +72,8 @@ impl Chart {
         }
     }
 
-    /// Returns the time axis and the rows in at most so many lines. If they are too few, quiet services share the last one.
+    /// Returns the time axis and the service rows, in at most `lines` lines. If not all rows fit, the last line only
+    /// names the uneventful services.
     pub fn grid(&self, width: usize, lines: usize, offset: i32) -> Vec<ChartLine> {
         let mut rows: Vec<&ChartRow> = self.services.iter().collect();
         let mut others: Vec<&str> = self.left_out.iter().map(String::as_str).collect();
@@ -95,7 +99,7 @@ impl Chart {
         grid
     }
 
-    /// Explains the signs that the grid has at this width, and why parts of it are missing.
+    /// Explains the symbols that appear in the grid at this width, and why parts of the grid are missing.
     pub fn legend(&self, width: usize) -> String {
         if !self.is_read {
             return "The logs have not been read yet.".to_owned();
@@ -115,7 +119,8 @@ impl Chart {
         bars.into_iter().chain(used).collect::<Vec<_>>().join("  ")
     }
 
-    /// Returns at most so many events in their order. Changes and ongoing failures are kept first, and otherwise the newest events.
+    /// Lays out at most `most` events, in chronological order. Ongoing failures and changes are kept first, and then
+    /// the newest events.
     pub fn event_lines(&self, most: usize, offset: i32) -> Vec<EventLine> {
         let mut events: Vec<(usize, &ChartEvent)> = self.events.iter().enumerate().rev().collect();
         events.sort_by_key(|(_, event)| (!event.is_failure() || event.is_over, event.kind != ChartEventKind::Change));
@@ -127,7 +132,8 @@ impl Chart {
         events.into_iter().map(|(_, event)| event.line(name_width, self.until, offset)).collect()
     }
 
-    /// Chooses the finest bars that leave room for the rest. Names are cut before the bars get coarser than half a minute.
+    /// Chooses the finest bars that leave room for the other columns. Names are truncated before bars get coarser than
+    /// half a minute.
     fn columns(&self, width: usize) -> Columns {
         let name = self.services.iter().map(|row| row.member.width()).max().unwrap_or(0);
         let first_nodes = self.services.iter().filter_map(|row| row.nodes.first()).map(|node| node.width());
@@ -155,7 +161,8 @@ impl Chart {
         Columns { name: name.min(room - nodes), nodes, bar, has_long_summary: false }
     }
 
-    /// Puts a time above every fifth minute, and the time of the reading at the end if there is room.
+    /// Builds the time axis, with a label every five minutes if there is room. The last label is the time at which the
+    /// logs were read.
     fn axis(&self, bar: usize, offset: i32) -> String {
         let third = SLICES as usize / bar / 3;
         let times = [0, 1, 2].map(|place| minute(self.from.after(SLICE * (SLICES / 3) * place), offset));
@@ -195,12 +202,13 @@ impl Chart {
         line
     }
 
-    /// A bar shows the rate of requests, relative to the row's highest one. For a service that answers none, it shows that of its lines.
+    /// Returns the symbol for each bar of a row. A bar's height shows the request rate relative to the row's peak, or
+    /// the rate of log lines if the service logged no requests.
     fn cells(&self, row: &ChartRow, bar: usize) -> Vec<(LineTone, char)> {
         let sums: Vec<ChartSlice> = row.slices.chunks(bar).map(ChartSlice::sum).collect();
         let has_requests = sums.iter().any(|sum| sum.requests > 0);
         let count = |sum: &ChartSlice| (if has_requests { sum.requests } else { sum.lines }) as u64;
-        // A bar that has only just begun would otherwise set the scale.
+        // Assume a minimum length, or a bar that has only just begun would set the scale.
         let per_hour = |sum: &ChartSlice| count(sum) * 3600 / sum.seconds.max(SLICE.as_secs() / 2);
         let highest = sums.iter().map(per_hour).max().unwrap_or(0).max(1);
         let mut cells: Vec<_> = sums
@@ -236,7 +244,7 @@ impl Chart {
         cells
     }
 
-    /// Sums up the last minute of a row, in a short and a long form.
+    /// Summarizes the last minute of a row, in a short and a long form.
     fn summary(&self, row: &ChartRow, offset: i32) -> (LineTone, [String; 2]) {
         let last = ChartSlice::sum(&row.slices[row.slices.len().saturating_sub(LAST_MINUTE)..]);
         let ChartSlice { requests, refused, failed, lines, errors, .. } = last;
@@ -272,7 +280,8 @@ impl Chart {
 }
 
 impl ChartSlice {
-    /// Requests decide where there are any.
+    /// True if at least half of the requests failed. In a slice without requests, true if at least half of the lines
+    /// are errors.
     fn fails_mostly(self) -> bool {
         let (bad, all) = if self.requests > 0 { (self.failed, self.requests) } else { (self.errors, self.lines) };
         bad > 0 && 2 * bad >= all
@@ -284,7 +293,7 @@ impl ChartEvent {
         matches!(self.kind, ChartEventKind::Crash | ChartEventKind::Error)
     }
 
-    /// Returns whether its sign also appears in the rows of its services.
+    /// True if the event's symbol is also drawn in the rows of the affected services.
     fn is_mark(&self) -> bool {
         matches!(self.kind, ChartEventKind::Change | ChartEventKind::Job | ChartEventKind::Restart)
     }
@@ -337,7 +346,7 @@ fn padded(text: &str, cells: usize) -> String {
     format!("{text}{}", " ".repeat(cells.saturating_sub(text.width())))
 }
 
-/// Leaves out the words in the middle of a long error, because the reason usually comes last.
+/// Shortens a long error message by removing words from the middle, because the reason usually comes last.
 fn shortened(quote: &str) -> String {
     let short = cut(quote, LONGEST_QUOTE);
     let halves = short.split_once('…').filter(|_| short != quote);
@@ -347,7 +356,7 @@ fn shortened(quote: &str) -> String {
     }
 }
 
-/// Cuts a text in its middle, because long names often differ only at their ends.
+/// Shortens text to `most` characters by cutting out the middle, because long names often differ only at their ends.
 fn cut(text: &str, most: usize) -> String {
     let length = text.chars().count();
     if length <= most {

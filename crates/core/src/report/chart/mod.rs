@@ -1,6 +1,12 @@
-//! The activity chart of a stack: what each service did in the last 15 minutes, and what happened when. It only shows facts.
+//! The activity chart of a stack, which shows what each service did in the last 15 minutes and lists the events of that
+//! time.
 //!
-//! `queries` says what has to be read, `rows` and `events` make the data, which is also the JSON, and `layout` turns that into lines.
+//! Commands, the console and the report all use the same data and layout. The chart shows only facts. It reads the logs
+//! separately, within a fixed budget (see `chart_logs.rs` in the engine crate), and no verdict depends on that reading.
+//! The events come from `history::events::recent`, which also supplies the events of a diagnosis.
+//!
+//! Start at [`Chart::of`]. `queries` decides what has to be read, `rows` and `events` build the data, which is also the
+//! JSON output, and `layout` turns the data into lines of text.
 
 mod events;
 mod layout;
@@ -21,24 +27,24 @@ use crate::world::World;
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Chart {
     pub stack: String,
-    /// The start of the first slice.
+    /// The start of the chart's first time slice.
     pub from: Time,
-    /// When the logs were read. That is within the last slice.
+    /// When the logs were read, which is within the chart's last time slice.
     pub until: Time,
     pub slice_seconds: u64,
-    /// By name.
+    /// Sorted by service name.
     pub services: Vec<ChartRow>,
-    /// The services of a large stack that have no row.
+    /// The names of the services that have no row because the stack is too large.
     pub left_out: Vec<String>,
-    /// The oldest first.
+    /// Sorted by time, oldest first.
     pub events: Vec<ChartEvent>,
-    /// Unset while the logs have yet to be read.
+    /// False until the stack's logs have been read.
     #[serde(skip)]
     pub is_read: bool,
 }
 
 impl Chart {
-    /// Makes the chart from what was read so far.
+    /// Builds the chart of a stack from the tasks and logs that have been read so far.
     pub fn of(world: &World, group: &GroupKey, now: Time) -> Self {
         let logs = world.chart_logs(group);
         let until = logs.map_or(now, |logs| logs.read);
@@ -66,7 +72,8 @@ impl Chart {
         }
     }
 
-    /// Prepares it for a report that is passed on: without the events from before a time, and with texts from logs only on request.
+    /// Prepares the chart for a report that will be shared. Removes the events before `since`, except ongoing failures,
+    /// and removes text from logs unless `quotes` is true.
     #[must_use]
     pub(crate) fn for_report(mut self, since: Time, quotes: bool) -> Self {
         self.events.retain(|event| event.at >= since || (event.is_failure() && !event.is_over));

@@ -1,4 +1,4 @@
-//! Which services a chart shows, and what has to be read for it.
+//! Decides which services a chart shows, and which tasks and logs have to be read for the chart.
 
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
@@ -11,12 +11,14 @@ use crate::time::Time;
 use crate::timeline::activity::{Activity, ChartQuery, ChartedTask, QueriedTask, chart_start};
 use crate::world::World;
 
-/// The most services that get a row.
+/// The maximum number of services that get a row in a chart.
 const ROWS: usize = 16;
-/// The age at which a console reads what is new. It is also how long one reading holds up that of another stack.
+/// How often the console reads new log lines for a chart. Also the longest that one stack's pending read can delay the
+/// read for another stack.
 const RENEWED: Duration = Duration::from_secs(10);
 
-/// Splits the services of a stack into those that get a row, by name, and the others. Failing and recently updated ones are preferred.
+/// Splits a stack's services into `(charted, left out)`. Failing and recently updated services are charted first. The
+/// charted services are sorted by name.
 pub(super) fn services<'a>(world: &'a World, group: &GroupKey) -> (Vec<&'a Service>, Vec<&'a Service>) {
     let mut all: Vec<&Service> = world.member_ids(group).iter().filter_map(|id| world.services.get(id)).collect();
     all.sort_by_key(|service| {
@@ -28,14 +30,14 @@ pub(super) fn services<'a>(world: &'a World, group: &GroupKey) -> (Vec<&'a Servi
     (all, others)
 }
 
-/// Returns the queries that have to be answered before the logs can be asked for.
+/// Returns the queries for tasks and engine events, which must be answered before the chart's logs can be requested.
 pub fn task_queries(world: &World, group: &GroupKey) -> BTreeSet<FactQuery> {
     let unknown = services(world, group).0.into_iter().filter(|service| !world.knows_history(&service.id));
     let tasks = unknown.map(|service| FactQuery::Tasks(service.id.clone()));
     tasks.chain((!world.knows_service_events()).then_some(FactQuery::EngineEvents)).collect()
 }
 
-/// Asks for what is new in the logs of a stack's tasks.
+/// Returns the query for the log lines of a stack's tasks that the chart has not read yet.
 pub fn log_query(world: &World, group: &GroupKey, now: Time) -> FactQuery {
     let from = chart_start(now);
     let mut tasks = Vec::new();
@@ -57,7 +59,8 @@ pub fn log_query(world: &World, group: &GroupKey, now: Time) -> FactQuery {
     FactQuery::ChartLogs(Box::new(ChartQuery { group: group.clone(), from, tasks }))
 }
 
-/// Returns the queries of a console that shows a chart. It reads one stack at a time, however fast the cursor moves.
+/// Returns the queries that keep a chart in the console up to date. Only one stack is read at a time, however fast the
+/// cursor moves.
 pub fn watch_queries(world: &World, facts: &Facts, group: &GroupKey, now: Time) -> BTreeSet<FactQuery> {
     let read = |group: &GroupKey| world.chart_logs(group).map(|logs| logs.read);
     let is_busy =
@@ -66,7 +69,7 @@ pub fn watch_queries(world: &World, facts: &Facts, group: &GroupKey, now: Time) 
         return BTreeSet::new();
     }
     let mut wants = task_queries(world, group);
-    // After the first reading, a service whose tasks keep changing must not hold up the others.
+    // After the first read, a service whose tasks keep changing must not delay the other services.
     if read(group).is_some() || !wants.iter().any(|want| matches!(want, FactQuery::Tasks(_))) {
         wants.insert(log_query(world, group, now));
     }
@@ -81,7 +84,7 @@ pub fn is_current(world: &World, group: &GroupKey, now: Time) -> bool {
     world.chart_logs(group).is_some_and(|logs| now.since(logs.read) < RENEWED)
 }
 
-/// Lists the newest tasks that have run since a time, on nodes that can be asked for their logs.
+/// Lists the service's newest tasks that have run since `from`, on nodes that can be asked for logs.
 fn tasks_since<'a>(world: &'a World, service: &Service, from: Time) -> Vec<&'a Task> {
     let is_readable = |task: &&Task| {
         task.container.is_some() && world.node_of(task).is_none_or(|node| node.state == NodeState::Ready)

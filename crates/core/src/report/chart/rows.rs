@@ -1,4 +1,4 @@
-//! The row of a service in a chart: its nodes, and what it logged in each slice of time.
+//! The row of a service in a chart: the service's nodes, and what the service logged in each time slice.
 
 use std::time::Duration;
 
@@ -17,50 +17,49 @@ use crate::world::{ChartedLog, World};
 #[expect(clippy::struct_excessive_bools, reason = "the flags are independent, and two are fields of the JSON")]
 pub struct ChartRow {
     pub name: String,
-    /// The name without the prefix of the stack.
+    /// The service's name without the stack prefix.
     pub member: String,
-    /// The nodes on which it runs, or else the one on which it ran last.
+    /// The hostnames of the nodes that run the service. If no task is running, the node of the newest task.
     pub nodes: Vec<String>,
-    /// The word that `status` shows.
+    /// The service's state, as `pinnace status` shows it.
     pub state: String,
-    /// Set if its tasks fail, or run with problems.
+    /// True if the service's tasks fail, or run with problems.
     pub is_failing: bool,
-    /// Set if its logs were too large to be read back to the start of the chart.
+    /// True if the service's logs were too large to read back to the start of the chart.
     pub is_cut: bool,
     pub slices: Vec<ChartSlice>,
-    /// Set if its tasks run as they should, whatever they log.
+    /// True if the service's tasks are running as they should, regardless of what they log.
     #[serde(skip)]
     pub(super) is_up: bool,
-    /// Set while its tasks are being replaced.
     #[serde(skip)]
     pub(super) is_changing: bool,
 }
 
-/// What a service logged in one slice of time. Health checks are left out.
+/// What a service logged in one time slice, excluding health checks.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ChartSlice {
     pub state: SliceState,
     /// How many seconds of the slice were read.
     pub seconds: u64,
     pub requests: usize,
-    /// The requests with a 4xx status.
+    /// The number of requests answered with a 4xx status.
     pub refused: usize,
-    /// The requests with a 5xx status.
+    /// The number of requests answered with a 5xx status.
     pub failed: usize,
-    /// The other lines, including errors.
+    /// The number of log lines that are not requests, including errors.
     pub lines: usize,
     pub errors: usize,
-    /// The tasks that failed.
+    /// The number of tasks that failed during the slice.
     pub crashes: usize,
 }
 
-/// In a bar of several slices, the greatest state counts.
+/// Whether the logs of a time slice were read. A bar of several slices takes the greatest of their states.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum SliceState {
     #[default]
     NoTask,
-    /// A task may have run, but its log was not read.
+    /// A task may have run during the slice, but the task's log was not read.
     Unread,
     Read,
 }
@@ -134,8 +133,8 @@ pub(super) fn short_name(service: &Service) -> String {
     clean(&member_of(service))
 }
 
-/// Lists the times in which a service may have had a running task. Docker keeps only a few tasks, so that includes the time before the
-/// oldest one.
+/// Lists the periods in which a service may have had a running task. Docker keeps only a few tasks, so the time before
+/// the oldest known task is included.
 fn lives(world: &World, service: &Service, until: Time) -> Vec<Period> {
     let tasks = world.tasks(&service.id);
     let life = |task: &Task| {

@@ -1,5 +1,7 @@
-//! The comparison of one image with the subject of a search. An image that is known by its tag only may be any build of it,
-//! so it is never ruled out.
+//! Compares one image with the subject of a search.
+//!
+//! A reference that has a tag but no digest may stand for any build of that tag, so the result for such a reference is
+//! often "unknown". Start at [`match_image`].
 
 use std::collections::BTreeSet;
 
@@ -12,23 +14,21 @@ use crate::report::image_search::SearchSubject;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum ImageMatch {
-    /// The image is a searched one; the text says why, if its name does not.
+    /// The image matches. The text gives the reason, unless the image's reference already shows the match.
     Yes(String),
-    /// The image is none of the searched ones.
     No,
-    /// Nobody knows; holds the reason.
+    /// The comparison cannot be decided. Holds the reason.
     Unknown(String),
-    /// The comparison needs these answers first.
+    /// These queries must be answered before the image can be compared.
     Needs(BTreeSet<FactQuery>),
 }
 
-/// Compares an image reference with the subject.
 pub(super) fn match_image(subject: &SearchSubject, text: &str, facts: &Facts) -> ImageMatch {
     let Ok(image) = ImageRef::parse(text) else {
         return ImageMatch::Unknown("the image reference is malformed".to_owned());
     };
     let done = match subject {
-        // As a list shows it: `api:1.6`, or a shortened commit.
+        // Accept the short forms that lists show: `api:1.6`, or an abbreviated commit.
         SearchSubject::Image(wanted) if image.is_tagged_as(&wanted.text) => Ok(decided(true, "")),
         SearchSubject::DigestStart(start) if image.is_tagged_as(start) => Ok(decided(true, "")),
         SearchSubject::DigestStart(start) => has_digest_start(start, &image, facts),
@@ -40,20 +40,21 @@ pub(super) fn match_image(subject: &SearchSubject, text: &str, facts: &Facts) ->
     done.unwrap_or_else(|open| open)
 }
 
-/// A comparison that ends early carries its result as the error.
+/// Both variants hold the result of a comparison. `Err` lets a comparison end early with `?`.
 type MatchResult = Result<ImageMatch, ImageMatch>;
 
 fn decided(is_match: bool, detail: &str) -> ImageMatch {
     if is_match { ImageMatch::Yes(detail.to_owned()) } else { ImageMatch::No }
 }
 
-/// Returns the digest of an image, or that it is known by its tag only.
+/// Returns the image's digest, or `ImageMatch::Unknown` if the reference has only a tag.
 fn digest_of(image: &ImageRef) -> Result<&Digest, ImageMatch> {
     let unknown = || ImageMatch::Unknown("the service uses a tag without a digest, so it may run any build".to_owned());
     image.digest.as_ref().ok_or_else(unknown)
 }
 
-/// Returns the answer to a query about an image.
+/// Returns the value of a fact about an image. A missing fact becomes `ImageMatch::Needs`, and a failed lookup becomes
+/// `ImageMatch::Unknown`.
 fn answer<'a, T>(
     fact: &'a Fact<T>,
     image: &ImageRef,
@@ -68,7 +69,7 @@ fn answer<'a, T>(
 
 fn resolved<'a>(text: &str, image: &ImageRef, facts: &'a Facts) -> Result<&'a ResolvedImage, ImageMatch> {
     let (found, via) = answer(facts.image(text), image, || FactQuery::Image(text.to_owned()))?;
-    // The engine does not say which images an index lists.
+    // The engine does not report which images an index lists.
     let is_partial = via == FactSource::Engine && found.platforms.as_ref().is_none_or(|all| all.len() != 1);
     if is_partial {
         let reason =
@@ -83,7 +84,7 @@ fn described<'a>(image: &ImageRef, digest: &Digest, facts: &'a Facts) -> Result<
     answer(facts.image_info(&text), image, || FactQuery::ImageInfo(text.clone())).map(|(about, _)| &**about)
 }
 
-/// Compares by digest: an index and the images that it lists are the same image.
+/// Compares by digest. An index and the images that the index lists count as the same image.
 fn has_digest(wanted: &Digest, image: &ImageRef, facts: &Facts) -> MatchResult {
     let digest = digest_of(image)?;
     if digest == wanted {
@@ -93,7 +94,7 @@ fn has_digest(wanted: &Digest, image: &ImageRef, facts: &Facts) -> MatchResult {
     if !runs.children.is_empty() {
         return Ok(decided(runs.children.contains(wanted), "the image's index lists this digest"));
     }
-    // It may itself be listed by the wanted index. A registry without that index does not list it anywhere.
+    // The searched digest may be an index that lists this image. If the registry has no such index, there is no match.
     match resolved(&image.by_digest(wanted), image, facts) {
         Ok(index) => Ok(decided(index.children.contains(digest), "the index lists this image")),
         Err(ImageMatch::Unknown(_)) if facts.is_gone(&image.by_digest(wanted)) => Ok(ImageMatch::No),
@@ -101,7 +102,8 @@ fn has_digest(wanted: &Digest, image: &ImageRef, facts: &Facts) -> MatchResult {
     }
 }
 
-/// Compares by the beginning of a digest. No registry can be asked for that, so an index above the image is not found.
+/// Compares by the first digits of a digest. Registries cannot look up a partial digest, so this does not find an image
+/// by the digest of its parent index.
 fn has_digest_start(start: &str, image: &ImageRef, facts: &Facts) -> MatchResult {
     let digest = digest_of(image)?;
     if digest.begins_with(start) {
@@ -111,7 +113,8 @@ fn has_digest_start(start: &str, image: &ImageRef, facts: &Facts) -> MatchResult
     Ok(decided(runs.children.iter().any(|child| child.begins_with(start)), "the image's index lists this digest"))
 }
 
-/// Compares by name. Other tags of the repository, and other repositories, match if they have the image that the tag names now.
+/// Compares by repository and tag. An image with another tag or repository also matches if the searched tag currently
+/// points to that image.
 fn is_named(wanted: &ImageRef, image: &ImageRef, facts: &Facts) -> MatchResult {
     let is_same_repository = wanted.same_repository(image);
     let Some(tag) = &wanted.tag else { return Ok(decided(is_same_repository, "")) };
@@ -130,7 +133,7 @@ fn is_named(wanted: &ImageRef, image: &ImageRef, facts: &Facts) -> MatchResult {
             ImageMatch::Yes(_) => Ok(ImageMatch::Yes(detail)),
             other => Ok(other),
         },
-        // Whether the tag ever existed is not known, only that it does not exist now.
+        // The tag does not exist at present, but it may have existed earlier.
         Err(ImageMatch::Unknown(_)) if is_same_repository && facts.is_gone(&wanted.text) => {
             let reason = format!("the registry no longer has the tag {tag}, so its builds are unknown");
             Err(ImageMatch::Unknown(reason))
@@ -140,7 +143,7 @@ fn is_named(wanted: &ImageRef, image: &ImageRef, facts: &Facts) -> MatchResult {
     }
 }
 
-/// Compares by base image: by the name or the digest that the builder wrote, else by layers.
+/// Compares by base image. Uses the base name or digest that the builder recorded, and otherwise compares layers.
 fn is_built_on(base: &ImageRef, image: &ImageRef, facts: &Facts) -> MatchResult {
     let about = described(image, digest_of(image)?, facts)?;
     let configured = facts.base_of(image);
@@ -155,7 +158,7 @@ fn is_built_on(base: &ImageRef, image: &ImageRef, facts: &Facts) -> MatchResult 
     }
     match is_layered_on(about, base, facts) {
         Ok(true) => Ok(ImageMatch::Yes(format!("begins with the layers of {}", base.short(true)))),
-        // Another build of the base has other layers; a digest means exactly one build.
+        // Another build of the base tag would have other layers, but a digest identifies exactly one build.
         Ok(false) if base.digest.is_some() => Ok(ImageMatch::No),
         Ok(false) => Err(ImageMatch::Unknown(match about.note(crate::image::registry::BASE_NAME) {
             Some("scratch") => return Ok(ImageMatch::No),
@@ -169,8 +172,8 @@ fn is_built_on(base: &ImageRef, image: &ImageRef, facts: &Facts) -> MatchResult 
     }
 }
 
-/// Searches the lists of packages that the builder attached to the image. A package of any platform counts: nobody knows on
-/// which nodes a task will run.
+/// Searches the package lists (SBOMs) that the builder attached to the image. A package on any platform counts, because
+/// it is not known on which nodes the tasks will run.
 fn has_package((name, version): (&str, Option<&str>), image: &ImageRef, facts: &Facts) -> MatchResult {
     let text = image.by_digest(digest_of(image)?);
     let (list, _) = answer(facts.packages(&text), image, || FactQuery::Packages(text.clone()))?;
@@ -197,8 +200,8 @@ fn has_package((name, version): (&str, Option<&str>), image: &ImageRef, facts: &
     }
 }
 
-/// Returns whether a package has a version, or one that continues it: distributions add an epoch and their own revision, as in
-/// `1:3.0.16-1~deb12u1` (Debian Policy 5.6.12).
+/// True if the package version `has` equals or extends `wanted`. Distributions add an epoch and their own revision, so
+/// `1:3.0.16-1~deb12u1` matches `3.0.16` (Debian Policy 5.6.12).
 fn is_version(has: &str, wanted: &str) -> bool {
     let has = has.split_once(':').filter(|_| !wanted.contains(':')).map_or(has, |(_, upstream)| upstream);
     let rest = has.trim_start_matches('v').strip_prefix(wanted.trim_start_matches('v').trim_end_matches('.'));

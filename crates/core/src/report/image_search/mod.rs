@@ -1,5 +1,8 @@
-//! The search for an image in a swarm: the services that run it, those that can only be rolled back to it, and those of
-//! which that is not known.
+//! Searches a swarm for an image. The result lists the services that run the image, the services that could be rolled
+//! back to the image, and the services for which the search cannot decide.
+//!
+//! Start at [`search`]. [`SearchSubject`] is what the user searches for, and `matching` compares the subject with one
+//! image.
 
 mod matching;
 
@@ -16,62 +19,58 @@ use crate::swarm::{ChangeId, GroupKey};
 use crate::time::Time;
 use crate::world::World;
 
-/// A service that has the image, or had it.
+/// A service that uses a matching image, or used one earlier.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ImageUse {
     pub group: GroupKey,
     pub service: String,
     pub image: String,
     pub state: ImageUseState,
-    /// The host names of the nodes that run it, or that ran it.
+    /// The hostnames of the nodes that run the image, or ran the image earlier.
     pub nodes: Vec<String>,
-    /// The time since which the service has the image; for an earlier image, the time at which it last had it.
+    /// When the service started to use the image. For an earlier image, when the service last used the image.
     pub since: Option<Time>,
-    /// Set if the service may have the image for longer than that.
+    /// True if the service may have started to use the image before `since`.
     pub or_earlier: bool,
-    /// The operator or client that brought it; empty if that is not known.
+    /// The operator or tool that deployed the image. Empty if unknown.
     pub by: String,
-    /// The id of the change that brought it.
     pub change: Option<ChangeId>,
-    /// The name of that change, if the service has the image now.
+    /// The name of the change that deployed the image. Set only for the service's current image.
     pub change_name: Option<String>,
-    /// The state of its tag in the registry.
     pub newer: NewerBuild,
-    /// The reason why the image matches, if it is not named as it was searched for.
+    /// The reason why the image matches. Empty if the image's reference already shows the match.
     pub detail: String,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, strum::IntoStaticStr)]
 #[strum(serialize_all = "kebab-case")]
 pub enum ImageUseState {
-    /// Tasks run it.
+    /// At least one task of the service is running.
     Running,
-    /// The service should run it, and no task does.
+    /// The image is in the service's spec, but no task is running.
     NotRunning,
-    /// The service had it: a rollback can bring it back.
+    /// The service used the image earlier, so a rollback could bring the image back.
     Earlier,
 }
 
 impl ImageUseState {
-    /// Returns the word for JSON and people.
     pub fn label(self) -> &'static str {
         self.into()
     }
 }
 
-/// The state of an image's tag: whether the registry has a newer build for it.
+/// Whether the registry has a newer build under an image's tag.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum NewerBuild {
-    /// The tag names another build now.
+    /// The tag points to a different build.
     Exists,
-    /// The tag still names this build.
+    /// The tag still points to the same build.
     None,
-    /// The registry or the reference does not say; holds the reason.
+    /// The registry or the reference gives no answer. Holds the reason.
     Unknown(String),
 }
 
 impl NewerBuild {
-    /// Returns the word for JSON and people.
     pub fn label(&self) -> &'static str {
         match self {
             Self::Exists => "yes",
@@ -81,32 +80,33 @@ impl NewerBuild {
     }
 }
 
-/// An image of a service that could not be compared with the searched one.
+/// An image of a service for which the search cannot decide whether it matches.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct UndecidedImage {
-    /// The reason, as a message for people.
+    /// Why the image could not be compared, as a message for the user.
     pub reason: String,
-    /// Set if the service had the image earlier, and has another one now.
+    /// True if the service used the image earlier, and has since moved to another image.
     pub is_earlier: bool,
     pub group: GroupKey,
     pub service: String,
     pub image: String,
 }
 
-/// The result of a search, complete once `wants` is empty.
+/// The result of an image search. The result is complete once `wants` is empty.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct SearchResult {
-    /// The services with the image: those that run it first.
+    /// The services with a matching image. Services that run the image come first.
     pub found: Vec<ImageUse>,
     pub undecided: Vec<UndecidedImage>,
-    /// The other repositories in use whose name ends like the searched one: `ghcr.io/acme/api` for `api`.
+    /// Other repositories in use whose last path component equals the searched name. For example, `ghcr.io/acme/api` is
+    /// similar to `api`.
     pub similar: BTreeSet<String>,
-    /// The queries that must be answered first.
+    /// The queries to answer before searching again.
     pub wants: BTreeSet<FactQuery>,
 }
 
-/// Returns whether an image is one of the searched ones. `None` if nobody knows, or if answers are missing: their queries are
-/// added to `wants`.
+/// Returns whether `image` matches the subject of a search. `None` means that this cannot be decided, or that facts are
+/// missing. The queries for missing facts are added to `wants`.
 pub fn is_searched(
     subject: &SearchSubject,
     image: &str,
@@ -124,7 +124,7 @@ pub fn is_searched(
     }
 }
 
-/// Searches all services of a swarm.
+/// Searches the current and earlier images of all services in the swarm.
 pub fn search(subject: &SearchSubject, world: &World, facts: &Facts, now: Time) -> SearchResult {
     let mut result = SearchResult::default();
     for (group, ids) in world.groups() {
@@ -201,7 +201,7 @@ pub fn search(subject: &SearchSubject, world: &World, facts: &Facts, now: Time) 
     result
 }
 
-/// Returns the repository of an image if its last part is that of the searched one, and it is another repository.
+/// Returns the repository of `image` if it differs from the searched repository but has the same last path component.
 fn similar_repository(subject: &SearchSubject, image: &str) -> Option<String> {
     let SearchSubject::Image(wanted) = subject else { return None };
     let image = ImageRef::parse(image).ok()?;
@@ -209,7 +209,7 @@ fn similar_repository(subject: &SearchSubject, image: &str) -> Option<String> {
     (!wanted.same_repository(&image) && last(wanted) == last(&image)).then(|| image.repository().to_owned())
 }
 
-/// Compares an image with what its tag names now.
+/// Compares an image's digest with the digest that its tag currently points to.
 fn newer_build(image: &str, facts: &Facts, wants: &mut BTreeSet<FactQuery>) -> NewerBuild {
     let Ok(image) = ImageRef::parse(image) else {
         return NewerBuild::Unknown("the image reference is malformed".to_owned());
@@ -232,22 +232,22 @@ fn newer_build(image: &str, facts: &Facts, wants: &mut BTreeSet<FactQuery>) -> N
 
 #[derive(Clone, Debug, PartialEq, Eq, derive_more::Display)]
 pub enum SearchSubject {
-    /// An image by its digest: that of an index, or of one of its images.
+    /// The digest of an index, or of one of the images in an index.
     Digest(Digest),
-    /// An image by the first digits of its digest, as screens show them.
+    /// The first digits of a digest, as pinnace displays them.
     #[display("@{_0}")]
     DigestStart(String),
-    /// The images of a repository, or of one tag.
+    /// All images of a repository, or the images of one tag.
     Image(ImageRef),
-    /// The images that are built on a base image.
+    /// All images that are built on this base image.
     #[display("the base image {_0}")]
     Base(ImageRef),
-    /// The images that contain a package.
+    /// All images that contain a software package.
     #[display("the package {name}{}", version.as_ref().map(|version| format!(" {version}")).unwrap_or_default())]
     Package {
-        /// The name, as the package manager writes it.
+        /// The package's name, as the package manager spells it.
         name: String,
-        /// The version; `None` for any.
+        /// `None` matches any version.
         version: Option<String>,
     },
 }
@@ -260,7 +260,8 @@ impl SearchSubject {
         if let Some(digest) = Digest::parse(bare).or_else(|| Digest::parse(&format!("sha256:{bare}"))) {
             return Ok(Self::Digest(digest));
         }
-        // Screens show the beginning of a digest, and a repository of that name would never be found.
+        // Treat digits as the start of a digest, as pinnace displays it. A repository of that name would never be
+        // found.
         let is_bare = bare.starts_with("sha256:") || (bare.len() >= 8 && bare.bytes().any(|b| b.is_ascii_digit()));
         let shown = if is_bare && !bare.contains('@') { format!("@{bare}") } else { text.to_owned() };
         if let Some((_, start)) = crate::reference::with_short_digest(&shown) {
@@ -305,7 +306,7 @@ mod tests {
         Digest::parse(&format!("sha256:{}", format!("{nth:02x}").repeat(32))).unwrap()
     }
 
-    /// Stores that a reference names an image with these children.
+    /// Records that a reference resolves to an image with these children.
     fn resolve(facts: &mut Facts, text: &str, nth: u8, children: &[u8]) {
         let children = children.iter().map(|nth| digest(*nth)).collect();
         let value = ResolvedImage { children, ..ResolvedImage::new(digest(nth), None) };
@@ -343,9 +344,9 @@ mod tests {
             (1, format!("r/a@{}", digest(11)), "yes"),
             (2, format!("r/a:1@{}", digest(1)), "no"),
             (2, format!("r/a:1@{}", digest(11)), "no"),
-            // The wanted digest is missing in the registry, so no index there lists anything.
+            // The registry lacks the searched digest, so no index with that digest can list the image.
             (3, format!("r/a:1@{}", digest(5)), "no"),
-            // What runs is missing there: it may be an index with the wanted image.
+            // The registry lacks the running digest, which may be an index that lists the searched image.
             (11, format!("r/a:1@{}", digest(3)), "? r has no such image any more"),
             (21, format!("r/a:1@{}", digest(5)), "? r cannot be reached: no route"),
             (4, format!("r/a:1@{}", digest(9)), "open"),
@@ -367,7 +368,7 @@ mod tests {
         for (wanted, runs, expected) in [
             ("nginx", "docker.io/library/nginx:1".to_owned(), "yes"),
             ("nginx", "bitnami/nginx:1".to_owned(), "no"),
-            // The tag may have moved since: that is a newer build, not another image.
+            // The tag may point to a new digest by now, but the older build still matches.
             ("nginx:1.29", format!("nginx:1.29@{}", digest(2)), "yes"),
             ("nginx:1.29", "nginx:1.29".to_owned(), "yes"),
             ("nginx:1.29", format!("nginx:latest@{}", digest(1)), "yes"),

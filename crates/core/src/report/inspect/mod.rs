@@ -1,4 +1,7 @@
-//! Information about an image reference from its registry, prepared for the CLI and the console.
+//! Collects what a registry knows about an image, for the command line and the console.
+//!
+//! Start at [`InspectionInput`]. Answer its `queries` until none are left, and then display its `sections`, which
+//! `text` builds.
 
 mod text;
 
@@ -14,19 +17,18 @@ use crate::image::registry::{
 };
 use crate::reference::{Digest, ImageRef, Platform};
 
-/// A reference, the options of an inspection, and the facts known so far.
+/// The image to inspect, the options of the inspection, and the facts that are known so far.
 #[derive(Clone, Copy, Debug)]
 pub struct InspectionInput<'a> {
     pub image: &'a ImageRef,
-    /// Cached registry answers about images.
     pub facts: &'a Facts,
-    /// The only platform to inspect. `None`: all platforms, with the details of `linux/amd64`, or else of
-    /// the first one.
+    /// Limits the inspection to one platform. With `None`, all platforms are listed, and details are shown for
+    /// `linux/amd64` or else the first platform.
     pub platform: Option<&'a Platform>,
-    /// The base image from the pins, used if the image names none.
+    /// The base image according to the pins. Used if the image does not record its base.
     pub base: Option<&'a str>,
     pub contract: Option<&'a Contract>,
-    /// Files read so far, by the digest of the image's manifest.
+    /// The file lists that have been read so far, by the digest of the image's manifest.
     pub files: &'a BTreeMap<Digest, ImageFilesState>,
 }
 
@@ -34,42 +36,43 @@ pub struct InspectionInput<'a> {
 pub enum MissingInfo {
     Pending,
     Failed(LookupError),
-    /// An image that does not support the requested platform: that platform, and the supported ones.
+    /// The image does not support the requested platform. Holds the requested platform and the supported platforms.
     OtherPlatforms(Platform, Vec<Platform>),
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum ContractVerdict {
-    /// No broken rule; `false` if the contract has rules about files and not all files were read.
+    /// No rule of the contract is broken. Holds `false` if the contract has rules about files, and some files were not
+    /// read.
     Kept(bool),
     Broken(Vec<ContractViolation>),
 }
 
-/// One platform of an image.
+/// The build of an image for one platform.
 #[derive(Clone, Copy, Debug)]
 pub struct PlatformDetails<'a> {
     pub platform: Option<&'a Platform>,
     /// The variant of the architecture, such as `v8`; may be empty.
     pub variant: &'a str,
     pub manifest: &'a Digest,
-    /// The image's description, or the state of its query.
+    /// The metadata of this platform's image. `Err` holds the state of the query if the metadata is not available.
     pub about: Result<&'a ImageInfo, &'a Fact<std::sync::Arc<ImageInfo>>>,
 }
 
 impl<'a> InspectionInput<'a> {
-    /// Returns the registry's answer for the reference: digest and platforms.
+    /// Returns the digest and platforms that the registry resolved the reference to.
     pub fn named(&self) -> Result<&'a ResolvedImage, MissingInfo> {
         known(self.facts.image(&self.image.text))
     }
 
-    /// Returns the description of the digest that the reference names: an index or a single image.
+    /// Returns the metadata of the index or single image that the reference points to.
     pub fn image_info(&self) -> Result<&'a ImageInfo, MissingInfo> {
         let digest = &self.named()?.digest;
         known(self.facts.image_info(&self.image.by_digest(digest))).map(AsRef::as_ref)
     }
 
-    /// Returns the description of the image whose details are shown: that of the requested platform, else
-    /// the default one.
+    /// Returns the metadata of the image whose details are displayed: the image for the requested platform, or else for
+    /// the default platform.
     pub fn shown(&self) -> Result<&'a ImageInfo, MissingInfo> {
         let about = self.image_info()?;
         let Some(platform) = self.platform.filter(|platform| about.platform.as_ref() != Some(*platform)) else {
@@ -81,7 +84,7 @@ impl<'a> InspectionInput<'a> {
         }
     }
 
-    /// Returns the images of all platforms to inspect, in the order of the index.
+    /// Returns the image for each inspected platform, in the order of the index.
     pub fn made(&self) -> Result<Vec<PlatformDetails<'a>>, MissingInfo> {
         let about = self.image_info()?;
         if about.entries.is_empty() {
@@ -106,7 +109,8 @@ impl<'a> InspectionInput<'a> {
         Ok(images(about).filter(wanted).map(made).collect())
     }
 
-    /// Returns who signed the image, or why no signature counts; `None` without a rule of trust, and while that is asked.
+    /// Returns who signed the image, or why no signature is accepted. `None` if no trust rule applies, or while the
+    /// lookup is pending.
     pub(crate) fn signed(&self) -> Option<crate::image::registry::signature::Signed> {
         match self.facts.signature(&self.facts.signature_query(self.image)?) {
             Fact::Known { value, .. } => Some(value.clone()),
@@ -120,7 +124,7 @@ impl<'a> InspectionInput<'a> {
         self.base.or_else(|| self.facts.base_of(self.image))
     }
 
-    /// Compares the image with its base image; pending while the image is not known.
+    /// Checks whether the image's base image is up to date. The status is pending until the image's metadata is known.
     pub fn base(&self) -> BaseStatus {
         match self.shown() {
             Ok(about) => base_verdict(about, self.base_named(), self.facts).0,
@@ -128,7 +132,7 @@ impl<'a> InspectionInput<'a> {
         }
     }
 
-    /// Returns the queries to send next. Call it again with the answers, until the set is empty.
+    /// Returns the queries to answer next. Call this again with the new facts until the set is empty.
     pub fn queries(&self) -> BTreeSet<FactQuery> {
         let by_digest = |digest: &Digest| FactQuery::ImageInfo(self.image.by_digest(digest));
         let named = match self.named() {
@@ -153,7 +157,8 @@ impl<'a> InspectionInput<'a> {
         }
     }
 
-    /// Returns the images whose files must still be read for the contract. Images that are being read do not count.
+    /// Returns the images whose files must still be read to check the contract. Images that are currently being read
+    /// are excluded.
     pub fn unread(&self) -> Vec<&'a ImageInfo> {
         if !self.contract.is_some_and(Contract::wants_files) {
             return Vec::new();
@@ -163,12 +168,12 @@ impl<'a> InspectionInput<'a> {
         open.filter_map(|made| made.about.ok()).collect()
     }
 
-    /// Checks the contract. Returns `None` without a contract, and while facts are missing.
+    /// Checks the image against the contract. Returns `None` if there is no contract, or while facts are missing.
     pub fn verdict(&self) -> Option<ContractVerdict> {
         let contract = self.contract?;
         let index = self.image_info().ok()?;
         let abouts: Vec<&ImageInfo> = self.made().ok()?.iter().map(|made| made.about.ok()).collect::<Option<_>>()?;
-        // The entries of the index list all platforms, also if only one is inspected.
+        // The entries of the index list all platforms, even if only one platform is inspected.
         let abouts: Vec<ImageInfo> =
             abouts.into_iter().map(|about| ImageInfo { entries: index.entries.clone(), ..about.clone() }).collect();
         let files = |about: &ImageInfo| self.files.get(&about.manifest).and_then(ImageFilesState::known);

@@ -1,4 +1,4 @@
-//! Information about a reference, as titled sections of lines.
+//! Formats the information about an image as titled sections of lines.
 
 use std::time::Duration;
 
@@ -13,7 +13,7 @@ use crate::text::name_list::counted;
 use crate::text::size::size;
 use crate::time::{Time, age};
 
-/// The meaning of a line, for its color.
+/// The meaning of a line, which decides the line's colour.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum LineTone {
     #[default]
@@ -25,22 +25,20 @@ pub enum LineTone {
     Bad,
 }
 
-/// A line of text with an optional name.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct LabelledLine {
-    /// The name; empty if the line has none or continues the previous one.
+    /// The label in front of the text. Empty if the line has no label, or continues the previous line.
     pub key: String,
-    /// The text, without control characters.
+    /// Contains no control characters.
     pub text: Hint,
     pub tone: LineTone,
 }
 
-/// Lines under a common title.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Section {
-    /// The title, such as `image` or `layers (linux/amd64)`.
+    /// For example, `image` or `layers (linux/amd64)`.
     pub title: String,
-    /// The lines; never empty.
+    /// Never empty.
     pub lines: Vec<LabelledLine>,
 }
 
@@ -57,10 +55,10 @@ fn section(title: impl Into<String>, lines: Vec<LabelledLine>) -> Option<Section
 }
 
 impl InspectionInput<'_> {
-    /// Returns all information as sections, most important first. `offset` is in seconds east of UTC, for
-    /// clock times.
+    /// Returns all information about the image as sections, most important first. `offset` is the local time zone, in
+    /// seconds east of UTC.
     ///
-    /// Files are only counted, in the last section. Callers list them with [`listed`] and [`file()`].
+    /// The last section only counts the image's files. To list the files, use [`listed`] and [`file()`].
     pub fn sections(&self, now: Time, offset: i32) -> Vec<Section> {
         let contract = self.contract.map(|contract| format!("contract {}", contract.name)).unwrap_or_default();
         let mut all = vec![section("image", self.what(now, offset)), section(contract, self.judged())];
@@ -114,7 +112,7 @@ impl InspectionInput<'_> {
                 });
                 lines.extend(self.based(now, offset));
             }
-            // The lines for `about` already gave this reason.
+            // The error from `image_info` was already reported above.
             Err(_) if self.image_info().is_err() => {}
             Err(lack) => lines.extend(self.lack(&lack)),
         }
@@ -225,7 +223,7 @@ fn one_size(made: &PlatformDetails<'_>) -> LabelledLine {
     }
 }
 
-/// Names the kind of manifest: `OCI index of 2 images`.
+/// Describes the kind of manifest, such as `OCI index of 2 images`.
 fn kind(about: &ImageInfo) -> String {
     let maker = if about.media_type.contains("docker") { "Docker" } else { "OCI" };
     match images(about).count() {
@@ -323,12 +321,12 @@ fn files(files: &ImageFilesState) -> Vec<LabelledLine> {
     }
 }
 
-/// Returns the files to list: all paths except folders.
+/// Returns the entries to show in a file listing, which are all entries except directories.
 pub fn listed(files: &[FileEntry]) -> impl Iterator<Item = &FileEntry> {
     files.iter().filter(|file| file.kind != FileKind::Dir)
 }
 
-/// Formats a file as a line: its size or kind, and its path.
+/// Formats a file as a line with its size and path. Links and special files show their kind instead of a size.
 pub fn file(file: &FileEntry) -> LabelledLine {
     let key = match file.kind {
         FileKind::Link => "link".to_owned(),

@@ -1,4 +1,4 @@
-//! What the last lines of a change say about a pgEdge database: what stays in its spec, and what was not checked.
+//! Reminders that follow a change to a pgEdge database: what remains in the database's spec, and what was not checked.
 
 use std::collections::BTreeSet;
 
@@ -17,7 +17,7 @@ impl EndedChange<'_> {
         unchecked.chain(self.left_in_spec(verdict)).collect()
     }
 
-    /// Lists what the operator or the database's owner still has to do about the spec.
+    /// Lists what the operator or the database's owner still has to fix in the control plane's spec.
     fn left_in_spec(&self, verdict: Verdict) -> Vec<Hint> {
         let was_posted =
             |at: usize| self.progress.state(at) != StepState::Untouched && !self.progress.steps[at].is_refused;
@@ -34,7 +34,7 @@ impl EndedChange<'_> {
 
         let requests: Vec<_> = posted().filter_map(|(_, step)| step.via()).collect();
         let db_nodes = match requests.first().zip(requests.last()) {
-            // `/upgrade` removes the versions that equal the database's.
+            // The `/upgrade` request removes per-node versions that equal the database's version.
             Some((_, last)) if last.upgrade.is_some() => Vec::new(),
             Some((first, last)) => last.after.versions_since(&first.before),
             None => self.upgraded_alone(),
@@ -47,8 +47,8 @@ impl EndedChange<'_> {
         Vec::from_iter((!db_nodes.is_empty()).then(|| hint.into()))
     }
 
-    /// Lists the db nodes that a direct change took to another version of PostgreSQL than the rest. The control plane writes the
-    /// versions that run into the spec.
+    /// Lists the db nodes that a direct change moved to a different PostgreSQL version than the rest of the database.
+    /// The control plane writes the running versions into the spec.
     fn upgraded_alone(&self) -> Vec<&String> {
         let version = |image: &str| Some(PgEdgeTag::parse(ImageRef::parse(image).ok()?.tag.as_deref()?)?.postgres);
         let mut upgraded = BTreeSet::new();

@@ -1,4 +1,4 @@
-//! The lines that say what a change has done to the services that were watched.
+//! Describes how a change affected the services that were watched.
 
 use std::collections::BTreeMap;
 
@@ -6,7 +6,8 @@ use super::NAMED;
 use crate::change::{NewsKind, ServiceEffect};
 use crate::text::{clean, grouped_as_met, join_names};
 
-/// Services with the same news share a line. Bad news comes last, unless a later line says how the same service has recovered.
+/// Describes the effects of a change, merging services with the same text into one line. Bad news comes last, except
+/// that a service's recovery still follows its bad news.
 pub fn effect_lines(
     effects: &BTreeMap<String, ServiceEffect>,
     named: impl Fn(&str) -> String,

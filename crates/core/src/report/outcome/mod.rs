@@ -1,4 +1,12 @@
-//! How a change ended, and what the operator can do next. Verbs and the console only lay it out.
+//! Describes how a change ended, what runs afterwards, and what the operator can do next. Commands and the console only
+//! lay out this text.
+//!
+//! Start at [`EndedChange::outcome`], which chooses the verdict and the headline.
+//!
+//! - `next` suggests the next commands.
+//! - `running` describes what runs after the change.
+//! - `effects` describes how the change affected the watched services.
+//! - `database_spec` adds reminders for pgEdge databases.
 
 mod database_spec;
 mod effects;
@@ -22,22 +30,22 @@ use crate::timeline::limits::RECENT;
 pub use effects::effect_lines;
 pub use running::{running, running_services};
 
-/// The most services that a sentence names.
+/// The maximum number of services that one sentence names.
 const NAMED: usize = 4;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Verdict {
     Done,
-    /// Its tasks were not watched for long enough to tell whether it has helped.
+    /// The new tasks were not watched for long enough to tell whether the change helped.
     TooEarly,
-    /// An operator took it back.
+    /// An operator cancelled the change or rolled it back.
     Undone,
-    /// It failed, and no service keeps an edit of it.
+    /// The change failed, and none of its edits remain on any service.
     Failed,
     Partial,
-    /// All of it is applied, but something is wrong.
+    /// The change ran to its end, but something is still wrong, such as a failing service.
     NeedsAttention,
-    /// A canary waits for the operator.
+    /// A canary is running and waits for the operator's decision.
     Held,
     Unfinished,
 }
@@ -45,14 +53,15 @@ pub enum Verdict {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Outcome {
     pub verdict: Verdict,
-    /// What happened, as a clause.
+    /// A clause that describes what happened, such as `the deploy failed and was rolled back`.
     pub headline: String,
     pub next: Vec<Hint>,
-    /// What remains to be done, even if the change has succeeded.
+    /// Follow-up work for the operator, which may remain even after a successful change.
     pub left_to_do: Vec<Hint>,
 }
 
-/// The outcomes that a change of pinnace and a deploy by another tool have in common. `noun` says what has ended.
+/// Constructors for the outcomes that apply both to pinnace's changes and to deploys by other tools. `noun` names what
+/// has ended, such as `deploy` or `update`.
 impl Outcome {
     fn new(verdict: Verdict, headline: String, next: Option<Hint>) -> Self {
         Self { verdict, headline, next: Vec::from_iter(next), left_to_do: Vec::new() }
@@ -67,7 +76,8 @@ impl Outcome {
         Self::new(Verdict::TooEarly, "too early to tell whether the change helped".to_owned(), Some(watch))
     }
 
-    /// `job` is its whole name, and `shown` the one for the headline.
+    /// The outcome when Docker keeps repeating a completed job. `job` is the service's full name, and `shown` is the
+    /// name for the headline.
     pub fn repeats(noun: &str, job: &str, shown: &str) -> Self {
         let remove = Command::Line(format!("docker service rm {}", quoted(job)))
             + format!(" stops the repeats; {}", Surplus::REMEDY);
@@ -84,7 +94,7 @@ impl Outcome {
         Self::new(Verdict::NeedsAttention, format!("the {noun} is applied, but {service} {harm} since"), None)
     }
 
-    /// Nothing fails, but the rest of the update waits for an operator.
+    /// The outcome when nothing is failing, but the rest of the update waits for an operator.
     pub fn halted(noun: &str) -> Self {
         Self::new(Verdict::Failed, format!("the {noun} stopped before it finished"), None)
     }
@@ -95,14 +105,14 @@ impl Outcome {
     }
 }
 
-/// A change that has stopped.
+/// A change that is no longer running, whether it finished or was left open.
 #[derive(Clone, Copy)]
 pub struct EndedChange<'a> {
     pub plan: &'a Plan,
     pub progress: &'a Progress,
-    /// `None` if it was left open.
+    /// The change's final state. `None` if the change was left open.
     pub state: Option<ChangeState>,
-    /// The steps whose services another tool has changed since.
+    /// The indexes of the steps whose services another tool has since changed.
     pub edited: &'a BTreeSet<usize>,
 }
 
@@ -166,7 +176,7 @@ impl EndedChange<'_> {
         }
     }
 
-    /// Returns a service that the change broke or has failed to repair.
+    /// Returns the name of a service that the change broke or failed to repair.
     fn left_failing(&self) -> Option<&str> {
         self.progress.broken_service().map(|(name, _)| name).or(self.progress.unrepaired_service())
     }
@@ -189,7 +199,7 @@ impl EndedChange<'_> {
         }
     }
 
-    /// Returns a step whose service crashes with the old version and with the new one.
+    /// Returns the index of a step whose service crashes with both the old and the new version.
     fn failed_both_ways(&self) -> Option<usize> {
         let has_failed_twice = |(at, step): &(usize, &Step)| {
             let has_new_failed = !self.plan.is_rollback() || step.image().is_some_and(|image| image.fared.failed);
@@ -201,7 +211,7 @@ impl EndedChange<'_> {
         self.plan.active().find(has_failed_twice).map(|(at, _)| at)
     }
 
-    /// Returns a step whose rollback failed, so that its service runs the newer version again.
+    /// Returns the index of a step whose rollback failed, so that the step's service runs the newer version again.
     pub(crate) fn returned(&self) -> Option<usize> {
         let has_returned = |step: &StepProgress| {
             if self.plan.is_rollback() {
@@ -220,7 +230,8 @@ impl EndedChange<'_> {
         failed.peek().is_some() && failed.all(|(_, step)| step.verifies() && step.expects.was_failing)
     }
 
-    /// Iterates over the steps whose edits stay, or may. A job and what a deploy has created always stay, and do not count.
+    /// Iterates over the steps whose edits remain, or may remain, in effect. Jobs and objects that a deploy created are
+    /// excluded, because they always remain.
     fn edits_left(&self) -> impl Iterator<Item = (usize, &Step)> {
         self.plan.active().filter(|(at, step)| {
             let is_edit = !step.is_job() && matches!(step.object(), None | Some(ObjectStep::RemoveService { .. }));
@@ -228,7 +239,7 @@ impl EndedChange<'_> {
         })
     }
 
-    /// Returns whether another tool has replaced all that the change left.
+    /// True if another tool has overwritten all remaining edits of the change.
     fn is_replaced(&self) -> bool {
         !self.edited.is_empty() && self.edits_left().all(|(at, _)| self.edited.contains(&at))
     }

@@ -1,4 +1,4 @@
-//! What an operator can do once a change has stopped.
+//! Suggests what the operator can do after a change has stopped.
 
 use super::{EndedChange, Verdict};
 use crate::diagnosis::cause::{AFTER_CONVERSION, CONVERTED_DATA};
@@ -25,7 +25,8 @@ impl EndedChange<'_> {
         }
     }
 
-    /// Returns what to do about a service that still fails, unless undoing the change repairs it.
+    /// Returns a hint for a service that is still failing. Returns `None` if no service is failing, or if undoing the
+    /// change is the fix.
     fn after_errors(&self) -> Option<Hint> {
         let details = Command::Why(self.left_failing()?.to_owned()) + " has more details";
         match self.progress.broken_service() {
@@ -37,7 +38,8 @@ impl EndedChange<'_> {
         }
     }
 
-    /// To undo a rollback would bring back what failed, and a restart cannot be undone.
+    /// False for a rollback, because undoing it would bring back the failed version. Also false for a restart or an
+    /// irreversible plan.
     fn can_be_undone(&self) -> bool {
         !self.plan.goes_back() && self.plan.kind != PlanKind::Redeploy && !self.plan.is_irreversible()
     }

@@ -1,4 +1,4 @@
-//! What runs after a change, which is often all that is read of a pipeline's log.
+//! Describes what runs after a change. This line is often the only part of a pipeline's log that anybody reads.
 
 use std::collections::BTreeMap;
 
@@ -13,13 +13,15 @@ use crate::text::{clean, join_names};
 use crate::timeline::{Health, JobState, Workload};
 use crate::world::World;
 
-/// The most services that are named with one image.
+/// The maximum number of services to name for one image.
 const NAMED: usize = 6;
-/// The most settings that are named for one service.
+/// The maximum number of changed settings to name for one service.
 const SETTINGS: usize = 3;
 
-/// Describes the services or nodes of a plan, and after a deploy any other service of its stack that was left out or is in trouble.
-/// The world needs the task histories of the plan's jobs.
+/// Describes the current state of a plan's services or nodes. After a deploy, the stack's skipped and failing services
+/// are included too.
+///
+/// The task histories of the plan's jobs must already be in `world`.
 pub fn running(world: &World, plan: &Plan, progress: &Progress, naming: Naming) -> Option<String> {
     let parts = if plan.kind == PlanKind::Nodes { nodes(world, plan) } else { services(world, plan, progress, naming) };
     (!parts.is_empty()).then(|| clean(&parts.join("; ")))
@@ -43,7 +45,7 @@ fn nodes(world: &World, plan: &Plan) -> Vec<String> {
     parts
 }
 
-/// Describes the services whose tasks a change of nodes has moved or started, and that do not work.
+/// Describes the services that are not healthy after a node change moved or started their tasks.
 fn moved_services(world: &World, plan: &Plan) -> Vec<String> {
     let tasks = plan.active().flat_map(|(_, step)| step.forecast());
     let services: BTreeMap<_, _> = tasks.map(|task| (&task.service, task)).collect();
@@ -99,7 +101,7 @@ fn services(world: &World, plan: &Plan, progress: &Progress, naming: Naming) -> 
     parts
 }
 
-/// Describes services that another tool has deployed.
+/// Describes the current image and state of services that another tool has deployed.
 pub fn running_services(world: &World, services: &[ServiceId], naming: Naming) -> Option<String> {
     let mut servers = Servers::new();
     for service in services.iter().filter_map(|id| world.services.get(id)) {
@@ -111,7 +113,7 @@ pub fn running_services(world: &World, services: &[ServiceId], naming: Naming) -
     (!servers.is_empty()).then(|| clean(&describe_servers(servers).join("; ")))
 }
 
-/// The names of services, by whether they fail to run, and by what they have.
+/// Service names, grouped by `(state is not ok, description of the image and state)`.
 type Servers = BTreeMap<(bool, String), Vec<String>>;
 
 fn describe_servers(servers: Servers) -> Vec<String> {
@@ -129,7 +131,8 @@ fn describe_servers(servers: Servers) -> Vec<String> {
     parts
 }
 
-/// Says that tasks with another image than that of the spec still serve.
+/// Returns a suffix such as `, with 2 tasks still on 2.8.0` if running tasks use an image other than the spec's.
+/// Otherwise empty.
 fn other_image(world: &World, service: &Service) -> String {
     let Some(other) = world.running_tasks(&service.id).find(|task| !same(&task.image, service.image())) else {
         return String::new();
@@ -138,7 +141,7 @@ fn other_image(world: &World, service: &Service) -> String {
     format!(", with {} still on {}", counted(count, "task"), apart(&other.image, service.image()).0)
 }
 
-/// Returns the short digest, if the tag alone reads the same before and after a step.
+/// Returns `@` and the short digest if the step deployed a new digest for the same tag. Otherwise empty.
 fn build_of_same_tag(step: &Step, service: &Service) -> String {
     let has_moved = |image: &ImageStep| {
         !image.keeps_image() && without_digest(&image.from.image) == without_digest(&image.to.image)
@@ -147,7 +150,7 @@ fn build_of_same_tag(step: &Step, service: &Service) -> String {
     digest.map(|digest| format!("@{}", digest.short())).unwrap_or_default()
 }
 
-/// Names the settings that a step has changed, since the image does not tell.
+/// Returns a suffix that names the settings that a step changed, since the image name alone would not show the change.
 fn settings(step: &Step, state: StepState) -> String {
     let Some(image) = step.image() else { return String::new() };
     let edited =
@@ -181,7 +184,8 @@ fn state(health: &Health, counts_tasks: bool) -> String {
     }
 }
 
-/// `None` if the change did not run the job.
+/// Describes the state of a job, such as `has completed`. Returns `None` if the job has completed but this change did
+/// not run it.
 fn job_state(world: &World, job: &Service, plan: &Plan, progress: &Progress, at: usize) -> Option<&'static str> {
     let is_done = plan.active().all(|(at, _)| progress.state(at) == StepState::Done);
     Some(match world.timeline(job).job_state() {

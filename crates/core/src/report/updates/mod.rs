@@ -1,8 +1,21 @@
-//! What is outdated: for each service, whether its tag has moved, and the newest tag of each level.
+//! Finds out which services have a newer image available.
 //!
-//! A whole swarm costs one list of tags for each repository and one HEAD for each running tag, and a few more for one that has moved.
-//! Build times and base images need requests that Docker Hub counts. They are asked for where the caller wants details, and where
-//! nothing else orders the builds and the registry counts no pulls.
+//! An *offer* is a newer image that a service could be updated to: a new digest for the same tag, the newest patch,
+//! minor or major version, or a later commit. Offers follow from facts alone, that is, from the answers of registries.
+//! Taking an offer is an edit of the pins, and the `refresh` module chooses which offers to take.
+//!
+//! Checking a whole swarm costs one tag list for each repository and one HEAD request for each running tag, plus a few
+//! requests for each tag with a new digest. Build times and base images need requests that Docker Hub counts as pulls.
+//! They are read only if the caller wants details, or if nothing else orders the builds and the registry does not count
+//! pulls.
+//!
+//! Start at [`Survey::of`], which returns an [`Outdated`] for one service.
+//!
+//! - `moved_tag` finds a new digest for the same tag.
+//! - `newer_tags` finds tags with a higher version.
+//! - `newer_builds` finds later commits and rebuilt local images.
+//! - `obstacle` is the only place that decides why a newer image is not offered.
+//! - `rule` reads the service labels that restrict updates.
 
 mod moved_tag;
 mod newer_builds;
@@ -39,28 +52,29 @@ pub const OLD_BASE: &str = "the base image is outdated";
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Offer {
     pub level: Level,
-    /// The size of the step. That is `level`, except for a moving tag whose two versions are known.
+    /// The size of the version change. Equal to `level`, except when a tag has a new digest and the versions of both
+    /// builds are known.
     pub size: Level,
     pub versions: Option<TagVersions>,
     pub tag: String,
-    /// The repository with the tag.
+    /// The offered image, as `repository:tag`.
     pub image: String,
-    /// What that names, once it is known.
+    /// The digest that the offered tag points to. `None` until the registry has answered.
     pub(crate) digest: Option<Digest>,
-    /// Set if it was built on the node, and `digest` is its id.
+    /// True if the image was built on the node. In that case, `digest` holds the image id.
     pub(crate) is_local: bool,
-    /// Its build time, once that was read.
+    /// The build time of the offered image. `None` until the time has been read.
     pub built: Option<Time>,
-    /// The short commit that its labels name, if its tag names none.
+    /// The abbreviated commit from the image's labels, unless the tag already contains a commit.
     pub commit: Option<String>,
-    /// Set if its tag names a version that changes the data.
+    /// True if the offered version changes the format of the service's data.
     pub changes_data: bool,
-    /// Set if the version that runs refuses the data afterwards.
+    /// True if the currently running version would refuse the data after the update, which prevents a rollback.
     pub is_one_way: bool,
 }
 
 impl Offer {
-    /// Returns whether it needs a backup first, so that it is never taken unasked.
+    /// True if the update needs a backup first. Such an update is never taken automatically.
     pub fn risks_data(&self) -> bool {
         self.changes_data || self.is_one_way
     }
@@ -82,69 +96,72 @@ impl Offer {
         }
     }
 
-    /// True if a moving tag has moved on to another major version. No tag asks for that, so only a pin takes it.
+    /// True if a floating tag such as `latest` points to a new major version. The tag does not imply consent to a major
+    /// update, so only a pin can take this offer.
     pub(crate) fn crosses_major(&self) -> bool {
         self.level == Level::Digest && self.size == Level::Major
     }
 
-    /// Returns its tag in short form, or `moved` for the one that runs.
+    /// Returns the offered tag in short form, or `moved` for a new digest of the running tag.
     pub fn word(&self) -> String {
         if self.level == Level::Digest { "moved".to_owned() } else { shortened(&self.tag, DIGITS) }
     }
 }
 
-/// What is newer than the image of one service.
+/// The available updates for one service, and the reasons why others are unknown or were skipped.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Outdated {
     pub service: ServiceId,
     pub name: String,
     pub image: String,
-    /// Whether its tag names another image now; `None` if that is not known.
+    /// Whether the service's tag points to a new digest. `None` if unknown.
     pub moved: Option<bool>,
-    /// At most one of each level, the smallest first.
+    /// The available updates, at most one for each level, smallest first.
     pub offers: Vec<Offer>,
     pub(crate) passed_over: Vec<PassedOver>,
     pub(crate) rule: UpdateRule,
-    /// Why newer tags are not known.
+    /// The reason why newer tags could not be determined.
     pub unknown: Option<String>,
-    /// What was left out and why, and what else is known.
+    /// Remarks for the user, such as which images were skipped and why.
     pub notes: Vec<String>,
-    /// What is known about the offers.
+    /// Remarks about the offers, such as that an update cannot be rolled back.
     pub offer_notes: Vec<String>,
-    /// The cheap queries that would show the versions behind a moved tag.
+    /// Cheap queries that would reveal the old and new version behind a tag with a new digest.
     pub version_queries: Vec<FactQuery>,
-    /// Further queries for the version that runs, which a refresh needs to rule out a new major version.
+    /// Additional queries for the running version, which a refresh needs to rule out a new major version.
     old_version_queries: Vec<FactQuery>,
     pub(crate) versions: Option<TagVersions>,
-    /// The queries for the dates without which nothing tells its builds apart.
+    /// The queries for the build dates and other image metadata that are needed to tell builds apart.
     pub date_queries: BTreeSet<FactQuery>,
     pub unread: BTreeSet<Unread>,
-    /// The short commit that the labels of its image name, if its tag names none.
+    /// The abbreviated commit from the running image's labels, unless the tag already contains a commit.
     pub commit: Option<String>,
-    /// Set if a registry has yet to answer.
+    /// True while a registry query for this service is unanswered.
     pub is_pending: bool,
-    /// Set if a registry has failed to, so that something newer may have been missed.
+    /// True if a registry query failed, so a newer image may have been missed.
     pub has_failed: bool,
-    /// The build time of its image, and whether its base image is outdated, once details were asked for.
+    /// The build time of the running image. Like `base_is_old`, this is `None` until the image's details have been
+    /// read.
     pub built: Option<Time>,
     pub base_is_old: Option<bool>,
 }
 
-/// Where something newer may hide.
+/// Registry data that was not read, and that may hide a newer image.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Unread {
-    /// Dates of commits, which are read on request.
+    /// The build dates of commit tags, which are read only on request.
     Dates,
-    /// The end of a list that is too long.
+    /// The end of a tag list that was too long to read completely.
     Tags,
 }
 
-/// The newer tags of images, kept while their lists stay the same: a list can have 20,000 tags.
+/// Finds the updates for services. Caches the newer tags of each image until the tag list changes, because a list can
+/// have 20,000 tags.
 #[derive(Clone, Debug, Default)]
 pub struct Survey {
     images: BTreeMap<String, SurveyedTags>,
     pub reach: DateReach,
-    /// The largest update that the caller could take. No ages are read for larger ones.
+    /// The largest update that the caller would take. Build dates are not read for larger updates.
     pub most: Option<Level>,
 }
 
@@ -153,11 +170,12 @@ struct SurveyedTags {
     tags: Arc<Tags>,
     newer: Result<NewerTags, String>,
     commits: CommitTags,
-    /// Found once the tag has moved.
+    /// The version tags of the repository. Computed only once the running tag has a new digest.
     versions: Option<VersionTags>,
 }
 
-/// Returns the queries for a service that are cheap: its repository's tags, and what its tag names now.
+/// Returns the cheap queries for a service that are still unanswered, chiefly the repository's tag list and the current
+/// digest of the service's tag.
 pub fn queries(service: &Service, world: &World, facts: &Facts) -> BTreeSet<FactQuery> {
     let Some(image) = tagged_image(service, world) else {
         return BTreeSet::new();
@@ -191,12 +209,12 @@ impl Survey {
         Self { reach, ..Self::default() }
     }
 
-    /// Returns what is known to be newer than the image of a service.
+    /// Returns the known updates for a service, following the update rule in the service's labels.
     pub fn of(&mut self, service: &Service, world: &World, facts: &Facts) -> Outdated {
         self.under(UpdateRule::of(service), service, world, facts)
     }
 
-    /// Does the same under another rule than that of its own labels.
+    /// Returns the known updates for a service, following `rule` instead of the service's own labels.
     pub(crate) fn under(&mut self, rule: UpdateRule, service: &Service, world: &World, facts: &Facts) -> Outdated {
         let (id, name, text) = (service.id.clone(), service.name.clone(), service.image().to_owned());
         let mut row = Outdated { service: id, name, image: text, rule, ..Outdated::default() };
@@ -221,7 +239,7 @@ impl Survey {
                 match &surveyed.newer {
                     _ if surveyed.commits.form.is_some() => row.note_later_commit(subject, &surveyed.commits, reach),
                     Ok(newer) => row.note_newer(subject, newer, most),
-                    // What a moving name stands for is all that can be newer.
+                    // For a tag such as `latest`, a new digest is the only possible update.
                     Err(_) if row.moved.is_some() && is_moving_name(&image, facts) => {}
                     Err(why) => row.unknown = Some(why.clone()),
                 }
@@ -253,7 +271,8 @@ impl Survey {
 }
 
 impl Outdated {
-    /// Says why newer versions are not known. That holds for a moving name too, which otherwise counts as checked.
+    /// Returns the reason why newer versions are unknown. This includes a tag without a version number, such as
+    /// `latest`, which otherwise counts as checked.
     pub(crate) fn why_no_versions(&self) -> Option<&str> {
         let has_word = ImageRef::parse(&self.image).is_ok_and(|image| image.tag.as_deref().is_some_and(is_word));
         self.unknown.as_deref().or(has_word.then_some("the tag has no version number"))
@@ -267,7 +286,7 @@ impl Outdated {
     fn note_newer(&mut self, subject: Subject<'_>, newer: &NewerTags, most: Option<Level>) {
         let Subject { service, image, facts, .. } = subject;
         let product = named_product(service, image);
-        // pgEdge pushes builds before it has tested and listed them.
+        // pgEdge pushes builds before testing them and listing them in its version manifest.
         let manifest = facts.versions().known().filter(|_| is_postgres(service));
         let is_unlisted = |tag: &str| {
             let offered = || ImageRef::parse(&format!("{}:{tag}", image.repository())).ok();
@@ -287,7 +306,8 @@ impl Outdated {
                 self.doubt_date(&mut offer, facts);
                 if self.clears(subject, tag, &offer, build.as_ref()) {
                     if self.rule.min_age.is_some() && self.rule.hold().is_none() && may_be_taken && build.is_none() {
-                        // Each round reads as many as were too young before, so a long series takes few rounds.
+                        // Each round reads as many dates as there were too-recent tags so far, so a long series takes
+                        // few rounds.
                         let next: Vec<String> = texts.skip(passed).take(passed.max(1)).map(|(_, text)| text).collect();
                         self.date_queries.extend(Build::queries(next.iter().map(String::as_str), facts));
                     }
@@ -312,12 +332,12 @@ impl Outdated {
         );
     }
 
-    /// Returns whether there is anything to say of it.
+    /// True if the service has an offer or a remark to show.
     pub fn has_news(&self) -> bool {
         !self.offers.is_empty() || !self.remarks().is_empty()
     }
 
-    /// Returns all that is to be said beside the offers.
+    /// Returns all remarks to show beside the offers, including why newer tags are unknown.
     pub fn remarks(&self) -> Vec<String> {
         self.describe_unknown().into_iter().chain(self.known_remarks()).collect()
     }
@@ -326,7 +346,7 @@ impl Outdated {
         self.unknown.as_ref().map(|why| format!("newer tags are unknown: {why}"))
     }
 
-    /// Returns the remarks without that on what is not known.
+    /// Returns the remarks to show beside the offers, except for the reason why newer tags are unknown.
     pub fn known_remarks(&self) -> Vec<String> {
         let mut all = Vec::new();
         let risky = self.offers.iter().find(|offer| offer.changes_data);
@@ -347,8 +367,10 @@ impl Outdated {
         self.offers.iter().find(|offer| offer.level == level)
     }
 
-    /// Iterates over the offers up to a level that leave the data alone, the largest first. A moving tag asks for whatever version
-    /// it names, so the level does not limit it.
+    /// Iterates over the offers up to level `most` that do not put data at risk, largest first.
+    ///
+    /// A floating tag asks for whichever version it points to, so `most` does not limit a new digest. New major
+    /// versions behind such a tag are still excluded.
     fn safe_offers(&self, most: Level) -> impl Iterator<Item = &Offer> {
         self.offers
             .iter()
@@ -360,27 +382,29 @@ impl Outdated {
         self.safe_offers(most).next()
     }
 
-    /// Returns the best offer that its labels allow, but for an age that is not known yet.
+    /// Returns the largest safe offer that the service's labels allow. An offer of unknown age is returned even if a
+    /// label requires a minimum age.
     pub fn allowed(&self, most: Level) -> Option<&Offer> {
         let is_allowed = |offer: &&Offer| self.rule.most.is_none_or(|limit| offer.size <= limit);
         self.safe_offers(most).find(is_allowed).filter(|_| self.rule.hold().is_none())
     }
 
-    /// Says that a label keeps it below its best offer.
+    /// Returns a message if the service's update label forbids the best offer up to level `most`.
     pub(crate) fn restraint(&self, most: Level) -> Option<String> {
         let (limit, best) = (self.rule.most?, self.best(most)?);
         (best.size > limit)
             .then(|| format!("{} is not allowed by the label `{UPDATE_LABEL}={}`", best.name(), limit.label()))
     }
 
-    /// Returns the offer of a moving tag that has reached a new major version, and says so.
+    /// If a floating tag points to a new major version, returns that offer and a message for the user.
     pub(crate) fn major_move(&self) -> Option<(&Offer, String)> {
         let offer = self.offers.iter().find(|offer| offer.crosses_major())?;
         let (old, new) = offer.versions.as_ref()?.ends()?;
         Some((offer, format!("`{}` moved from {old} to {new}, a new major version", offer.tag)))
     }
 
-    /// Says why its labels, or a new major version, keep an offer up to a level from it.
+    /// Lists the reasons why an offer up to level `most` is held back by the service's labels, or because it is a new
+    /// major version.
     pub fn label_remarks(&self, most: Level) -> Vec<String> {
         let hold = self.rule.hold().map(|hold| hold.why);
         let age = self.allowed(most).and_then(|offer| self.lacks_age(offer));
@@ -388,7 +412,7 @@ impl Outdated {
         hold.into_iter().chain(self.restraint(most)).chain(major).chain(age).collect()
     }
 
-    /// Lists the tags up to a level that need a backup first, each with the reason.
+    /// Lists the offered tags up to level `most` that need a backup first, each with the reason.
     pub fn data_risks(&self, most: Level) -> impl Iterator<Item = (&str, &'static str)> {
         self.offers.iter().filter(move |offer| offer.level <= most && offer.risks_data()).map(|offer| {
             let why = if offer.changes_data {
@@ -400,7 +424,8 @@ impl Outdated {
         })
     }
 
-    /// Returns the queries for the builds of its image and of its offers, where they are not counted as pulls.
+    /// Returns the queries for the build metadata of the running image and the offers, at registries that do not count
+    /// these requests as pulls.
     pub fn build_queries(&self, facts: &Facts) -> BTreeSet<FactQuery> {
         let offers = self.offers.iter().filter(|offer| offer.level != Level::Digest).map(|offer| offer.image.as_str());
         let running = Some(self.image.as_str()).filter(|image| image.contains('@'));
@@ -409,7 +434,8 @@ impl Outdated {
         wants
     }
 
-    /// Returns the queries for the build times of its image and of these offers, and for its base image. More can follow an answer.
+    /// Returns the queries for the build times of the running image and of `offers`, and for the running image's base.
+    /// The answers can lead to more queries.
     pub fn detail_queries<'a>(&'a self, offers: impl Iterator<Item = &'a Offer>, facts: &Facts) -> BTreeSet<FactQuery> {
         let (mut wants, mut has_moved_tag) = (running_image_checks::wants_of(&self.image, facts), false);
         for offer in offers {
@@ -421,7 +447,7 @@ impl Outdated {
             ));
         }
         wants.retain(|query| !crate::image::registry::is_answered(query, facts));
-        // The image may state its version, which saves these requests.
+        // Send these last, because the image may state its own version, which makes them unnecessary.
         if wants.is_empty() && has_moved_tag {
             wants.extend(self.old_version_queries.iter().cloned());
         }
@@ -429,7 +455,7 @@ impl Outdated {
     }
 }
 
-/// Describes a build after the name of its image: ` (commit 1360f43, built 2h ago)`; empty if nothing is known.
+/// Returns a suffix for an image name, such as ` (commit 1360f43, built 2h ago)`. Empty if neither value is known.
 pub fn describe_build(commit: Option<&str>, built: Option<Time>, now: Time) -> String {
     let commit = commit.map(|commit| format!("commit {commit}"));
     let parts: Vec<String> =
@@ -437,12 +463,13 @@ pub fn describe_build(commit: Option<&str>, built: Option<Time>, now: Time) -> S
     if parts.is_empty() { String::new() } else { format!(" ({})", parts.join(", ")) }
 }
 
-/// Counts the services by what is known of them.
+/// Summarizes an update check, such as `2 of 5 services can be updated; 3 are up to date`.
 pub fn summary(rows: &[Outdated]) -> String {
     counts(rows, true)
 }
 
-/// Counts the services like [`summary`], without those that are up to date.
+/// Summarizes an update check like [`summary`], but omits the counts of services that are up to date or have no usable
+/// update.
 pub fn news(rows: &[Outdated]) -> String {
     counts(rows, false)
 }

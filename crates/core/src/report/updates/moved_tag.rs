@@ -1,4 +1,4 @@
-//! The offer of another build under the tag that a service already has.
+//! Offers a new digest for the tag that a service already uses.
 
 use super::{Level, Obstacle, Offer, Outdated, Subject, SurveyedTags};
 use crate::history::tag_versions;
@@ -38,7 +38,7 @@ impl Outdated {
         self.set_build(builds.get(&image.text), tag);
         self.versions = tag_versions(world, facts, service, image, digest);
         if self.versions.as_ref().is_none_or(|known| known.ends().is_none()) && facts.reads_dates(&image.host) {
-            // The images may state their versions, and this registry does not count the requests as pulls.
+            // The images may state their own versions, and this registry does not count the requests as pulls.
             let builds =
                 image.digest.iter().chain([digest]).map(|digest| FactQuery::ImageInfo(image.by_digest(digest)));
             self.date_queries.extend(builds.filter(|query| !is_answered(query, facts)));
@@ -70,7 +70,8 @@ impl Outdated {
         }
     }
 
-    /// Asks for the version tags that may name the two builds, until both have a version.
+    /// Adds queries for the version tags that may point to the old and the new build of a floating tag, until both
+    /// versions are known.
     pub(super) fn ask_for_versions(&mut self, image: &ImageRef, surveyed: &mut SurveyedTags, facts: &Facts) {
         let (from, to) = self.versions.as_ref().map_or((None, None), |known| (known.from.as_ref(), known.to.as_ref()));
         let has_moved = self.moved == Some(true) && image.digest.is_some() && constancy(image.tag_or_latest()).floats();
@@ -79,7 +80,7 @@ impl Outdated {
         }
         let tags = surveyed.versions.get_or_insert_with(|| VersionTags::of(image, &surveyed.tags.names));
         self.version_queries = tags.queries(facts);
-        // A tag that names its major version cannot cross it.
+        // A tag that contains a major version cannot move to another major version.
         if self.version_queries.is_empty() && to.is_some() && super::is_word(image.tag_or_latest()) {
             self.old_version_queries = tags.further_queries(facts);
         }

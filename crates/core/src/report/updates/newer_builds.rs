@@ -1,4 +1,4 @@
-//! What is newer where no version says so: a later commit, or a local image that was built again.
+//! Finds updates that have no version number: later commits, and local images that were rebuilt.
 
 use super::{Level, Offer, Outdated, Subject, Unread};
 use crate::history::rebuilt::local_name;
@@ -37,7 +37,8 @@ impl Outdated {
                 build.digest != running.digest && build.time.is_none_or(|time| Some(time) == running.time)
             })
         };
-        // The newest of a sample is no offer: a key would take it for the newest of all.
+        // If only a sample of the dates was read, offer nothing. A key press would take the newest build of the sample
+        // as the newest of all.
         if let (Some(offer), None) = (&offer, coverage) {
             self.offers.push(offer.clone());
         } else if !self.is_pending {
@@ -66,13 +67,14 @@ impl Outdated {
         }
     }
 
-    /// Returns the offer of a later commit, or notes why there is none.
+    /// Returns the offer for a later commit. If the commit cannot be offered, records the reason and returns `None`.
     fn offer_of(&mut self, subject: Subject<'_>, tag: &str, build: &Build) -> Option<Offer> {
         let offer = Offer::new(Level::Commit, tag, format!("{}:{tag}", subject.image.repository()), Some(build));
         self.clears(subject, &offer.word(), &offer, Some(build)).then_some(offer)
     }
 
-    /// Compares a service with what its node has built under its tag; returns whether it runs such an image.
+    /// Offers the image that the service's node has rebuilt under the same tag, if any. Returns true if the service
+    /// uses a locally built image.
     pub(super) fn note_rebuilt(&mut self, subject: Subject<'_>) -> bool {
         let Subject { service, world, facts, .. } = subject;
         let Some(local) = local_name(service, world).and_then(|name| facts.local_build(&name.text)) else {

@@ -1,4 +1,5 @@
-//! The tags of a repository that are newer than the one that runs, by the size of the step.
+//! Finds the tags of a repository that are newer than the running tag, and classifies each as a patch, minor or major
+//! update.
 
 use std::cmp::{Ordering, Reverse};
 
@@ -10,16 +11,16 @@ use crate::reference::product::release_lines::ReleaseLines;
 use crate::reference::release::{Place, Release, numbers_by, whole_tag};
 use crate::reference::tag::TagScheme;
 
-/// The size of an update.
+/// The size of an update, such as a patch or a new major version.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Level {
-    /// The same tag, which names another build now.
+    /// A new digest for the same tag.
     Digest,
     Patch,
     Minor,
     Major,
-    /// Another commit that was built later. It may be of another branch, so no `--update` takes it.
+    /// A commit that was built later. The commit may be on another branch, so `--update` never selects this level.
     Commit,
 }
 
@@ -30,10 +31,11 @@ impl Level {
         ["digest", "patch", "minor", "major", "commit"][self as usize]
     }
 
-    /// Returns the size of the step between two versions of an image; `None` if the second is the older one.
+    /// Returns the size of the update from version `old` to version `new`. `None` if `new` is the older version.
     pub(super) fn between(image: &ImageRef, old: &str, new: &str) -> Option<Self> {
         let Some((old, new)) = Release::parse(old).zip(Release::parse(new)) else { return Some(Self::Digest) };
-        // A date says nothing about a version number, as when one comes from a tag and the other from a label.
+        // A date cannot be compared with a version number. This happens when one comes from a tag and the other from a
+        // label.
         if (old.scheme == TagScheme::Date) != (new.scheme == TagScheme::Date) {
             return Some(Self::Digest);
         }
@@ -47,20 +49,22 @@ impl Level {
         }
     }
 
-    /// Returns the level of a change in this number of a version.
+    /// Returns the level of an update that changes the version number at index `at`, where 0 is the major version.
     fn of_number(at: usize) -> Self {
         [Self::Major, Self::Minor].get(at).copied().unwrap_or(Self::Patch)
     }
 }
 
-/// The stable tags of the same variant and precision that are newer.
+/// The stable tags that are newer than the running tag, and have the same variant (such as `-alpine`) and precision.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct NewerTags {
-    /// The newest first.
+    /// The newer tags with their update levels, newest first.
     pub all: Vec<(Level, String)>,
-    /// The newest tag of another variant, if its version is beyond all of these: a variant can end.
+    /// The newest tag of another variant, if its version is higher than every tag in `all`. This reveals a discontinued
+    /// variant.
     pub elsewhere: Option<String>,
-    /// The newest tag of the same major that bundles something newer, if that major has no other update.
+    /// The newest tag of the same major version whose suffix names a newer bundled component. Set only if that major
+    /// version has no other update.
     pub by_suffix: Option<String>,
 }
 
@@ -69,10 +73,13 @@ fn first_difference(old: &[u64], new: &[u64]) -> Option<usize> {
 }
 
 impl NewerTags {
-    /// Finds them by the form of the tags, or by the operator's pattern, whose groups are the numbers of a version.
+    /// Finds the newer tags among `tags`. Versions are recognized by their form, or by the operator's `pattern`, whose
+    /// capture groups are the numbers of a version.
     ///
     /// # Errors
-    /// Why nothing can be said.
+    ///
+    /// Returns a message for the user if the tags cannot be compared, for example because the running tag has no
+    /// version number.
     pub fn of(image: &ImageRef, tags: &[String], pattern: Option<&str>) -> Result<Self, String> {
         let tag = image.tag.as_deref().ok_or("the image has no tag")?;
         match pattern {
@@ -91,7 +98,7 @@ impl NewerTags {
         let mut newer: Vec<_> =
             tags.iter().filter_map(|tag| Some((numbers_by(pattern, tag).filter(|new| *new > old)?, tag))).collect();
         newer.sort();
-        // A single number counts builds.
+        // A version with a single number is a build counter, so every update is a patch.
         let level =
             |new: &[u64]| first_difference(&old, new).filter(|_| old.len() > 1).map_or(Level::Patch, Level::of_number);
         Ok(Self {
@@ -125,7 +132,8 @@ impl NewerTags {
                 }
                 continue;
             }
-            // A scheme can gain or lose a number; a tag with fewer than three floats.
+            // A version scheme can gain or lose a number, but a shorter tag with fewer than three numbers is a floating
+            // tag.
             if release.may_be_preview() || new.version.len() < old.version.len().min(3) {
                 continue;
             }
@@ -167,7 +175,7 @@ fn level(lines: ReleaseLines, old: &Place, new: &Place) -> Level {
         1 if lines.second_is_fix(old.version[0]) => Level::Patch,
         at => Level::of_number(at),
     });
-    // A second version, as PostGIS's in `16-3.4`.
+    // A tag can contain a second version, such as the PostGIS version in `16-3.4`.
     let dotted = old.builds.iter().zip(&new.builds).filter(|(old, _)| old.len() > 1);
     let of_builds = dotted.filter_map(|(old, new)| first_difference(old, new)).map(Level::of_number);
     of_version.into_iter().chain(of_builds).max().unwrap_or(Level::Patch)
@@ -186,7 +194,7 @@ mod tests {
             .map(|wanted| Some(found.all.iter().find(|(level, _)| *level == wanted)?.1.clone()))
     }
 
-    /// The rows are model-labelled.
+    /// The expected values in `tags.json` were labelled by a language model.
     #[test]
     fn the_schemes_of_known_images() {
         let rows: Vec<Value> = serde_json::from_str(include_str!("tags.json")).unwrap();

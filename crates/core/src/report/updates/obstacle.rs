@@ -1,4 +1,5 @@
-//! Why a newer image is no offer, whether it is a moved tag, a version, a commit or a local build.
+//! Decides why a newer image is not offered as an update. The same checks apply to new digests, versions, commits and
+//! local builds.
 
 use std::time::Duration;
 
@@ -11,7 +12,7 @@ use crate::swarm::{Node, Service, ServiceMode, admits};
 use crate::time::age;
 use crate::world::World;
 
-/// A service with what decides whether an image is offered to it.
+/// A service, with the context needed to decide whether an image is offered to the service.
 #[derive(Clone, Copy)]
 pub(super) struct Subject<'a> {
     pub service: &'a Service,
@@ -24,26 +25,26 @@ pub(super) struct Subject<'a> {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Obstacle {
     WentBack,
-    /// It passes with time.
+    /// The build is younger than the service's minimum age. This obstacle disappears with time.
     Young,
     Unfit,
 }
 
-/// An image that would be an offer.
+/// A newer image that is not offered because of an obstacle.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct PassedOver {
     pub(crate) offer: Offer,
     pub(crate) obstacle: Obstacle,
-    /// A sentence, which is also among the notes.
+    /// The reason as a sentence, which also appears in `Outdated::notes`.
     pub(crate) text: String,
 }
 
 impl Outdated {
-    /// Returns whether an offer can be made, and notes why not. `name` begins that sentence.
+    /// True if nothing prevents the offer. Otherwise records the obstacle, in a note that begins with `name`.
     pub(super) fn clears(&mut self, subject: Subject<'_>, name: &str, offer: &Offer, build: Option<&Build>) -> bool {
         let Some((obstacle, why)) = self.obstacle(subject, offer, build) else { return true };
         if obstacle == Obstacle::WentBack && offer.digest.is_none() {
-            // The tag may name a repaired build by now.
+            // The tag may point to a fixed build by now.
             let query = FactQuery::Digest(offer.image.clone());
             self.date_queries.extend((!is_answered(&query, subject.facts)).then_some(query));
         }
@@ -56,7 +57,8 @@ impl Outdated {
         self.passed_over.push(PassedOver { offer: offer.clone(), obstacle, text });
     }
 
-    /// Takes its build time from an offer that has only inherited it, if a label asks for an age.
+    /// Clears the offer's build time if the image only inherited that time. Applies only if a label requires a minimum
+    /// age.
     pub(super) fn doubt_date(&mut self, offer: &mut Offer, facts: &Facts) {
         let about = || facts.image_info(&ImageRef::parse(&offer.image).ok()?.by_digest(offer.digest.as_ref()?)).known();
         let Some(about) = self.rule.min_age.and_then(|_| about()) else { return };
@@ -86,7 +88,7 @@ impl Outdated {
         unfit.map(|why| (Obstacle::Unfit, why)).or_else(|| Some((Obstacle::Young, youth(&self.rule, offer, world)?)))
     }
 
-    /// Says that an offer has no build time, if a label asks for an age.
+    /// Returns a message if a label requires a minimum age and the offer's build time is unknown.
     pub fn lacks_age(&self, offer: &Offer) -> Option<String> {
         let least = self.rule.min_age.filter(|_| offer.built.is_none())?;
         let least = in_unit_of(least, least);
@@ -95,7 +97,8 @@ impl Outdated {
 }
 
 impl Offer {
-    /// Returns the image and the digest by which its build is recognized. A local build is known by its id.
+    /// Returns the reference and the digest that identify the offered build. A local build is identified by its image
+    /// id alone.
     pub(crate) fn build<'a>(&'a self, facts: &'a Facts) -> Option<(ImageRef, Option<&'a Digest>)> {
         let id = self.digest.as_ref().filter(|_| self.is_local).map(Digest::as_str);
         let image = ImageRef::parse(id.unwrap_or(&self.image)).ok()?;
@@ -103,7 +106,7 @@ impl Offer {
         Some((image, digest.filter(|_| !self.is_local)))
     }
 
-    /// Returns what a sentence calls it.
+    /// Returns the offer's name for use in a sentence, such as `the new build of latest`.
     pub(crate) fn name(&self) -> String {
         match self.versions.as_ref().and_then(|versions| versions.ends()) {
             Some((_, version)) => format!("{} ({version})", self.tag),
@@ -119,14 +122,16 @@ fn youth(rule: &UpdateRule, offer: &Offer, world: &World) -> Option<String> {
     (own < least).then(|| format!("is {has} old, but `{MIN_AGE_LABEL}` requires {needs}"))
 }
 
-/// Formats an age in the largest unit that expresses `limit` exactly, so that a young build never looks old enough.
+/// Formats an age in the largest unit that expresses `limit` exactly, so that a build that is too recent never looks
+/// old enough.
 fn in_unit_of(limit: Duration, time: Duration) -> String {
     let units: [(u64, &str); 3] = [(86_400, "d"), (3600, "h"), (60, "m")];
     let (unit, sign) = units.into_iter().find(|(unit, _)| limit.as_secs().is_multiple_of(*unit)).unwrap_or((1, "s"));
     if time.as_secs() < unit { age(time) } else { format!("{}{sign}", time.as_secs() / unit) }
 }
 
-/// Returns whether an image with these platforms cannot run where a service has to.
+/// True if an image with these platforms runs on none of the service's eligible nodes. For a global service, also true
+/// if the service would lose a node.
 fn misfits(subject: Subject<'_>, platforms: &[Platform]) -> bool {
     let service = subject.service;
     let nodes = subject.world.candidates(service);

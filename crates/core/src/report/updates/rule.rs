@@ -1,4 +1,5 @@
-//! What the labels of a service allow an update that nobody has chosen. A label that is not understood holds the service.
+//! Reads the service labels that restrict automatic updates. A label that cannot be understood blocks all automatic
+//! updates of the service.
 
 use std::time::Duration;
 
@@ -13,11 +14,11 @@ const LEVELS: [Level; 3] = [Level::Digest, Level::Patch, Level::Minor];
 
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct UpdateRule {
-    /// The label that allows no update, as `KEY=VALUE`.
+    /// The label that blocks all updates, as `KEY=VALUE`.
     holding_label: Option<String>,
     pub(crate) most: Option<Level>,
     pub(crate) min_age: Option<Duration>,
-    /// The labels that are not understood.
+    /// The problems with update labels that could not be understood.
     pub(super) mistakes: Vec<Problem>,
 }
 
@@ -26,7 +27,7 @@ impl UpdateRule {
         let has_limit = |word: &str| {
             service.safety_label(UPDATE_LABEL).is_some_and(|value| value.trim().eq_ignore_ascii_case(word))
         };
-        // pinnace's own label wins, so that a service can move over from the other updater.
+        // pinnace's own label takes precedence, so that a service can migrate from another updater.
         let exclusion = service.exclusion().filter(|_| service.safety_label(UPDATE_LABEL).is_none());
         let holding = mistakes(service).into_iter().filter(|mistake| mistake.holds_updates);
         Self {
@@ -37,7 +38,7 @@ impl UpdateRule {
         }
     }
 
-    /// Returns the rule for services that move together.
+    /// Combines the rules of two services that are updated together. The stricter limits apply.
     #[must_use]
     pub(crate) fn with(mut self, other: Self) -> Self {
         self.mistakes.extend(other.mistakes);
@@ -49,7 +50,7 @@ impl UpdateRule {
         }
     }
 
-    /// Says why it allows no update at all.
+    /// Returns the reason why the rule blocks all updates. `None` if some updates are allowed.
     pub fn hold(&self) -> Option<Problem> {
         let by_label = |label| Problem::new(format!("the label `{label}` blocks updates"), "");
         self.mistakes.first().cloned().or_else(|| self.holding_label.as_ref().map(by_label))

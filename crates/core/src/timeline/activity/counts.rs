@@ -1,10 +1,10 @@
-//! How often something happened, second by second.
+//! Counts how often an event happened in each second.
 
 use std::time::Duration;
 
 use crate::time::Time;
 
-/// Both ends belong to it.
+/// A span of time that includes both `from` and `to`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Period {
     pub from: Time,
@@ -35,10 +35,10 @@ pub(super) fn start_of_second(time: Time) -> Time {
     Time(time.0 - time.0.rem_euclid(1000))
 }
 
-/// A second in which something happened.
+/// The number of times that an event happened within one second.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Second {
-    /// When it first happened.
+    /// The time of the first occurrence within the second.
     pub at: Time,
     pub count: usize,
 }
@@ -47,7 +47,7 @@ pub(super) fn total(seconds: &[Second]) -> usize {
     seconds.iter().map(|second| second.count).sum()
 }
 
-/// The oldest comes first.
+/// The seconds in which an event happened, oldest first.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct Counts(Vec<Second>);
 

@@ -1,4 +1,7 @@
-//! The errors in an activity: how often each comes, and whether it counts against the service.
+//! Finds the errors in an [`Activity`], measures how often each error occurs, and decides whether the error counts
+//! against the service.
+//!
+//! Start at `Activity::errors`, which returns a [`LoggedError`] for each error.
 
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
@@ -14,10 +17,11 @@ use crate::timeline::limits::{
     SHORTEST_PAUSE, SMALL_SHARE,
 };
 
-/// The most kinds of errors, kinds of warnings, and failing routes that are judged one by one. Each has so many.
+/// The maximum number of error kinds that are judged individually. Warning kinds and failing routes each have the same
+/// limit.
 const JUDGED: usize = 12;
 
-/// What is counted as one error.
+/// Identifies the log events that are counted as one error: a kind of line, or failed requests.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum ErrorSign {
     Line(Event),
@@ -38,47 +42,50 @@ impl ErrorSign {
     }
 }
 
-/// Whether an error counts against its service, or why not. The order is that in which they are worth telling.
+/// Whether an error counts against its service (`Firm`), or the reason why not. The variants are ordered from most to
+/// least worth reporting.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Weight {
     Firm,
-    /// It is a small share, and it is not known yet whether it is old.
+    /// The error affects a small share of requests or lines, and it is not known yet whether the error is old.
     Undecided,
-    /// It is old, steady and a small share.
+    /// The error is old, steady, and affects only a small share of requests or lines.
     Background,
-    /// It has come too seldom in the span.
+    /// The error has occurred too rarely in the recent time window.
     Seldom,
-    /// It is a line of a service that answers requests. Those decide.
+    /// The error is a log line of a service that answers requests. Such a service is judged by its responses instead.
     AmongRequests,
-    /// Its level is low, and it has no trace.
+    /// The line has a low log level and no stack trace.
     Warning,
 }
 
-/// The latest series of one error. Its figures are those of the span that ends with it.
+/// The latest series of occurrences of one error. The statistics cover the [`SPAN`] that ends with the last occurrence.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct LoggedError {
     pub(crate) sign: ErrorSign,
-    /// Its newest line. For failed requests, the error that comes with them, if one does.
+    /// The error's newest log line. For failed requests, the error line that accompanies the requests, if there is one.
     pub words: LastWords,
-    /// The error that comes with its failed requests, and the newest of those.
+    /// For failed requests that an error line explains: the event of that line, and the text of the newest failed
+    /// request.
     pub(crate) explained: Option<(Event, String)>,
     pub(crate) weight: Weight,
     pub count: usize,
-    /// In how many seconds it came.
+    /// The number of different seconds in which the error occurred.
     pub(super) seconds: usize,
     pub(crate) first: Time,
     pub last: Time,
     pub(crate) interval: Duration,
     pub(super) longest_gap: Duration,
-    /// For how long it is known not to have come, without comparing the clocks of two machines.
+    /// How long the error is known not to have occurred. Measured within the log, so that the clocks of two machines
+    /// are never compared.
     pub(crate) quiet: Duration,
-    /// The requests to the routes that fail; `None` for a line.
+    /// The request counts for the failing routes. `None` if the error is a log line.
     pub(crate) requests: Option<Requests>,
-    /// The oldest time at which the series is known.
+    /// The time of the oldest known occurrence in this series.
     pub(crate) oldest: Time,
-    /// Set if what was read shows that it began then.
+    /// True if the log shows that the series really began at `oldest`, and not earlier.
     pub(crate) is_beginning: bool,
-    /// `None` until earlier logs were read.
+    /// The comparison with earlier logs. `None` until those logs have been read.
     pub(crate) past: Option<ErrorPast>,
 }
 
@@ -87,12 +94,13 @@ impl LoggedError {
         self.seconds >= RECURRING
     }
 
-    /// Returns the pause after which it has stopped.
+    /// Returns how long the error must be absent to count as stopped.
     pub(crate) fn telling_pause(&self) -> Duration {
         (2 * self.longest_gap).max(SHORTEST_PAUSE)
     }
 
-    /// Counts the time from its last occurrence until now as quiet, if that is long enough to be certain. Returns whether it was.
+    /// Sets `quiet` to the time since the last occurrence, if that time is too long to be a clock difference. Returns
+    /// true in that case.
     pub(crate) fn count_silence(&mut self, log: &Activity, now: Time) -> bool {
         let silence = log.covered(Period { from: self.last, to: now });
         if silence > CLOCK_ERROR {
@@ -105,12 +113,12 @@ impl LoggedError {
         self.recurs() && self.quiet <= self.telling_pause()
     }
 
-    /// Returns whether it is failed requests that no health check has made.
+    /// True if the error consists of failed requests, and not only of failed health checks.
     pub(crate) fn is_of_visits(&self) -> bool {
         matches!(&self.sign, ErrorSign::Requests(routes) if routes.iter().any(|route| !route.is_probe))
     }
 
-    /// Returns whether both are the same line, or failed requests with a route in common.
+    /// True if both errors are the same kind of line, or are failed requests with a route in common.
     pub(crate) fn is_like(&self, other: &Self) -> bool {
         match (&self.sign, &other.sign) {
             (ErrorSign::Requests(own), ErrorSign::Requests(others)) => !own.is_disjoint(others),
@@ -118,19 +126,21 @@ impl LoggedError {
         }
     }
 
-    /// Returns whether both began at about the same time. Of an error whose beginning was not read, only the oldest line is known.
+    /// True if both errors may have begun at about the same time. An error whose beginning was not read may have begun
+    /// at any time before its oldest line.
     pub(crate) fn began_with(&self, other: &Self) -> bool {
         let began_by =
             |first: &Self, second: &Self| !first.is_beginning || first.oldest <= second.oldest.after(SAME_ONSET);
         began_by(self, other) && began_by(other, self)
     }
 
-    /// Returns whether this error is the line that explains the failed requests of another one.
+    /// True if this error is the log line that explains the failed requests of `other`.
     pub(crate) fn explains(&self, other: &Self) -> bool {
         other.explained.as_ref().is_some_and(|(line, _)| self.sign == ErrorSign::Line(*line))
     }
 
-    /// Returns whether a stretch is long or busy enough to have had this error several times.
+    /// True if `stretch` is long or busy enough that this error, at its current rate, would have appeared several
+    /// times.
     pub(crate) fn would_show(&self, stretch: Stretch) -> bool {
         if let Some((now, then)) = self.requests.zip(stretch.requests) {
             return then.all * now.failed >= EXPECTED * now.all;
@@ -138,7 +148,7 @@ impl LoggedError {
         stretch.duration >= SETTLED && self.expected_in(stretch.duration) >= EXPECTED
     }
 
-    /// Quotes the error, with its rate and how long it has lasted.
+    /// Quotes the error, followed by its rate and how long it has been occurring.
     pub fn describe(&self) -> String {
         let or_longer = if self.is_beginning { "" } else { "at least " };
         let lasted = span(self.last.since(self.oldest));
@@ -161,12 +171,13 @@ impl LoggedError {
 }
 
 impl Activity {
-    /// Returns whether an error came in it during the span in which that was counted.
+    /// True if this activity contains `error` within the time window in which the error was counted.
     pub(crate) fn has(&self, error: &LoggedError) -> bool {
         self.total_of(Period::since(start_of_second(error.first)), |event| error.sign.is(event)) > 0
     }
 
-    /// Lists its errors as of a time. Each failing route is one, so that an old failure hides no new one, and so are all of them together.
+    /// Lists the errors as of `now`. Each failing route is a separate error, so that an old failure cannot hide a new
+    /// failure. All failing routes together form one more error.
     pub(crate) fn errors(&self, now: Time) -> Vec<LoggedError> {
         let events = self.by_frequency();
         let errors = events.iter().filter(|event| matches!(event, Event::Error(_))).take(JUDGED);
@@ -198,7 +209,7 @@ impl Activity {
 
         let requests = matches!(sign, ErrorSign::Requests(_))
             .then(|| Requests { failed: count, all: self.total_of(since, |event| sign.has_route_of(event)) });
-        // Only requests to the same routes show that they work again.
+        // Only requests to the same routes can show that those routes work again.
         let witnesses = self.counts_of(|event| requests.is_none() || sign.has_route_of(event));
         let is_small = count * SMALL_SHARE < requests.map_or_else(|| self.records(since), |requests| requests.all);
         let interval = self.covered(Period { from: first, to: last }) / u32::try_from(count.max(2) - 1).ok()?;
@@ -242,12 +253,13 @@ impl Activity {
         self.total_of(period, |event| matches!(event, Event::Error(_))) >= OUTNUMBERED * self.visits(period).all
     }
 
-    /// Iterates over the pauses between some seconds, as far as they were read.
+    /// Iterates over the pauses between consecutive entries of `seconds`, counting only the time for which the log was
+    /// read.
     pub(super) fn gaps(&self, seconds: &[Second]) -> impl Iterator<Item = Duration> {
         seconds.windows(2).map(|pair| self.covered(Period { from: pair[0].at, to: pair[1].at }))
     }
 
-    /// Returns the errors since their last long pause.
+    /// Returns the occurrences of an error since the last long pause.
     fn latest_series<'a>(&self, errors: &'a [Second]) -> &'a [Second] {
         let gaps: Vec<Duration> = self.gaps(errors).collect();
         let mut sorted = gaps.clone();
@@ -263,12 +275,13 @@ impl Activity {
         newest.map(|(_, words)| &**words)
     }
 
-    /// Finds the error line that comes in the same seconds as some failed requests, and hardly in others.
+    /// Finds the error line that explains failed requests, because the line occurs in the same seconds as the failures
+    /// and rarely at other times.
     fn explanation(&self, failures: &[Second]) -> Option<(Event, &LastWords)> {
         let period =
             Period { from: start_of_second(failures.first()?.at), to: failures.last()?.at.after(SHORTEST_PAUSE) };
         let failing: BTreeSet<Time> = failures.iter().map(|second| start_of_second(second.at)).collect();
-        // In percent of the seconds that have either.
+        // The seconds with both the line and a failure, as a percentage of the seconds with either.
         let in_common = |counts: &Counts| {
             let own = counts.within(period);
             let both = own.iter().filter(|second| failing.contains(&start_of_second(second.at))).count();
@@ -276,7 +289,8 @@ impl Activity {
         };
         let lines = self.examples.iter().filter(|(event, _)| matches!(event, Event::Error(_) | Event::Warning(_)));
         let rated = lines.filter_map(|(event, words)| Some((in_common(self.counts.get(event)?), *event, &**words)));
-        // A line that only says that something has failed comes as often as the one that says what.
+        // A generic failure message occurs as often as the line with the actual cause, so prefer a line with a specific
+        // topic.
         let best = rated
             .filter(|(share, ..)| *share >= 40)
             .max_by_key(|(share, event, words)| (share / 20, words.topic != Topic::OtherError, Reverse(*event)));

@@ -1,7 +1,22 @@
-//! What running tasks have logged, as counts over time: requests by route and answer, errors by kind, and other lines.
+//! Counts what running tasks have logged, second by second: requests by route and response status, errors by kind, and
+//! other lines.
 //!
-//! Every judgement is about a span of time, never about a number of lines, so that traffic does not change it. All of it is kept in
-//! memory only.
+//! Only `record.rs` in `diagnosis::last_words` decides what a log line counts as. The world adds up successive
+//! readings, and decides what to read next, such as the logs of the replaced tasks. This module then weighs each error,
+//! and compares the error with the start of its revision and with the *baseline*, which is the log from before the
+//! change.
+//!
+//! Every judgement is about a span of time, never about a number of lines, so that the amount of traffic does not
+//! change the result. All of this data is kept in memory only.
+//!
+//! Start at [`Activity`].
+//!
+//! - `counts` stores the counts per second.
+//! - `reading` defines the log queries and their results.
+//! - `logged_error` finds the errors, and decides whether they count against the service.
+//! - `past`, `stretch` and `onset` compare an error with earlier logs.
+//! - `stopped_work` detects work that has stopped without an error.
+//! - `slices` sums up the counts for the activity chart.
 
 mod counts;
 mod logged_error;
@@ -34,44 +49,44 @@ use super::limits::USUAL_START;
 use crate::swarm::postmortem::LastWords;
 use crate::time::Time;
 
-/// The time over which requests and errors are counted.
+/// The length of the time window in which requests and errors are counted.
 pub const SPAN: Duration = Duration::from_secs(180);
-/// The most routes with one answer, and the most kinds of one sort of line, that are told apart.
+/// The maximum number of routes to distinguish per response class, and of line kinds per category of line.
 const KINDS: usize = 200;
 
-/// The method and the path of requests without their ids, as a hash.
+/// A hash of a request's method and path, with ids removed from the path.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Route {
     pub hash: u64,
-    /// Set for what health checks and monitors ask for.
+    /// True for a route that health checks and monitors request.
     pub is_probe: bool,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Answer {
     Served,
-    /// With a 4xx.
+    /// The request was answered with a 4xx status.
     Refused,
-    /// With a 5xx.
+    /// The request was answered with a 5xx status.
     Failed,
 }
 
-/// What lines that differ only in ids, numbers and times have in common, as a hash.
+/// A hash that is equal for log lines that differ only in ids, numbers and times.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct LineKind(pub u64);
 
-/// What a record of a log counts as.
+/// The classification of one log record, under which the record is counted.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Event {
     Request(Route, Answer),
     Error(LineKind),
-    /// A line that names an exception at a lower level, and has no trace.
+    /// A line that mentions an exception, but has a log level below error and no stack trace.
     Warning(LineKind),
     Other(LineKind),
 }
 
 impl Event {
-    /// Returns whether it is a request that no health check has made.
+    /// True if the event is a request that did not come from a health check or a monitor.
     fn is_visit(self) -> bool {
         matches!(self, Self::Request(route, _) if !route.is_probe)
     }
@@ -80,7 +95,8 @@ impl Event {
         matches!(self, Self::Request(route, _) if route.is_probe)
     }
 
-    /// Returns the event without its route or kind. Each sort has its own room in a bounded table, so that no sort pushes another out.
+    /// Returns the event's category, which is the event without its route or line kind. Each category has its own size
+    /// limit, so that one category cannot push out another.
     pub(crate) fn sort(self) -> Self {
         match self {
             Self::Request(_, answer) => Self::Request(Route::default(), answer),
@@ -91,22 +107,22 @@ impl Event {
     }
 }
 
-/// The counts of one task, or the sum of several.
+/// The counts of logged requests, errors and other lines, for one task or summed over several tasks.
 #[derive(Clone, Default, PartialEq, Eq, derive_more::Debug)]
 #[debug("..")]
 pub struct Activity {
-    /// What was read, in order. Nothing is known of the times between.
+    /// The periods of the log that were read, in order. Nothing is known about the gaps between the periods.
     covers: Vec<Period>,
     counts: BTreeMap<Event, Counts>,
-    /// The newest of the most frequent errors, and of failed and refused requests, masked.
+    /// The newest example of each frequent error, failed request and refused request, with secrets masked.
     examples: BTreeMap<Event, Arc<LastWords>>,
-    /// Set if it begins with the start of each of its tasks.
+    /// True if the counts reach back to the start of every included task.
     pub has_start: bool,
-    /// Set if its access log has the format of a proxy.
+    /// True if the access log has the format of a proxy.
     pub(crate) is_of_proxy: bool,
 }
 
-/// Counting and adding up.
+/// Methods that record and combine counts.
 impl Activity {
     pub(crate) fn count(&mut self, event: Event, at: Time) {
         self.counts.entry(event).or_default().count(at);
@@ -120,7 +136,7 @@ impl Activity {
         self.examples.values_mut().map(Arc::make_mut)
     }
 
-    /// Notes that all lines of a period were counted.
+    /// Records that all log lines of `period` have been counted.
     pub fn cover(&mut self, period: Period) {
         self.covers.push(period);
         self.covers.sort();
@@ -131,7 +147,7 @@ impl Activity {
         });
     }
 
-    /// Adds a later reading of the same task. Where both cover a second, the later one counts.
+    /// Adds a later reading of the same task. If both readings cover a second, the later reading's counts are used.
     pub fn add(&mut self, later: Self) {
         for period in &later.covers {
             let again = Period { from: start_of_second(period.from), to: period.to };
@@ -141,7 +157,8 @@ impl Activity {
         self.keep_frequent();
     }
 
-    /// Sums up the tasks of one revision. What each logs at its start counts once, however many replicas there are.
+    /// Adds up the activity of several tasks of one revision. Lines that the tasks log only at startup count once,
+    /// regardless of the number of replicas.
     pub fn sum<'a>(tasks: impl IntoIterator<Item = &'a Self>) -> Self {
         let mut sum = Self::default();
         let mut has_all_starts = true;
@@ -182,7 +199,7 @@ impl Activity {
         self.is_of_proxy |= other.is_of_proxy;
     }
 
-    /// Counts the rarest routes and kinds of lines as one, so that its size has a limit.
+    /// Merges the rarest routes and line kinds into one entry per category, to limit memory use.
     fn keep_frequent(&mut self) {
         self.counts.retain(|_, counts| !counts.all().is_empty());
         let mut ranks: BTreeMap<Event, usize> = BTreeMap::new();
@@ -199,7 +216,7 @@ impl Activity {
         self.examples.retain(|event, _| self.counts.contains_key(event));
     }
 
-    /// Returns what it has of a period.
+    /// Returns a copy that contains only the counts within `period`.
     pub(crate) fn part(&self, period: Period) -> Self {
         let mut part = self.clone();
         if period.from > Period::ALWAYS.from {
@@ -211,7 +228,7 @@ impl Activity {
         part
     }
 
-    /// Makes a period unknown again.
+    /// Removes the counts within `period`, and marks the period as unread.
     pub(crate) fn forget(&mut self, period: Period) {
         if period.from > period.to {
             return;
@@ -226,7 +243,7 @@ impl Activity {
     }
 }
 
-/// Questions.
+/// Methods that query the counts.
 impl Activity {
     pub(crate) fn is_empty(&self) -> bool {
         self.counts.is_empty()
@@ -240,7 +257,7 @@ impl Activity {
         self.counts.values().filter_map(|counts| Some(counts.all().last()?.at)).max()
     }
 
-    /// Returns the time from which its log has to be read for what is new.
+    /// Returns the time from which to read the log to get the new lines.
     pub(crate) fn cursor(&self) -> Option<Time> {
         self.last_record().map(start_of_second)
     }
@@ -249,12 +266,13 @@ impl Activity {
         Some(self.covers.last()?.to)
     }
 
-    /// Returns how much of a period was read.
+    /// Returns how much of `period` has been read from the log.
     pub(crate) fn covered(&self, period: Period) -> Duration {
         self.covers.iter().map(|own| own.overlap(period)).sum()
     }
 
-    /// Lists its events, the most frequent first. The last span counts before all else, so that old events hide no new one.
+    /// Lists the events, most frequent first. Events are ranked by the latest [`SPAN`] first, so that old events cannot
+    /// hide a new event.
     pub(crate) fn by_frequency(&self) -> Vec<Event> {
         let latest = Period::ending(self.last_record().unwrap_or_default(), SPAN);
         let mut events: Vec<Event> = self.counts.keys().copied().collect();
@@ -278,7 +296,7 @@ impl Activity {
         self.total_of(period, |_| true)
     }
 
-    /// Counts the requests that no health check has made.
+    /// Counts the requests in `period`, excluding health checks.
     pub(crate) fn visits(&self, period: Period) -> Requests {
         let has_failed = |event: Event| event.is_visit() && matches!(event, Event::Request(_, Answer::Failed));
         Requests { failed: self.total_of(period, has_failed), all: self.total_of(period, Event::is_visit) }
@@ -288,7 +306,8 @@ impl Activity {
         Some(self.counts_of(Event::is_visit).all().first()?.at)
     }
 
-    /// Returns the routes that visitors have asked for in at least so many seconds of a period.
+    /// Returns the routes that were requested in at least `seconds` different seconds of `period`, excluding health
+    /// checks.
     pub(crate) fn routes(&self, period: Period, seconds: usize) -> BTreeSet<Route> {
         let frequent = self.counts.iter().filter(|(_, counts)| counts.within(period).len() >= seconds);
         let routes = frequent.filter_map(|(event, _)| match event {

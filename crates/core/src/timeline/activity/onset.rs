@@ -1,4 +1,5 @@
-//! When a logged error began, against the deploy of its revision. The tasks that the deploy replaced are the control group.
+//! Decides whether a logged error began with the deploy of the current revision. The tasks that the deploy replaced
+//! serve as the control group.
 
 use std::time::Duration;
 
@@ -7,15 +8,16 @@ use crate::swarm::Task;
 use crate::time::Time;
 use crate::timeline::limits::{GROWTH, RECENT, UNATTENDED, USUAL_START};
 
-/// The order is that in which the errors of one service matter.
+/// When an error began, relative to the last deploy. The variants are ordered from most to least important.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum ErrorOnset {
-    /// It came from the first requests or jobs on, and the previous revision did not log it.
+    /// The error has occurred since the revision's first requests or jobs, and the previous revision did not log the
+    /// error.
     WithDeploy,
     /// The revision worked at first, or the logs do not show when the error began.
     #[default]
     Unknown,
-    /// The previous revision logged it too.
+    /// The previous revision also logged the error.
     Older,
 }
 
@@ -26,11 +28,11 @@ impl ErrorOnset {
             return Self::Older;
         }
 
-        // A silent start says nothing: the program may not have been ready.
+        // A silent start proves nothing, because the program may not have been ready.
         let excused = if past.has_worked { Duration::ZERO } else { USUAL_START };
         let was_well =
             error.would_show(Stretch { duration: past.start.duration.saturating_sub(excused), ..past.start });
-        // Even a rare error would have appeared in a long start.
+        // Even a rare error would have appeared during a long stretch after the start.
         let is_late = error.requests.is_none() && past.start.duration > RECENT;
         let is_from_start = past.is_start_whole && !was_well && !is_late;
         if is_from_start && past.before.read().is_some_and(|before| error.would_show(before)) {
@@ -43,23 +45,24 @@ impl ErrorOnset {
 
 fn was_logged(error: &LoggedError, stretch: Stretch) -> bool {
     match (error.requests, stretch.requests) {
-        // A path that mostly worked and now always fails has a new fault, whatever made it fail now and then.
+        // A path that mostly worked and now always fails has a new fault, regardless of what caused the occasional
+        // earlier failures.
         (Some(now), Some(then)) if now.failed == now.all && 2 * then.failed < then.all => false,
         (Some(now), Some(then)) if then.failed > 0 => then.failed * now.all * GROWTH > now.failed * then.all,
         _ => stretch.errors > 0,
     }
 }
 
-/// The tasks whose logs say whether an error came with a revision.
+/// The tasks whose logs are compared to decide whether an error began with a revision.
 pub struct ComparedTasks<'a> {
-    /// Those of the revision that Docker still has, the oldest first. There is at least one.
+    /// The revision's tasks that Docker still lists, oldest first. Never empty.
     pub own: Vec<&'a Task>,
-    /// Those that the revision replaced, the newest first.
+    /// The tasks that the revision replaced, newest first.
     pub replaced: Vec<&'a Task>,
 }
 
 impl<'a> ComparedTasks<'a> {
-    /// `None` if the task is not among those of its service.
+    /// Selects the tasks to compare for the revision of the task `id`. `None` if `tasks` does not contain that task.
     pub fn of(id: &str, tasks: &'a [Task], query: Option<BaselineQuery>) -> Option<Self> {
         let task = tasks.iter().find(|task| task.id == id)?;
         let mut started: Vec<&Task> =
@@ -82,14 +85,17 @@ impl<'a> ComparedTasks<'a> {
         Some(Self { own, replaced })
     }
 
-    /// Returns whether the revision was replaced so soon after its deploy that the next one may be an attempt to fix it.
+    /// True if the revision was replaced so soon after its deploy that the next revision may be an attempted fix.
     pub fn was_brief(&self) -> bool {
         let replaced = self.own.iter().filter_map(|task| task.since).max();
         self.own[0].created.zip(replaced).is_some_and(|(deployed, replaced)| replaced.since(deployed) < UNATTENDED)
     }
 
-    /// Returns the time at which the baseline ends. A write from before the replaced tasks was not of the change that replaced them,
-    /// and neither was a later one, such as a restart.
+    /// Returns the time at which the baseline (the log from before the change) ends.
+    ///
+    /// This is the query's first write, if that write lies between the creation of the replaced tasks and of the new
+    /// tasks. Any other write belongs to a different change, such as a later restart, so the creation of the first new
+    /// task is used instead.
     pub fn first_write(&self, query: Option<BaselineQuery>) -> Time {
         let is_of_change = |write: &Time| {
             Some(*write) <= self.own[0].created && self.replaced.iter().any(|task| task.created < Some(*write))

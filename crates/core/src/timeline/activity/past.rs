@@ -1,4 +1,5 @@
-//! Compares an error with the start of its revision, with the time an hour ago, and with the tasks that its deploy replaced.
+//! Compares an error with three earlier logs: the start of the current revision, the time an hour ago, and the tasks
+//! that the deploy replaced.
 
 use std::time::Duration;
 
@@ -11,11 +12,11 @@ use crate::timeline::limits::{
     EXPECTED, GROWTH, NEW_REVISION, RECENT, RECURRING, ROLLOUT, SETTLED, UNATTENDED, USUAL_START,
 };
 
-/// Where the errors of a revision come from.
+/// Whether a revision's errors began with its own deploy or earlier.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Origin {
     ItsDeploy,
-    /// The revision before it had them too.
+    /// The previous revision also had the errors.
     Earlier,
 }
 
@@ -28,16 +29,19 @@ impl Activity {
         Stretch { errors, duration: self.covered(period), requests }
     }
 
-    /// Returns what has come since it last had an error: all of it, if it never had.
+    /// Summarizes the log since the last occurrence of `error`, or the whole log if the error never occurred.
     pub(crate) fn stretch_after(&self, error: &LoggedError) -> Stretch {
         let last = self.counts_of(|event| error.sign.is(event)).all().last().map(|last| last.at);
         let next_second = last.map(|last| start_of_second(last).after(Duration::from_secs(1)));
         let stretch = self.stretch(error, next_second.map_or(Period::ALWAYS, Period::since));
-        // No request yet is no proof.
+        // Count missing requests as zero requests, so that a quiet log does not prove that the error has stopped.
         Stretch { requests: error.requests.map(|_| stretch.requests.unwrap_or_default()), ..stretch }
     }
 
-    /// Lists its errors as of a time, each with its past. A small share then gets its final weight. It is the sum of `tasks`.
+    /// Lists the errors as of `now`, each compared with earlier logs. The comparison decides the weight of errors that
+    /// were `Undecided`.
+    ///
+    /// `self` must be the sum of `tasks`.
     pub(crate) fn compared_errors(&self, tasks: &[&Self], baseline: &Baseline, now: Time) -> Vec<LoggedError> {
         let mut errors = self.errors(now);
         for error in &mut errors {
@@ -50,19 +54,19 @@ impl Activity {
         errors
     }
 
-    /// Lists the errors that counted against it at a time, and had not stopped.
+    /// Lists the errors that counted against the service at `at`, and had not stopped by then.
     pub(crate) fn lasting_errors(&self, at: Time) -> Vec<LoggedError> {
         let mut errors = self.part(Period::before(at)).errors(at);
         errors.retain(|error| error.goes_on() && error.weight <= Weight::Undecided);
         errors
     }
 
-    /// Returns whether any error counts against it.
+    /// True if an ongoing error counts against the service at the end of this activity.
     pub fn has_errors(&self) -> bool {
         self.end().is_some_and(|end| !self.lasting_errors(end).is_empty())
     }
 
-    /// Returns when the errors began that go on at its end, if that is known.
+    /// Returns whether the ongoing errors began with the revision's deploy or earlier. `None` if that is unknown.
     pub fn origin_of_errors(&self, baseline: &Baseline) -> Option<Origin> {
         let errors = self.compared_errors(&[], baseline, self.end()?);
         let lasting = errors.iter().filter(|error| error.goes_on() && error.weight <= Weight::Background);
@@ -74,8 +78,8 @@ impl Activity {
         origins.min()
     }
 
-    /// Sums up the tasks that have an error, if those are only some, and all came with the rollout. That their siblings work says
-    /// nothing about their start.
+    /// Adds up only the tasks that log `error`, provided that they all started with the rollout and that some other
+    /// tasks do not log the error. Working sibling tasks say nothing about how the failing tasks started.
     fn erring_since_rollout(tasks: &[&Self], error: &LoggedError, deployed: Time) -> Option<Self> {
         let has_error = |task: &&Self| task.counts.keys().any(|event| error.sign.is(*event));
         let erring: Vec<&Self> = tasks.iter().copied().filter(has_error).collect();
@@ -86,7 +90,7 @@ impl Activity {
     fn past(&self, error: &LoggedError, baseline: &Baseline) -> ErrorPast {
         let clean = Period::before(start_of_second(error.oldest));
         let mut start = self.stretch(error, Period::before(error.oldest));
-        // An earlier series was a part of the start, or of the same failure at a time with few requests.
+        // Ignore earlier failures. They belong to the startup, or to the same fault at a time with few requests.
         start.requests = start.requests.map(|all| Requests { failed: 0, all: all.all - all.failed });
         let before = match &baseline.log {
             None => PreviousLog::Gone,
@@ -110,17 +114,19 @@ impl Activity {
         }
     }
 
-    /// Sums up the span before a time. If that is too quiet to prove anything, all that was read before it counts.
+    /// Summarizes the [`SPAN`] before `end`. If that window is too quiet to prove anything, everything that was read
+    /// before `end` is used.
     fn baseline_of(&self, error: &LoggedError, end: Time) -> Stretch {
         let sum_up = |period: Period| {
             let mut stretch = self.stretch(error, period);
-            // The access log may be all that is new.
+            // The old tasks may have had the same error without an access log, so count the line that explains the
+            // failed requests.
             if let Some((line, _)) = error.explained.as_ref().filter(|_| stretch.requests.is_none()) {
                 stretch.errors = self.total_of(period, |event| event == *line);
             }
             stretch
         };
-        // Errors in the last second may be from after the end. Good requests count either way.
+        // Errors in the last second may have occurred after `end`. Successful requests count either way.
         let last_second = Period { from: start_of_second(end), to: end };
         let before = Period::before(if sum_up(last_second).errors == 0 { end } else { last_second.from });
         let span = sum_up(Period { from: end.before(SPAN), ..before });
@@ -138,8 +144,8 @@ impl Activity {
         self.has_start && last.at.since(begin) < SETTLED && period.to.since(last.at) > 2 * USUAL_START
     }
 
-    /// Returns whether some line came again and again before an error, and less than half as often since. A line that goes on as
-    /// before says nothing about what fails.
+    /// True if some line was logged regularly before the error, and less than half as often since. A line that
+    /// continues as before says nothing about what is failing.
     fn has_lost_work(&self, error: &LoggedError, clean: Period) -> bool {
         let since = Period::since(error.first);
         let (then, now) = (self.covered(clean).as_millis(), self.covered(since).as_millis());
@@ -150,7 +156,8 @@ impl Activity {
         })
     }
 
-    /// A small share counts unless it is as frequent as before the deploy, or as in the oldest span of the last hour.
+    /// Weighs an error that affects only a small share of requests or lines. The error counts against the service
+    /// unless it was about as frequent before the deploy, or at the start of the last hour.
     fn weigh_small_share(&self, error: &LoggedError, now: Time) -> Weight {
         let earlier = match ErrorOnset::of(error) {
             ErrorOnset::WithDeploy if now.since(error.oldest) < NEW_REVISION => None,

@@ -1,4 +1,4 @@
-//! What is asked of the logs of a running service, and what they answer.
+//! The queries for the logs of a running service, and the results of those queries.
 
 use std::time::Duration;
 
@@ -9,17 +9,18 @@ use crate::time::{Time, span};
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct LogQuery {
     pub service: ServiceId,
-    /// When its logs were last read, which makes a renewal another query.
+    /// When the service's logs were last read. This makes each repeated read a distinct query.
     pub after: Option<Time>,
-    /// Set if it is the turn of a service of which no trouble is known. These have a budget of their own.
+    /// True for a routine check of a service with no known problem. Routine checks have a separate budget.
     pub is_routine: bool,
-    /// When the service was last updated. What was read before another update is of other tasks.
+    /// When the service was last updated. Logs that were read before a later update belong to other tasks.
     pub updated: Option<Time>,
-    /// The oldest first.
+    /// The tasks whose logs to read, oldest first.
     pub tasks: Vec<QueriedTask>,
-    /// Set if the newest lines will do, however little time they cover.
+    /// True if the newest lines are enough, however little time they cover.
     pub is_sample: bool,
-    /// Set to read the start of the revision and the time an hour ago too. It is about how many lines a task writes in an hour.
+    /// If set, also read the start of the revision and the time an hour ago. The value is roughly how many lines a task
+    /// logs per hour.
     pub search: Option<u32>,
     pub baseline: Option<BaselineQuery>,
 }
@@ -28,7 +29,7 @@ pub struct LogQuery {
 pub struct QueriedTask {
     pub id: String,
     pub created: Time,
-    /// Its lines before this time are counted already.
+    /// Where to resume reading. The task's lines before this time have already been counted.
     pub since: Option<Time>,
 }
 
@@ -38,38 +39,43 @@ impl From<&Task> for QueriedTask {
     }
 }
 
-/// Asks for the logs of the tasks that a change has replaced.
+/// A request for the logs of the tasks that a change has replaced.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct BaselineQuery {
     pub first_write: Time,
-    /// Set if the change is a restart, whose old tasks may have the same revision.
+    /// True if the change is a restart, so the old tasks may have the same revision as the new tasks.
     pub is_restart: bool,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct LogReading {
     pub query: LogQuery,
-    /// One for each task of the query.
+    /// One result for each task of the query, in the same order.
     pub tasks: Vec<Result<Activity, Unread>>,
-    /// Set if lines are missing between what was known and what was read, or from the span.
+    /// True if lines are missing, either between the previous reading and this reading, or from the time window that is
+    /// judged.
     pub is_cut: bool,
     pub baseline: Option<Baseline>,
 }
 
-/// What came before a revision.
+/// The logs from before a revision was deployed, with which the revision's logs are compared.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Baseline {
     /// When the first task of the revision was created.
     pub deployed: Time,
-    /// The baseline ends here, since the migration of a change can break the old tasks too.
+    /// The time of the change's first write. The baseline ends here, because the change's migration can also break the
+    /// old tasks.
     pub first_write: Time,
-    /// The sum of the replaced tasks, up to their end; `None` if Docker has none of them any more.
+    /// The combined activity of the replaced tasks, until they ended. `None` if Docker no longer has any of those
+    /// tasks.
     pub log: Option<Result<Activity, Unread>>,
-    /// If the replaced tasks did no work either, as before a hotfix of a worker that hangs: what came before those.
+    /// The next older baseline. Set if the replaced tasks did no work either, for example before a hotfix for a hung
+    /// worker.
     pub before_idle: Option<Box<Baseline>>,
-    /// The start of the revision's first task, if that no longer runs. It covers nothing if it could not be read.
+    /// The first log lines of the revision's first task, if that task has ended. The activity is empty if the log could
+    /// not be read.
     pub first_task: Option<Activity>,
-    /// What the logs say of the revisions that this one has replaced, the newest first.
+    /// What the logs show about the revisions that this revision replaced, newest first.
     pub earlier_runs: Vec<EarlierRun>,
 }
 
@@ -79,26 +85,27 @@ impl Baseline {
     }
 }
 
-/// The last task of a revision, by its id.
+/// What the log of an earlier revision's last task shows. Each variant holds the id of that task.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum EarlierRun {
-    /// It did the work at which the next revision failed.
+    /// The task successfully did the work at which the next revision failed.
     Worked(String),
-    /// It logged errors from its deploy on, and was replaced soon.
+    /// The task logged errors ever since its deploy, and was soon replaced.
     Erred { task: String, had_new_image: bool },
 }
 
-/// Why it is not known whether tasks log errors.
+/// The reason why a task's log could not be checked for errors.
 #[derive(Clone, Debug, PartialEq, Eq, derive_more::Display)]
 pub enum Unread {
     #[display("it was not read yet")]
     NotYet,
     #[display("Docker cannot read logs from the {_0} log driver")]
     Driver(String),
-    /// Docker also answers with no lines for a container that was pruned, and for a node whose default driver keeps nothing.
+    /// Docker returned no lines. That also happens if the container was pruned, or if the node's default log driver
+    /// stores nothing.
     #[display("it is empty, or Docker cannot read it")]
     Empty,
-    /// With the time that was read.
+    /// Only part of the log could be read. Holds the length of time that was read.
     #[display("only {} of it could be read", span(*_0))]
     Cut(Duration),
     #[display("{_0}")]

@@ -1,4 +1,5 @@
-//! The last minutes of a stack's logs in slices of equal length, for its activity chart: what is asked for, and how it is summed up.
+//! Divides the last minutes of a stack's logs into time slices of equal length, for the activity chart. Defines the
+//! chart's log query, and sums up each slice.
 
 use std::ops::AddAssign;
 use std::time::Duration;
@@ -7,16 +8,15 @@ use super::{Activity, Answer, Event, Period, QueriedTask, Unread};
 use crate::swarm::{GroupKey, ServiceId};
 use crate::time::Time;
 
-/// The length of the shortest bar of a chart.
+/// The length of one time slice, which is the shortest possible bar in a chart.
 pub(crate) const SLICE: Duration = Duration::from_secs(10);
 /// The number of slices in a chart, which makes 15 minutes.
 pub(crate) const SLICES: u32 = 90;
 
-/// Asks for the logs of a stack's tasks, whether they still run or not.
+/// A request for the logs of a stack's tasks, including tasks that have ended.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct ChartQuery {
     pub group: GroupKey,
-    /// The time at which the chart begins.
     pub from: Time,
     pub tasks: Vec<ChartedTask>,
 }
@@ -25,29 +25,29 @@ pub struct ChartQuery {
 pub struct ChartedTask {
     pub service: ServiceId,
     pub task: QueriedTask,
-    /// `None` while the task runs.
+    /// When the task ended. `None` while the task is running.
     pub ended: Option<Time>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ChartReading {
     pub query: ChartQuery,
-    /// One for each task of the query.
+    /// One result for each task of the query, in the same order.
     pub tasks: Vec<Result<Activity, Unread>>,
     /// The services whose logs were too large to be read back to the start of the chart.
     pub cut: Vec<ServiceId>,
 }
 
-/// What tasks logged in some time. Health checks are left out.
+/// The totals of what tasks logged during a period, excluding health checks.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Tally {
-    /// The requests that were answered, including those that were refused or failed.
+    /// The number of requests, including refused and failed requests.
     pub requests: usize,
-    /// Those with a 4xx status.
+    /// The number of requests answered with a 4xx status.
     pub refused: usize,
-    /// Those with a 5xx status.
+    /// The number of requests answered with a 5xx status.
     pub failed: usize,
-    /// The lines that are not requests, including errors.
+    /// The number of log lines that are not requests, including errors.
     pub lines: usize,
     pub errors: usize,
 }
@@ -78,13 +78,14 @@ impl Tally {
     }
 }
 
-/// Returns the start of the chart whose last slice contains a time. Slices are aligned with the clock, so they do not shift.
+/// Returns the start of the chart whose last slice contains `now`. Slices are aligned with the clock, so they do not
+/// shift between readings.
 pub(crate) fn chart_start(now: Time) -> Time {
     let into_slice = now.since(Time(0)).as_millis() % SLICE.as_millis();
     now.before(Duration::from_millis(u64::try_from(into_slice).unwrap_or_default()) + SLICE * (SLICES - 1))
 }
 
-/// Iterates over the slices of the chart that begins at a time.
+/// Iterates over the time slices of the chart that begins at `from`.
 pub(crate) fn slices(from: Time) -> impl Iterator<Item = Period> {
     (0..SLICES)
         .map(move |place| Period { from: from.after(SLICE * place), to: Time(from.after(SLICE * (place + 1)).0 - 1) })

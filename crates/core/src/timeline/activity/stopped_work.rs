@@ -1,4 +1,5 @@
-//! Good work that has stopped without an error: requests that are now refused, and lines that no longer come.
+//! Detects useful work that has stopped without an error: requests that used to be served but get a 4xx status, and
+//! regular log lines that have ceased.
 
 use std::time::Duration;
 
@@ -12,26 +13,26 @@ use crate::timeline::limits::{
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum StoppedWork {
     Refused {
-        /// The newest of the requests.
+        /// The text of the newest refused request.
         request: String,
         count: usize,
-        /// How many were served in the span before.
+        /// How many requests to the route were served in the time window before the refusals.
         served: usize,
-        /// When the first of them came.
+        /// The time of the first refused request that was counted.
         since: Time,
         is_since_deploy: bool,
     },
     Silent {
         silence: Duration,
-        /// Of the lines before it.
+        /// The mean time between log lines before the silence.
         interval: Duration,
         is_since_deploy: bool,
-        /// Set if it still logs health checks.
+        /// True if the service still logs health checks.
         has_probes: bool,
     },
 }
 
-/// The requests to a route since the last one that was served.
+/// The requests to a route that got a 4xx status since the route last served a request.
 struct Refusals {
     route: Route,
     count: usize,
@@ -49,12 +50,13 @@ impl Activity {
         refused.or_else(|| self.silent_since_deploy(working?, now)).or_else(|| self.fallen_silent(now))
     }
 
-    /// Returns whether the tasks before its deploy may show that work has stopped.
+    /// True if work may have stopped with the deploy, which only the logs of the replaced tasks can confirm.
     pub(crate) fn may_have_stopped_with_deploy(&self, now: Time) -> bool {
         self.refusals(now).any(|refusals| refusals.last_served.is_none()) || self.silence_since_start(now).is_some()
     }
 
-    /// True if it has only refused a path that the old tasks mostly served in the span before `end`.
+    /// True if these tasks have refused every request to a route that the `old` tasks mostly served in the [`SPAN`]
+    /// before `end`.
     pub(crate) fn refuses_former_route(&self, old: &Self, end: Time) -> bool {
         let count = |log: &Self, period, event| log.total_of(period, |other| other == event);
         self.counts.keys().any(|event| {
@@ -65,7 +67,7 @@ impl Activity {
         })
     }
 
-    /// True if it has served a request in a period, other than a health check.
+    /// True if a request other than a health check was served during `period`.
     pub(crate) fn has_served(&self, period: Period) -> bool {
         self.total_of(period, |event| event.is_visit() && matches!(event, Event::Request(_, Answer::Served))) > 0
     }
@@ -103,18 +105,19 @@ impl Activity {
         })
     }
 
-    /// Health checks go on while a program does nothing.
+    /// Counts all log records except health checks, which continue even while a program does nothing.
     fn work(&self) -> Counts {
         self.counts_of(|event| !event.is_probe())
     }
 
-    /// Returns whether its tasks have logged nothing but their start, and health checks.
+    /// True if the tasks have logged nothing but their startup lines and health checks.
     pub fn is_idle(&self) -> bool {
         let Some(begin) = self.begin().filter(|_| self.has_start) else { return false };
         self.work().all().last().is_none_or(|last| last.at.since(begin) < SETTLED)
     }
 
-    /// Returns for how long its tasks have been idle since their start.
+    /// Returns how long the tasks have been idle since they started. `None` if they have done work, have only just
+    /// started, or started over an hour ago.
     fn silence_since_start(&self, now: Time) -> Option<Duration> {
         Some(now.since(self.begin()?)).filter(|silence| self.is_idle() && (USUAL_START..UNATTENDED).contains(silence))
     }
@@ -131,7 +134,7 @@ impl Activity {
     fn silent_since_deploy(&self, (log, end): (&Self, Time), now: Time) -> Option<StoppedWork> {
         let silence = self.silence_since_start(now)?;
         let period = Period { from: log.begin()?.after(SETTLED).max(end.before(UNATTENDED)), to: end };
-        // Errors that have stopped are what a repair is for.
+        // Ignore errors, because ending them is the purpose of a repair.
         let work = log.counts_of(|event| !event.is_probe() && !matches!(event, Event::Error(_)));
         let lines = work.within(period);
         let interval = log.covered(period).checked_div(u32::try_from(total(lines)).ok()?)?;
@@ -139,7 +142,8 @@ impl Activity {
         (lines.len() >= RECURRING && silence > 5 * longest).then(|| self.silent(silence, interval, true))
     }
 
-    /// Visitors stay away at night, so this is only about a program that answers no requests.
+    /// Detects a worker that logged regularly and then stopped. Services that answer requests are excluded, because
+    /// their traffic may simply stop at night.
     fn fallen_silent(&self, now: Time) -> Option<StoppedWork> {
         let work = self.work();
         let last = work.all().last().filter(|_| self.visits(Period::ALWAYS).all == 0)?.at;

@@ -1,4 +1,4 @@
-//! Parts of logs, summed up as far as they bear on one error.
+//! Summaries of parts of a log, reduced to the numbers that matter for one error.
 
 use std::time::Duration;
 
@@ -10,36 +10,36 @@ pub(crate) struct Requests {
     pub all: usize,
 }
 
-/// A part of a log, as far as it bears on one error.
+/// A part of a log, reduced to the numbers that matter for one error.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Stretch {
     pub errors: usize,
-    /// How much of it was read.
+    /// How much time of this part of the log was read.
     pub duration: Duration,
-    /// The requests to the routes that fail; `None` for a line, and without an access log.
+    /// The request counts for the failing routes. `None` if the error is a log line, or if there is no access log.
     pub requests: Option<Requests>,
 }
 
-/// What the start of the revision, and the tasks before it, logged.
+/// What was logged before an error began, both by the current revision and by the replaced tasks.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct ErrorPast {
-    /// When the first task was created.
+    /// When the revision's first task was created.
     pub deployed: Time,
-    /// What was read of the revision before the error.
+    /// The part of the revision's log that was read from before the error began.
     pub start: Stretch,
-    /// Set if that stretch is known to begin with a task and to end with the error.
+    /// True if `start` is known to reach from the start of a task to the first error, without a gap.
     pub is_start_whole: bool,
-    /// Set if that stretch shows the work that fails now.
+    /// True if the log before the error shows the work that has since begun to fail.
     pub has_worked: bool,
     pub before: PreviousLog,
-    /// When the old tasks began to log it, if that was after the first write of the change.
+    /// When the old tasks first logged the error after the first write of the change, if they did.
     pub in_old_tasks: Option<Time>,
 }
 
 /// The log of the previous revision, up to the first write of the change that replaced it.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) enum PreviousLog {
-    /// Docker has no task of that revision any more.
+    /// Docker no longer has any task of the previous revision.
     #[default]
     Gone,
     Unreadable,

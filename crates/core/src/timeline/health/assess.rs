@@ -1,4 +1,5 @@
-//! The state of a service, from its timeline.
+//! Derives the state of a service from its timeline. Start at `Timeline::health`. `Assessment::state` decides which
+//! state takes precedence.
 
 use std::time::Duration;
 
@@ -14,7 +15,7 @@ use crate::timeline::limits::{RECENT, SETTLED, UNATTENDED, USUAL_START};
 use crate::timeline::{CrashSeries, Onset, Run, RunState, Timeline, Workload};
 
 impl Timeline<'_> {
-    /// Assesses the service. A wait of `stuck` needs attention.
+    /// Assesses the service's health. A task that has waited for `stuck` or longer needs attention.
     pub(crate) fn health(&self, stuck: Duration) -> Health {
         let service = self.service;
         let running = self.running();
@@ -82,7 +83,7 @@ impl<'t> Assessment<'t> {
         let is_updating = service.update.as_ref().is_some_and(|update| update.state.is_in_progress());
         match failure {
             _ if self.given_up().is_some() => return HealthState::Failing,
-            // A pause stops the rollout, but not the tasks that it has started.
+            // A pause stops the rollout, but not the tasks that the rollout has started.
             Some(state) if state.is_loop() => return state,
             _ if is_paused && (self.running > 0 || self.desired == 0) => return HealthState::Paused,
             Some(state) => return state,
@@ -90,7 +91,7 @@ impl<'t> Assessment<'t> {
             None if waits::is_stuck(self.timeline, self.stuck) => return HealthState::Pending,
             None => {}
         }
-        // The engine wants no task of a global service before it has made them.
+        // For a global service, the engine reports zero desired tasks until it has created the tasks.
         if self.is_short() || (service.mode == ServiceMode::Global && self.running == 0 && !setting.nodes.is_empty()) {
             let started = service.update.as_ref().and_then(|update| update.started);
             let is_stalled = self.running == 0 && started.is_some() && !setting.is_within(USUAL_START, started);
@@ -112,7 +113,7 @@ impl<'t> Assessment<'t> {
         }
     }
 
-    /// Returns whether fewer tasks run than should. One that has completed is not missing.
+    /// True if fewer tasks are running than desired. A completed task does not count as missing.
     fn is_short(&self) -> bool {
         let is_replicated = matches!(self.timeline.service.mode, ServiceMode::Replicated(_));
         let resting =
@@ -120,14 +121,14 @@ impl<'t> Assessment<'t> {
         self.running + (resting.count() as u64) < self.desired
     }
 
-    /// Iterates over the incidents with failures that no task has outlived.
+    /// Iterates over the unresolved incidents, which have failures that no later task has outlived.
     fn open(&self) -> impl Iterator<Item = &Incident<'t>> + Clone {
         self.incidents.iter().filter(|incident| {
             !incident.failures.is_empty() && !incident.is_over() && self.timeline.is_in_use(incident.slot)
         })
     }
 
-    /// Returns the state that failed tasks put the service in.
+    /// Returns the state that results from failed tasks. `None` if no failure affects the service's state.
     fn failure(&self) -> Option<HealthState> {
         let Timeline { service, setting, .. } = self.timeline;
         let after = |crashes: &[&Run<'_>]| match crashes {
@@ -141,7 +142,7 @@ impl<'t> Assessment<'t> {
             let newest = incident.failures[0].task;
             let next = incident.slot[0].task;
             let crashes: Vec<&Run<'_>> = incident.crashes().collect();
-            // Tasks that end at once hardly ever run, which is worse than a loop.
+            // Tasks that exit immediately hardly ever run, which is worse than a crash loop.
             let came_up = crashes.iter().filter(|run| service.is_rollout_paused() || run.task.lifetime() >= SETTLED);
             let is_on_down_node = setting.node(newest).is_some_and(|node| node.state == NodeState::Down);
             match incident.successor {
@@ -160,12 +161,13 @@ impl<'t> Assessment<'t> {
                 None if came_up.count() >= 2 && setting.is_within(RECENT, newest.since) => states.push(after(&crashes)),
                 None if !self.is_short() && !service.mode.is_job() => {}
                 None if newest.state != TaskState::Complete => states.push(HealthState::Failing),
-                // One exit with code 0 beside tasks that run is a replacement. If the next task is held up, that is the trouble.
+                // A single exit with code 0 beside running tasks is a normal replacement. If the next task is delayed,
+                // the delay is the problem.
                 None if waits::is_held_up(self.timeline, next) || (self.running > 0 && crashes.len() == 1) => {}
                 None => states.push(HealthState::Restarting),
             }
         }
-        // One crash is no loop, unless no task of the revision has got further yet.
+        // Single crashes count only while no task of the revision has lasted.
         if !lone_crashes.is_empty() && !self.timeline.runs.iter().any(|run| run.is_current && run.has_lasted) {
             states.push(after(&lone_crashes));
         }
@@ -175,7 +177,7 @@ impl<'t> Assessment<'t> {
         states.into_iter().min_by_key(|state| (!state.is_loop(), *state))
     }
 
-    /// Returns whether a slot has crashed more than once lately, and nothing keeps its next task from starting.
+    /// True if a slot has recently had more than one crash, and nothing prevents the slot's next task from starting.
     fn is_crashing(&self) -> bool {
         let repeats = |incident: &Incident<'_>| {
             incident.crashes().count() >= 2
@@ -185,14 +187,15 @@ impl<'t> Assessment<'t> {
         self.open().any(repeats) && self.given_up().is_none()
     }
 
-    /// Returns whether a server ended with exit code 0, which its restart condition takes for a success.
+    /// True if a task of a long-running service exited with code 0, and the restart condition treats that exit as a
+    /// success.
     fn stays_down(&self, newest: &Run<'_>) -> bool {
         newest.has_crashed()
             && newest.task.state == TaskState::Complete
             && self.timeline.service.restart != RestartCondition::Any
     }
 
-    /// Returns whether a long-running service lacks a task that Docker will not replace, because of its restart condition.
+    /// True if a long-running service is missing a task that Docker will not replace, because of the restart condition.
     fn is_left_down(&self) -> bool {
         let Timeline { service, workload, .. } = self.timeline;
         let is_final = |newest: &Run<'_>| match service.restart {
@@ -204,7 +207,7 @@ impl<'t> Assessment<'t> {
             && self.timeline.slots().any(|slot| self.timeline.is_in_use(slot) && is_final(&slot[0]))
     }
 
-    /// Returns the last task of a slot that has used up its restarts.
+    /// Returns the last task of a slot that has used up its restart attempts.
     fn given_up(&self) -> Option<&'t Task> {
         let given_up = self.open().filter(|_| self.running < self.desired).filter_map(|incident| {
             let newest = incident.slot.first().filter(|run| run.has_failed() && !self.stays_down(run))?.task;
@@ -212,14 +215,15 @@ impl<'t> Assessment<'t> {
             let window = newest.since.filter(|_| !limit.window.is_zero()).map(|end| end.before(limit.window));
             let ends =
                 incident.slot.iter().filter(|run| run.is_current && run.has_failed() && run.task.since >= window);
-            // The swarm replaces a task at once, but the successor may not have been read yet.
+            // The swarm replaces a task immediately, but the replacement may not have been listed yet.
             let is_old = !self.timeline.setting.is_within(USUAL_START, newest.since);
             (ends.count() as u64 > limit.attempts || is_old).then_some(newest)
         });
         given_up.max_by_key(|task| task.since)
     }
 
-    /// Returns the state of a service that is finished or stopped as intended, or may be; `None` for all others.
+    /// Returns the state of a service that has, or may have, finished or stopped as intended. `None` for all other
+    /// services.
     fn at_rest(&self, has_failed: bool) -> Option<HealthState> {
         let Timeline { service, runs, workload, setting, .. } = self.timeline;
         let completed = service.completed.unwrap_or(0);
@@ -227,13 +231,14 @@ impl<'t> Assessment<'t> {
         let is_finished = match service.mode {
             _ if surplus.is_some_and(|surplus| surplus.goes_on) => return Some(HealthState::Restarting),
             _ if surplus.is_some() && self.timeline.has_open_attempt() => false,
-            // Its volumes are not free before its last task has ended.
+            // The service's volumes are not free until its last task has ended.
             ServiceMode::Replicated(0) if self.running > 0 => return Some(HealthState::Updating),
             ServiceMode::Replicated(0) => return Some(HealthState::Stopped),
             ServiceMode::ReplicatedJob(wanted) if completed >= wanted => true,
             _ if self.running > 0 => false,
             ServiceMode::GlobalJob => completed > 0 && !has_failed && !waits::is_stuck(self.timeline, self.stuck),
-            // Before the ended tasks were read, or once the engine forgot them, nothing tells whether they succeeded.
+            // Before the ended tasks have been read, or after the engine has forgotten them, it is unknown whether they
+            // succeeded.
             _ if runs.is_empty() => {
                 let is_server = Workload::of_spec(service) == Some(Workload::Server)
                     || (setting.has_history
@@ -248,7 +253,8 @@ impl<'t> Assessment<'t> {
         is_finished.then_some(HealthState::Finished)
     }
 
-    /// Returns whether every task that is missing went, or was asked for, only just now, while others run.
+    /// True if every missing task ended or was requested only just now, while other tasks are running or the service is
+    /// periodic.
     fn is_replacing(&self) -> bool {
         let Timeline { service, workload, setting, .. } = self.timeline;
         let mut missing = self.timeline.slots().filter(|slot| !slot.iter().any(Run::is_running));
@@ -257,7 +263,8 @@ impl<'t> Assessment<'t> {
             let asked = waiting.filter_map(|run| run.task.created).min();
             setting.is_within(USUAL_START, asked.or_else(|| slot.iter().filter_map(|run| run.task.since).max()))
         };
-        // The running tasks are listed before the others, which only a service that always replaces its tasks surely has.
+        // The running tasks are listed before the others. Only a service that always restarts its tasks is sure to have
+        // replacements.
         let is_replaced = self.running > 0 && service.restart == RestartCondition::Any;
         (is_replaced || *workload == Workload::Periodic) && missing.all(is_new)
     }
@@ -267,7 +274,8 @@ impl<'t> Assessment<'t> {
         tasks.iter().filter(|task| task.desired == TaskState::Running && service.is_up_to_date(task))
     }
 
-    /// Returns whether more tasks are new than the hold lets through, or another tool's update has brought or kept its delay.
+    /// True if a held rollout has updated more tasks than the hold allows, or if another tool's update has brought back
+    /// or kept the hold's delay.
     fn is_hold_broken(&self) -> bool {
         let service = self.timeline.service;
         let kept_delay =
@@ -275,7 +283,7 @@ impl<'t> Assessment<'t> {
         self.new_tasks().count() as u64 > service.policy.parallelism || service.rollback().is_some() || kept_delay
     }
 
-    /// Returns since when the spec holds a rollout; `None` if it does not.
+    /// Returns when the service's rollout was put on hold. `None` if the spec does not hold the rollout.
     fn held_since(&self) -> Option<Time> {
         let Timeline { service, setting, .. } = self.timeline;
         let since = || self.new_tasks().filter_map(|task| task.created).chain(service.updated).min();
@@ -296,12 +304,13 @@ impl<'t> Assessment<'t> {
         let errors = self.timeline.slots().filter_map(|slot| {
             let is_well = |run: &Run<'_>| run.has_lasted && !ended_alone(run);
             let open = slot.iter().take_while(|run| !is_well(run) && !waits::is_long_pull(self.timeline, run.task));
-            // The swarm replaces a displaced task, unless that has stopped a rollout.
+            // The swarm replaces a displaced task, so its error matters only if the rollout was paused or no
+            // replacement exists.
             let mut open =
                 open.filter(|run| !run.is_displaced() || service.is_rollout_paused() || slot[0].is_displaced());
             open.find(|run| run.is_current && (!run.task.error.is_empty() || self.stays_down(run)))
         });
-        // A replacement that finds no node is not why the others fail.
+        // A replacement that finds no node does not explain why the other tasks fail.
         match errors.max_by_key(|run| (fails && ended_alone(run), run.task.since.max(run.task.created))) {
             Some(run) if self.stays_down(run) => {
                 let sign = self.timeline.server_sign(run).unwrap_or_default();
@@ -347,7 +356,7 @@ impl<'t> Assessment<'t> {
             HealthState::Updating => service.update.as_ref()?.started,
             _ if state.is_trouble() => {
                 let onset = Onset::of(&self.incidents)?;
-                // A service is not well before its rollout is complete.
+                // A service does not count as having been healthy until its rollout is complete.
                 let is_over =
                     |state: &UpdateState| matches!(state, UpdateState::Completed | UpdateState::RollbackCompleted);
                 let rollout = service.update.as_ref().filter(|update| onset.or_earlier && !is_over(&update.state));
@@ -373,7 +382,7 @@ mod tests {
     use crate::time::Time;
     use crate::timeline::Health;
 
-    /// Returns a task that ran for so many seconds, and ended with exit code 0 so many seconds ago.
+    /// Returns a task that ran for `ran` seconds, and exited with code 0 `ago` seconds ago.
     fn exit(service: &Service, ran: i64, ago: i64) -> Task {
         Task {
             desired: TaskState::Shutdown,
@@ -412,7 +421,7 @@ mod tests {
 
     #[test]
     fn a_service_that_restarts_is_in_the_same_state_during_and_between_its_runs() {
-        // It was edited just now, which does not make it new.
+        // The service was edited just now, which does not make it a new service.
         let service = Service { updated: Some(sample::NOW), ..sample::service("cron", "r/cron:1") };
         let next = |state, desired| Task { desired, ..sample::task("next", &service, "a", state, 1) };
         let held = |task: Task| Task { error: "no suitable node".into(), ..task };

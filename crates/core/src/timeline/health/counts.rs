@@ -1,4 +1,5 @@
-//! How many tasks of a service run, and how many should. The engine's own counts are used only where the tasks do not tell.
+//! Counts a service's running and desired tasks. The engine's own counts are used only if the task list cannot provide
+//! the numbers.
 
 use std::collections::BTreeSet;
 
@@ -17,7 +18,7 @@ impl<'a> Timeline<'a> {
         let service = self.service;
         let counted = service.running.unwrap_or(0);
         match service.mode {
-            // Tasks of a job should complete, so no list of running tasks has them.
+            // The desired state of a job's tasks is `complete`, so the list of running tasks never includes them.
             _ if service.mode.is_job() => counted
                 .saturating_sub(self.count(|run| run.state == RunState::Lost && run.task.has_running_container())),
             // The engine counts tasks that it is stopping.
@@ -37,8 +38,9 @@ impl<'a> Timeline<'a> {
             ServiceMode::ReplicatedJob(wanted) => {
                 counted.min(wanted.saturating_sub(self.service.completed.unwrap_or(0)))
             }
-            // The engine's count leaves out tasks that wait for their restart delay or were given up, so that a service in trouble
-            // would seem to want nothing. And it counts a node twice during a start-first update.
+            // The engine's count omits tasks that wait for their restart delay or have used up their restarts, so a
+            // failing service would seem to want no tasks. The engine also counts a node twice during a start-first
+            // update.
             ServiceMode::Global => match self.slots().filter(|slot| self.is_in_use(slot)).count() {
                 0 => counted,
                 nodes => nodes as u64,
@@ -47,7 +49,7 @@ impl<'a> Timeline<'a> {
         }
     }
 
-    /// Returns whether the swarm wants a task in a slot, or would if it had not given up.
+    /// True if the swarm wants a task in this slot, or would want a task if it had not given up on restarts.
     pub(super) fn is_in_use(&self, slot: &[Run<'_>]) -> bool {
         let newest = &slot[0];
         if self.service.mode != ServiceMode::Global || slot.iter().any(|run| run.task.desired == TaskState::Running) {
@@ -64,7 +66,7 @@ impl<'a> Timeline<'a> {
         }
     }
 
-    /// Returns the nodes that are down or drained, and whose loss explains a missing task.
+    /// Returns the down or drained nodes that explain a missing task of the service.
     pub(super) fn nodes_left(&self) -> Vec<NodeId> {
         let empty = self.slots().filter(|slot| !slot.iter().any(Run::is_running));
         let nodes = empty.filter_map(|slot| {

@@ -1,10 +1,14 @@
-//! The health of a service, assessed from its spec, its tasks and their nodes, never from the engine's counts alone.
+//! Assesses the health of a service from its spec, its tasks and their nodes.
 //!
-//! The engine counts a task as running whatever its image is and even if its node is down. It calls a rollout
-//! `completed` in a crash loop, and `updating` while a task can never be scheduled.
+//! The engine's counts alone are never trusted. The engine counts a task as running regardless of its image, and even
+//! if its node is down. The engine also reports a rollout as `completed` during a crash loop, and as `updating` while a
+//! task can never be scheduled.
 //!
-//! Errors and crash loops count only for the present image and template: an older image's error beside a healthy deploy would
-//! be read as its cause.
+//! Errors and crash loops count only for the current image and template. An older image's error would be misleading
+//! beside a healthy deploy.
+//!
+//! Start at [`Health`], which `Timeline::health` in `assess` computes. `counts` counts the running and desired tasks,
+//! and `waits` explains why a task has not started.
 
 mod assess;
 mod counts;
@@ -16,17 +20,16 @@ use crate::swarm::{HealthState, NodeId, Task};
 use crate::time::Time;
 use crate::timeline::Workload;
 
-/// The newest task error that explains the present state of a service: of a task with the service's current image and
-/// template, and with no later task in its slot that came up.
+/// The newest task error that explains a service's current state. The task has the service's current image and
+/// template, and no later task in the same slot has come up.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct TaskError {
-    /// The error text of the engine, or ours if a task ended without one and is not replaced.
+    /// The engine's error message. pinnace supplies a message if a task ended without an error and is not replaced.
     pub text: String,
-    /// The id of the task's node; `None` if it had none.
+    /// `None` if the task was never assigned to a node.
     pub node: Option<NodeId>,
     /// The time at which the task entered its state.
     pub at: Option<Time>,
-    /// The image reference in the task's spec.
     pub image: String,
 }
 
@@ -39,9 +42,8 @@ impl TaskError {
 /// The last image change that the engine remembers, from the service's `PreviousSpec`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ReplacedImage {
-    /// The image reference before the change.
     pub from: String,
-    /// The start of the last rollout, else the time at which the engine last touched the service.
+    /// The start of the last rollout, or else the time at which the engine last updated the service.
     pub at: Option<Time>,
 }
 
@@ -53,32 +55,35 @@ pub struct Health {
     /// The number of running tasks, not counting those on nodes that are down.
     pub running: u64,
     pub desired: u64,
-    /// The number of running tasks with the spec's image; equal to `running` if no rollout is in progress.
+    /// The number of running tasks with the spec's image. Equal to `running` if no rollout is in progress.
     pub fresh: u64,
-    /// The newest task error; only while the state needs attention or a rollout is in progress.
+    /// The newest task error. Set only while the service needs attention or a rollout is in progress.
     pub error: Option<TaskError>,
-    /// The ids of the nodes that lost tasks of this service which do not run elsewhere yet: nodes that are down or
-    /// drained.
+    /// The down or drained nodes whose tasks of this service are not yet running elsewhere.
     pub left: Vec<NodeId>,
-    /// The reason why a task is not running yet, in the scheduler's words or in ours.
+    /// The reason why a task is not running yet, as given by the scheduler or by pinnace.
     pub waits: Option<String>,
-    /// The last image change; `None` if the engine keeps no previous spec, or one with the same image.
+    /// The last image change. `None` if the engine has no previous spec, or if the previous spec has the same image.
     pub changed: Option<ReplacedImage>,
-    /// The beginning of the state as far as the tasks show it; of a healthy service that of its newest running task.
+    /// When the current state began, as far as the tasks show. For a healthy service, when the newest running task
+    /// started.
     pub since: Option<Time>,
-    /// Set if the state may have begun before: the engine forgets tasks, five a slot.
+    /// True if the state may have begun before `since`, because the engine keeps only five tasks per slot.
     pub since_or_earlier: bool,
-    /// The time of the newest failure of a task with the current image, if it is recent and all tasks run again.
+    /// When a task of the current revision last failed. Set only if the failure is recent and all tasks are running
+    /// again.
     pub restarted: Option<Time>,
-    /// The newest crashes; only while the state needs attention, during a rollout, or if they are recent.
+    /// The most recent crashes. Set only while the service needs attention, during a rollout, or shortly after the
+    /// crashes.
     pub crashes: Option<Box<CrashSeries>>,
-    /// Set when the engine rolled the last update back automatically.
     pub engine_rolled_back: bool,
-    /// The most restarts that its policy allows, if a missing task has used them up and is not replaced.
+    /// The restart policy's maximum number of attempts. Set only if a missing task has used up the attempts and is not
+    /// replaced.
     pub gave_up: Option<u64>,
-    /// Set if a task has ended that should keep running, and the restart condition keeps Docker from replacing it.
+    /// True if a task that should keep running has ended, and the restart condition stops Docker from replacing the
+    /// task.
     pub(crate) is_left_down: bool,
-    /// Set while tasks crash and are started again. Between two of them, the state can be `Failing`.
+    /// True while tasks keep crashing and restarting. Between two crashes, `state` can be `Failing`.
     pub(crate) is_crashing: bool,
     pub(crate) recovery: Recovery,
 }
@@ -86,38 +91,40 @@ pub struct Health {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Recovery {
     None,
-    /// All tasks run after a repair, or have passed the time of their crashes, but that proves nothing yet.
+    /// All tasks are running after a repair, or have outlived the earlier crashed tasks, but not for long enough to
+    /// prove a recovery.
     Begun,
     Complete,
 }
 
 impl Health {
-    /// Returns the image that its tasks cannot get.
+    /// Returns the image that the service's tasks fail to pull, if any.
     pub fn failed_image(&self) -> Option<&str> {
         self.error.as_ref().filter(|error| Reason::of(&error.text) == Reason::Pull).map(|error| error.image.as_str())
     }
 
-    /// Returns whether the service runs well again after several recent failures.
+    /// True if the service is healthy again after several recent failures.
     pub fn has_recovered(&self) -> bool {
         self.state == HealthState::Ok && self.recovery == Recovery::Complete
     }
 
-    /// Returns whether its tasks run again after crashes, but not yet for long enough.
+    /// True if the service's tasks are running again after crashes, but not yet for long enough to prove a recovery.
     pub fn is_up_again(&self) -> bool {
         self.recovery == Recovery::Begun
     }
 
-    /// Returns whether all tasks of a server run after one crash, and only time will tell whether it fails.
+    /// True if all tasks of a long-running service are running after a single crash, and it is too early to tell
+    /// whether the service will keep failing.
     pub(crate) fn is_on_trial(&self) -> bool {
         self.state == HealthState::Failing && self.workload == Workload::Server && self.fresh >= self.desired
     }
 
-    /// Returns whether Docker keeps starting a job that has completed.
+    /// True if Docker keeps restarting a job that has completed.
     pub fn repeats(&self) -> bool {
         self.state == HealthState::Restarting && self.workload == Workload::Job
     }
 
-    /// Returns the word for its state. A crash loop keeps its word between two crashes.
+    /// Returns the name of the state for display. A crash loop keeps its name between two crashes.
     pub fn label(&self) -> &'static str {
         match self.state {
             _ if self.is_up_again() => "up-again",
@@ -194,7 +201,7 @@ mod tests {
         let node = [sample::node("a")];
         for (state, waiting, running) in [
             (TaskState::Failed, HealthState::CrashLoop, HealthState::CrashLoop),
-            // It never started.
+            // The task never started.
             (TaskState::Rejected, HealthState::Failing, HealthState::Paused),
         ] {
             for (now, expected) in [(TaskState::Ready, waiting), (TaskState::Running, running)] {
@@ -210,7 +217,7 @@ mod tests {
         let update =
             UpdateStatus { state: UpdateState::Paused, message: String::new(), started: None, completed: None };
         let mode = ServiceMode::Replicated(3);
-        // It was written just now, and is not merely starting.
+        // The service was updated just now, but is not merely starting.
         let service =
             Service { mode, update: Some(update), updated: Some(sample::NOW), ..sample::service("web", "reg/web:1") };
         let task = |slot, state| Task { slot: Some(slot), ..sample::task(&slot.to_string(), &service, "a", state, 60) };
@@ -288,7 +295,7 @@ mod tests {
         assert_eq!(seen(&[of_old("1", 12), of_old("2", 6), up(2)]), HealthState::Ok, "another image did that");
     }
 
-    /// The health of a service `web` of image 2 whose only slot has these tasks, beside the nodes `a` and `b`.
+    /// Returns the health of a service `web` with image 2, whose only slot has these tasks.
     fn of_tasks(tasks: &[Task], nodes: &[Node]) -> Health {
         let nodes = nodes.iter().map(|node| (node.id.clone(), node.clone())).collect();
         sample::health(&sample::service("web", "reg/web:2"), tasks, &nodes)
@@ -528,7 +535,7 @@ mod tests {
             ),
             (vec![ended(1, "up", rejected, 5)], HealthState::Failing, "its own error"),
             (vec![task(1, "up", TaskState::Running, 900)], HealthState::NodeDown, "no suitable node"),
-            // Before its slot had the task that is lost.
+            // This failure happened before the slot got the lost task.
             (
                 vec![task(1, "up", TaskState::Running, 900), ended(2, "up", failed.clone(), 950)],
                 HealthState::NodeDown,
@@ -560,7 +567,7 @@ mod tests {
             created: Some(Time(sample::NOW.0 - 900_000)),
             ..task(2, TaskState::Complete, ago)
         };
-        // It waits for the restart delay.
+        // The task waits for the restart delay.
         let next = |ago| Task { desired: TaskState::Ready, ..task(2, TaskState::Ready, ago) };
         let refused = Task { error: "no suitable node".into(), ..task(2, TaskState::Pending, 5) };
         let node = sample::node("a");
@@ -569,7 +576,7 @@ mod tests {
             (vec![up.clone(), done(5), next(5)], HealthState::Starting, Some(5)),
             (vec![up.clone(), done(5), next(5), task(3, TaskState::Pending, 60)], HealthState::Pending, Some(60)),
             (vec![up.clone(), done(5), refused], HealthState::Pending, Some(5)),
-            // The list of running tasks arrives before the history that says since when one is missing.
+            // The list of running tasks arrives before the history, which shows since when a task has been missing.
             (vec![up], HealthState::Starting, None),
         ] {
             let health = sample::health(&two, &tasks, &nodes);

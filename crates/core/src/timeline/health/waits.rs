@@ -1,5 +1,5 @@
-//! What missing tasks wait for, and whether that has lasted too long. The engine has no deadline: it calls a rollout `updating` for
-//! as long as a task waits.
+//! Explains what missing tasks are waiting for, and decides whether they have waited too long. The engine has no
+//! deadline, and reports a rollout as `updating` for as long as a task waits.
 
 use std::time::Duration;
 
@@ -14,12 +14,12 @@ fn waiting<'t>(timeline: &'t Timeline<'_>) -> impl Iterator<Item = &'t Task> {
     timeline.runs.iter().filter(|run| run.state == RunState::Waiting).map(|run| run.task)
 }
 
-/// Iterates over the tasks that should start now.
+/// Iterates over the waiting tasks that should start now, rather than after a delay.
 pub(super) fn due<'t>(timeline: &'t Timeline<'_>) -> impl Iterator<Item = &'t Task> {
     waiting(timeline).filter(|task| task.desired != TaskState::Ready)
 }
 
-/// Returns whether a task finds no node, or takes longer to start than usual.
+/// True if a task cannot be scheduled, or takes longer than usual to start.
 pub(super) fn is_held_up(timeline: &Timeline<'_>, task: &Task) -> bool {
     let is_slow = task.state != TaskState::Ready && !timeline.setting.is_within(USUAL_START, task.since);
     task.state < TaskState::Running && (is_slow || !task.error.is_empty())
@@ -36,7 +36,7 @@ pub(super) fn describe(timeline: &Timeline<'_>, running: u64, stuck: Duration) -
     if let Some(why) = no_node(timeline).filter(|_| running == 0) {
         return Some(why);
     }
-    // A task that the swarm holds back for a moment explains nothing, until that has lasted too long.
+    // A task that the swarm holds back briefly explains nothing, unless the wait has become too long.
     let is_stuck = is_stuck(timeline, stuck);
     let tasks = waiting(timeline).filter(|task| is_stuck || task.desired != TaskState::Ready);
     let Some(task) = tasks.max_by_key(|task| (!task.error.is_empty(), task.created)) else {
@@ -57,7 +57,8 @@ pub(super) fn describe(timeline: &Timeline<'_>, running: u64, stuck: Duration) -
     Some(words.to_owned())
 }
 
-/// Describes why a global service can have no task. The engine makes none, and counts 0 of 0.
+/// Describes why no node can run a global service. In that case, the engine creates no task and reports 0 of 0. `None`
+/// for other services, or if a node is available.
 pub(super) fn no_node(timeline: &Timeline<'_>) -> Option<String> {
     let Timeline { service, setting, .. } = timeline;
     if !matches!(service.mode, ServiceMode::Global | ServiceMode::GlobalJob) || setting.nodes.is_empty() {
@@ -72,18 +73,20 @@ pub(super) fn no_node(timeline: &Timeline<'_>) -> Option<String> {
     Some(clean(&format!("runs on no node: {why}")))
 }
 
-/// Returns whether a slot has waited for a task, or a rollout for its next step, for the stuck time.
+/// True if a slot has waited for a task, or a rollout has made no progress, for at least `stuck`.
 pub(super) fn is_stuck(timeline: &Timeline<'_>, stuck: Duration) -> bool {
     let mut slots =
         timeline.slots().filter(|slot| slot.iter().any(|run| run.state == RunState::Waiting) && !rests(slot));
     slots.any(|slot| {
-        // Beside an old task nothing is missing, so the new one may use the start period of its health check too.
+        // While an old task runs, nothing is missing, so the new task may also use the start period of its health
+        // check.
         let grace = timeline.service.health_start.filter(|_| slot.iter().any(Run::is_running)).unwrap_or_default();
         waits_since(timeline, slot).is_some_and(|since| timeline.setting.now.since(since) >= stuck + grace)
     }) || idle_rollout(timeline, stuck).is_some()
 }
 
-/// Returns since when no new task of a slot has come up. An edit that replaces a waiting task does not end the wait.
+/// Returns since when a slot has been waiting for a new task to come up. An update that replaces a waiting task does
+/// not end the wait.
 fn waits_since(timeline: &Timeline<'_>, slot: &[Run<'_>]) -> Option<Time> {
     let service = timeline.service;
     let came_up = |run: &Run<'_>| match run.state {
@@ -97,13 +100,14 @@ fn waits_since(timeline: &Timeline<'_>, slot: &[Run<'_>]) -> Option<Time> {
         Some(_) if has_forgotten => service.update.as_ref().and_then(|update| update.started).or(asked),
         None if has_forgotten => service.created,
         Some(last) if last.has_crashed() => last.task.since,
-        // Its wait for the next period was meant.
+        // The wait for the next period was intended, and does not count.
         Some(last) if last.state == RunState::Completed => slot[0].task.since,
         _ => asked,
     }
 }
 
-/// Describes a rollout that has old tasks left, and has done nothing for the stuck time beyond its own delay.
+/// Describes a stalled rollout, which still has old tasks and has done nothing for `stuck` beyond its own delay and
+/// monitor time.
 fn idle_rollout(timeline: &Timeline<'_>, stuck: Duration) -> Option<String> {
     let Timeline { service, tasks, setting, .. } = timeline;
     let update = service.update.as_ref().filter(|update| update.state.is_in_progress())?;
