@@ -1,6 +1,6 @@
-//! The mistakes in the TLS settings of a control plane, in plain words.
+//! Translates TLS errors into advice about the `[[control_plane]]` settings.
 
-/// What the TLS library says, and what that means here. The first that fits counts.
+/// Pairs of a fragment of a TLS error message and the advice for that error. The first match wins.
 const MISTAKES: [(&str, &str); 8] = [
     ("CertificateRequired", "it requires a client certificate: set `cert` and `key`"),
     ("alert: CertificateExpired", "the client certificate has expired: renew `cert`"),
@@ -12,11 +12,11 @@ const MISTAKES: [(&str, &str); 8] = [
     ("corrupt message", "it does not use TLS: write `http://` in `url`, and leave out `ca`"),
 ];
 
-/// What a server with TLS means by a bare 400 to a request without.
+/// The advice for an empty 400 response, which is how a TLS server answers a plain HTTP request.
 pub(super) const EXPECTS_TLS: &str =
     "it expects TLS: write `https://` in `url`, and set `ca`, `cert` and `key` in `[[control_plane]]`";
 
-/// Explains why a connection failed, if that is about certificates.
+/// Returns advice for a connection error, or `None` if the error is not a known TLS problem.
 pub(super) fn explain(why: &str) -> Option<String> {
     let (_, meaning) = MISTAKES.iter().find(|(sign, _)| why.contains(sign))?;
     Some(format!("{meaning} in `[[control_plane]]`"))

@@ -1,4 +1,7 @@
-//! The client for pgEdge's control plane. Each request is sent once: nothing there has a precondition, and one GET writes.
+//! The HTTP client for pgEdge's control plane.
+//!
+//! The client never retries a request, because the API has no preconditions and even one of its GET requests
+//! (cancelling a task) has side effects.
 
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -19,12 +22,13 @@ use crate::cluster::Cluster;
 use crate::docker::{CertificatePaths, Docker, PortClient, base_url};
 use crate::text_files::{FileKind, read_text};
 
-/// The time limit of a read: a rollback waits for it.
+/// The timeout for reads. It is short because a rollback may be waiting for the answer.
 const READ: Duration = Duration::from_secs(3);
-/// The time limit of an update, during which each host asks the registry, for up to 30 s.
+/// The timeout for a database update. Before the control plane answers, each host queries the registry for up to 30 s.
 const WRITE: Duration = Duration::from_secs(90);
 const DEFAULT_PORT: u16 = 3000;
-/// The tasks in one page, and the most pages that are read. Each scheduled backup of each db node is a task.
+/// The page size for listing control plane tasks; `PAGES` limits the number of pages. The list can be long, because
+/// each scheduled backup of each db node is a task.
 const PAGE: usize = 100;
 const PAGES: usize = 50;
 
@@ -32,15 +36,15 @@ pub(crate) struct ControlPlane {
     client: PortClient,
     url: String,
     docker: Docker,
-    /// Its answer about its version.
+    /// The response to `GET /v1/version`.
     version: Value,
 }
 
-/// Why a request to change a database has no task.
+/// The reason why a request to change a database returned no task id.
 pub(crate) enum NotAccepted {
-    /// Nothing was changed.
+    /// The request was rejected or never sent, so nothing was changed.
     Refused(String),
-    /// It may have been accepted.
+    /// The outcome is unknown: the control plane may have accepted the request.
     Unknown(String),
 }
 
@@ -60,7 +64,7 @@ fn refusal(status: u16, body: &Value) -> String {
     format!("the control plane answers {status}{}", message.map(|text| format!(": {text}")).unwrap_or_default())
 }
 
-/// Returns the addresses of the servers that these services of the control plane run.
+/// Returns the base URL of each container of the given control plane services.
 async fn addresses(
     docker: &Docker,
     settings: &ControlPlaneSettings,
@@ -78,8 +82,10 @@ async fn addresses(
 }
 
 impl ControlPlane {
-    /// Returns the client for the configured address, else for the node on which the control plane's service runs. If no server
-    /// answers there, any other one in the swarm will do: each serves all hosts.
+    /// Connects to the configured URL, or else to the node that runs `service`.
+    ///
+    /// If that server does not answer, the other control plane servers in the swarm are tried, because each server can
+    /// serve all hosts.
     pub(crate) async fn find(cluster: &Cluster, service: Option<&ServiceId>) -> Result<Self, String> {
         let (docker, settings) = (&cluster.docker, cluster.control_plane.clone().unwrap_or_default());
         let service = service.filter(|_| docker.shares_network());
@@ -137,7 +143,8 @@ impl ControlPlane {
         }
     }
 
-    /// Reads what is known of a database; with more than [`Effort::Watch`], all that a plan needs.
+    /// Reads the state of a database. With an effort above [`Effort::Watch`], also reads the older tasks and exact
+    /// resource limits that planning needs.
     pub(crate) async fn managed(
         &self,
         id: &str,
@@ -155,7 +162,8 @@ impl ControlPlane {
         ManagedDatabase::read(answers, spec_file.map(read_spec), self.docker.clock().now())
     }
 
-    /// Reads the services of a database, if its spec lacks the exact limits that they have.
+    /// Reads the Docker services of a database if its spec has only rounded resource limits. Otherwise returns an empty
+    /// list.
     async fn limited(&self, id: &str, spec: &DatabaseSpec) -> Result<Vec<Service>, String> {
         if !spec.is_rounded() {
             return Ok(Vec::new());
@@ -164,7 +172,7 @@ impl ControlPlane {
         self.docker.services_of(&group).await.map_err(|fault| fault.why())
     }
 
-    /// Lists the tasks of a database, newest first, up to the first page that `is_enough`.
+    /// Lists the tasks of a database, newest first. Stops after the first page for which `is_enough` returns true.
     async fn tasks(&self, database: &str, is_enough: impl Fn(&Value) -> bool) -> Result<Value, String> {
         let (mut all, mut after) = (Vec::new(), String::new());
         for _ in 0..PAGES {
@@ -184,7 +192,8 @@ impl ControlPlane {
         DatabaseSpec::of(&self.get(&format!("databases/{}", encoded(database))).await?)
     }
 
-    /// Sends a request, built on the spec that was just read; returns the id of its task.
+    /// Sends an update or upgrade request, and returns the id of the resulting task. An update is based on `spec`,
+    /// which the caller must have just read.
     pub(crate) async fn post(&self, request: &Delegation, spec: DatabaseSpec) -> Result<String, NotAccepted> {
         if self.docker.is_read_only() {
             return Err(NotAccepted::Refused("pinnace is in read-only mode".to_owned()));
@@ -213,13 +222,14 @@ impl ControlPlane {
         }
     }
 
-    /// Returns the newest task that changes the spec of a database, by its id, and whether it is still open.
+    /// Returns the id of the newest task that changes the database's spec, and true if that task is unfinished.
     pub(crate) async fn newest_task(&self, database: &str) -> Result<Option<(String, bool)>, String> {
         let tasks = self.tasks(database, |page| newest_update(page).is_some() || has_last_success(page)).await?;
         Ok(newest_update(&tasks))
     }
 
-    /// Reads the log of a task after an entry, or from its beginning. A `limit` would drop the older entries.
+    /// Reads a task's log, starting after the entry `after` or else from the beginning. No `limit` is sent, because the
+    /// API would then drop the older entries.
     pub(crate) async fn log(&self, database: &str, task: &str, after: Option<&str>) -> Result<Value, String> {
         let after = after.map(|entry| format!("?after_entry_id={}", encoded(entry))).unwrap_or_default();
         self.get(&format!("databases/{}/tasks/{}/log{after}", encoded(database), encoded(task))).await
@@ -229,12 +239,15 @@ impl ControlPlane {
         self.get(&format!("databases/{}/tasks/{}", encoded(database), encoded(task))).await
     }
 
-    /// Returns why a task did not complete.
+    /// Returns a task's error message, or `None` if the task has no error or cannot be read.
     pub(crate) async fn error(&self, database: &str, task: &str) -> Option<String> {
         self.task(database, task).await.ok()?["error"].as_str().map(clean)
     }
 
-    /// Cancels a task, by the GET that writes, unless that is under way. Returns whether the task has ended.
+    /// Asks the control plane to cancel a task, unless the task has ended or is already being cancelled. Returns true
+    /// if the task has ended.
+    ///
+    /// The request is a GET, although it has side effects.
     pub(crate) async fn cancel(&self, database: &str, task: &str) -> Result<bool, String> {
         let status = self.task(database, task).await?["status"].take();
         if !is_open(&status) || status == "canceling" {
@@ -245,7 +258,7 @@ impl ControlPlane {
         }
         match self.get(&format!("databases/{}/tasks/{}/cancel", encoded(database), encoded(task))).await {
             Ok(_) => Ok(false),
-            // It may have ended in between.
+            // The task may have ended since its status was read.
             Err(why) => {
                 if is_open(&self.task(database, task).await?["status"]) {
                     Err(why)

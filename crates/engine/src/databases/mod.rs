@@ -1,4 +1,14 @@
-//! The clients for what databases say about themselves, and for the requests that a change makes of them.
+//! Clients for Patroni and for pgEdge's control plane. They read the state of a database, and send the requests that a
+//! change needs, such as a switchover.
+//!
+//! Start at `Cluster::database_report`. A *database report* is what Patroni or the control plane answered about a
+//! group. Each query has an `Effort` that limits its side effects: watching has none, planning may run `docker exec`,
+//! and only a change or an operator may start a helper job. A pgEdge database has both reports, because each of its db
+//! nodes is a Patroni cluster.
+//!
+//! - `patroni.rs` surveys the members of a Patroni cluster and requests switchovers.
+//! - `control_plane.rs` is the HTTP client for the control plane.
+//! - `certificates.rs` explains TLS errors.
 
 mod certificates;
 mod control_plane;
@@ -11,7 +21,7 @@ use pinnace_core::swarm::databases::{DatabaseQuery, DatabaseReport, Respondent};
 use crate::cluster::Cluster;
 
 impl Cluster {
-    /// Asks a database; that it does not answer is a report too.
+    /// Queries Patroni or the control plane. If there is no answer, the report contains the reason.
     pub(crate) async fn database_report(&self, query: &DatabaseQuery) -> DatabaseReport {
         match &query.to {
             Respondent::Patroni(services) => {

@@ -1,5 +1,13 @@
-//! The ways to Patroni, the cheapest first: published ports, an exec in a member on the connected engine, a job beside any member,
-//! and for roles alone the logs. Exec and job run `helper.py`: an image with Patroni has Python, and may have nothing else.
+//! The client for Patroni's REST API. Start at [`Patroni::survey`].
+//!
+//! The API is often not published, so the client tries these routes, cheapest first:
+//!
+//! 1. A published port.
+//! 2. `docker exec` in a member that runs on the current node.
+//! 3. A helper job in the network of any member.
+//! 4. The members' logs, which reveal only their roles.
+//!
+//! The exec and the job run `helper.py`, because Python is the only tool that every Patroni image has.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -18,22 +26,23 @@ use serde_json::{Value, json};
 use crate::docker::{CertificatePaths, Container, Docker, DockerError, Job, LogRange, LogTarget, PortClient, base_url};
 
 const HELPER: &str = include_str!("helper.py");
-/// The time limit of a request to a published port, and of a log.
+/// The timeout for a request to a published port, and for reading a log.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(3);
-/// The lines that are read of each task's log. Patroni writes one every ten seconds, between those of PostgreSQL.
+/// How many lines to read from each task's log. Patroni writes a line every ten seconds, mixed with PostgreSQL's
+/// output.
 const TAIL: u32 = 200;
-/// The time after which the helper refuses a switchover.
+/// How long a switchover request stays valid. A helper script that starts later refuses to perform the switchover.
 const EXPIRY: Duration = Duration::from_secs(45);
-/// The variables with which a member may have its login.
+/// The environment variables that may hold a member's REST API credentials.
 const LOGIN: [&str; 2] = ["PATRONI_RESTAPI_USERNAME", "PATRONI_RESTAPI_PASSWORD"];
 
-/// The name of the jobs that may be needed, and the id of their change.
+/// Identifies any helper job that the client starts: the job's name, and the id of the change that owns the job.
 pub(crate) struct JobName {
     pub name: String,
     pub change: String,
 }
 
-/// The client for the members in a group.
+/// Queries and controls the Patroni members that run as the given Docker services.
 pub(crate) struct Patroni<'a> {
     pub docker: &'a Docker,
     pub services: &'a [MemberService],
@@ -42,12 +51,12 @@ pub(crate) struct Patroni<'a> {
 
 #[derive(Clone, Debug, Deserialize)]
 pub(crate) struct Switchover {
-    /// Patroni's status; 0 if it was not asked, or did not answer.
+    /// The HTTP status from Patroni, or 0 if the request was not sent or not answered.
     pub status: u16,
     pub text: String,
 }
 
-/// The members that have a container on a node that responds.
+/// The Patroni members that have a container on a node that is not down.
 struct Live<'a> {
     members: Vec<(&'a MemberService, Container)>,
     nodes: BTreeMap<NodeId, Node>,
@@ -60,14 +69,15 @@ impl Live<'_> {
         self.nodes.get(&container.node).map(|node| node.address.as_str())
     }
 
-    /// Returns the addresses of a member's REST API within its networks; in the host's network, that of its node.
+    /// Returns the URLs of a member's REST API inside its Docker networks. With host networking, uses the node's
+    /// address.
     fn urls(&self, (service, container): &(&MemberService, Container)) -> Vec<String> {
         let own = container.addresses.iter().map(|(_, address)| address.as_str());
         let hosts = own.chain(self.node_address(container).filter(|_| container.addresses.is_empty()));
         hosts.map(|host| base_url(service.access.tls, host, service.access.port)).collect()
     }
 
-    /// Sorts the members by the networks in which they reach each other.
+    /// Groups the members that share a network, and so can reach each other.
     fn by_network(&self) -> Vec<Vec<&(&MemberService, Container)>> {
         let meet = |container: &Container, other: &Container| {
             let is_shared = |(network, _): &(String, String)| other.addresses.iter().any(|(known, _)| known == network);
@@ -96,10 +106,10 @@ impl<'a> Patroni<'a> {
         Ok(Live { members: containers.into_iter().filter_map(member).collect(), nodes })
     }
 
-    /// Finds out what the effort allows.
+    /// Collects the state of all members, using only the routes that `effort` allows.
     ///
     /// # Errors
-    /// If the swarm does not answer.
+    /// Fails if the swarm's containers or nodes cannot be listed.
     pub(crate) async fn survey(&self, effort: Effort) -> Result<Survey, DockerError> {
         let (live, at) = (self.live().await?, self.docker.clock().now());
         let (mut replies, is_complete) = self.at_ports(&live).await;
@@ -131,14 +141,16 @@ impl<'a> Patroni<'a> {
         Ok(survey(&seen, source, silence, at))
     }
 
-    /// Asks the published ports; also returns whether all that are surely members answered there.
+    /// Queries the members through their published ports. The flag is true if every running service that is certainly a
+    /// member answered.
     async fn at_ports(&self, live: &Live<'_>) -> (Replies, bool) {
         let url = |(service, container): &(&MemberService, Container)| {
             let port = service.published.filter(|_| self.docker.shares_network())?;
             Some((service.id.clone(), base_url(service.access.tls, live.node_address(container)?, port)))
         };
         let urls: BTreeMap<ServiceId, String> = live.members.iter().filter_map(url).collect();
-        // A member is asked at its node's address, which no certificate names. Nothing secret is sent.
+        // Members are reached at their node's address, which no certificate lists. Skipping verification is safe
+        // because nothing secret is sent.
         let tls = CertificatePaths { skip_verify: true, ..CertificatePaths::default() };
         let Ok(client) = self.docker.port_client(Some(&tls)) else { return (Replies::new(), false) };
         let ask = async |id: &ServiceId| {
@@ -161,7 +173,8 @@ impl<'a> Patroni<'a> {
         (replies, is_complete)
     }
 
-    /// Asks from within each network; `None` if the effort does not allow that, and `Err` if nobody answers there.
+    /// Queries the members by running the helper script inside each of their networks. Returns `None` if `effort` does
+    /// not allow this, and an error if no member answers.
     async fn by_helper(&self, live: &Live<'_>, effort: Effort) -> Result<Option<(Replies, Source)>, String> {
         let (mut replies, mut source, mut why) = (Replies::new(), Source::Exec, None);
         for group in live.by_network() {
@@ -185,7 +198,8 @@ impl<'a> Patroni<'a> {
         why.filter(|_| replies.is_empty()).map_or(Ok(Some((replies, source))), Err)
     }
 
-    /// Runs the helper beside one of these members, and returns its answer; `None` if that needs a job, and the effort allows none.
+    /// Runs the helper script in or next to one of the members in `beside`, and returns the script's answer. Returns
+    /// `None` if a helper job is needed but `effort` does not allow one.
     async fn run(
         &self,
         live: &Live<'_>,
@@ -230,8 +244,10 @@ impl<'a> Patroni<'a> {
         Ok(Some((answer(&output)?, Source::Job)))
     }
 
-    /// Asks for a switchover between two members, each given with Patroni's name for it. The helper checks the candidate again.
-    /// A leader that `is_failing` need not take writes.
+    /// Requests a switchover from `leader` to `candidate`, each given as a service id and a Patroni member name.
+    ///
+    /// The helper script checks the candidate again first. If `is_failing` is true, the leader does not have to accept
+    /// writes.
     pub(crate) async fn switch_over(
         &self,
         leader: &(ServiceId, String),
@@ -261,7 +277,7 @@ impl<'a> Patroni<'a> {
         let read = async |seen: &mut Seen| {
             let range = LogRange { tail: Some(TAIL), ..LogRange::default() };
             let turn = self.docker.log_turn(range).await;
-            // The log of a node that does not answer has no end.
+            // The log stream never ends if a node is unresponsive.
             let _ = tokio::time::timeout(REQUEST_TIMEOUT, async {
                 let mut log = self.docker.logs_in_turn(turn, LogTarget::Service(&seen.service.id), range).await.ok()?;
                 while let Some(Ok(piece)) = log.next().await {
@@ -299,12 +315,13 @@ fn seen(service: &MemberService, live: &Live<'_>) -> Seen {
     }
 }
 
-/// Returns the answer to a GET, whatever its status; null without one.
+/// Returns the body of a GET response regardless of its status, or JSON null if the request fails.
 async fn get(client: &PortClient, base: &str, path: &str) -> Value {
     client.call(&format!("{base}/{path}"), None, REQUEST_TIMEOUT).await.map(|(_, body)| body).unwrap_or_default()
 }
 
-/// Finds the helper's answer in its output; `Err` holds the last line of any other.
+/// Extracts the helper script's JSON answer from its output. If there is no answer, the error quotes the last line of
+/// output.
 fn answer(output: &str) -> Result<Value, String> {
     let answer = output.lines().rev().find_map(|line| serde_json::from_str(line.strip_prefix("pinnace ")?).ok());
     let last = || output.lines().rfind(|line| !line.trim().is_empty()).unwrap_or("no output");

@@ -1,5 +1,6 @@
-//! The checks for what other operators do at the same time: changes that touch the same tasks, and nodes that left. They are
-//! made before a change is claimed, and again before each update.
+//! Detects interference by other operators: changes that touch the same tasks, and nodes that no longer accept tasks.
+//!
+//! The checks run before a change is claimed, and again before each update.
 
 use pinnace_core::change::Concern;
 use pinnace_core::journal::{Interference, may_touch};
@@ -11,8 +12,8 @@ use super::run::ChangeRun;
 use crate::cluster::Cluster;
 use crate::docker::DockerError;
 
-/// Returns the changes of other operators that touch tasks of a plan now, without those that the plan names: the operator
-/// has acknowledged them.
+/// Returns the other running changes that touch the plan's tasks. Changes that the plan warns about are omitted,
+/// because the operator has acknowledged them.
 pub(super) async fn concurrent_changes(cluster: &Cluster, plan: &Plan) -> Result<Vec<Interference>, DockerError> {
     let mut found = Vec::new();
     for ticket in cluster.journal.all_tickets().await? {
@@ -29,8 +30,8 @@ pub(super) async fn concurrent_changes(cluster: &Cluster, plan: &Plan) -> Result
     Ok(found)
 }
 
-/// Returns the nodes that run no tasks of a plan's services any more when a change begins, or is taken over: the order to
-/// do so knew of them.
+/// Returns a concern for each node of the plan's services that is already unavailable when a change starts or is taken
+/// over. The caller treats these concerns as accepted by the operator.
 pub(super) fn absent_nodes(plan: &Plan, nodes: &[Node]) -> Vec<Concern> {
     plan.active()
         .flat_map(|(_, step)| Interference::of_nodes(step, nodes))
@@ -39,8 +40,8 @@ pub(super) fn absent_nodes(plan: &Plan, nodes: &[Node]) -> Vec<Concern> {
 }
 
 impl ChangeRun {
-    /// Stops the change if something interferes with a step that the operator was not asked about yet. Returns whether it
-    /// stopped.
+    /// Stops the change if another change or an unavailable node interferes with the step, unless the operator has
+    /// already accepted that. Returns true if the change was stopped.
     pub(super) async fn stops_for_others(&mut self, at: usize, step: &Step) -> Result<bool, LeaseLost> {
         let cluster = self.cluster.clone();
         let record = self.record.clone();

@@ -1,4 +1,4 @@
-//! How long a step is watched, and what `--timeout` does to it.
+//! The time limits of a step: how long its tasks must stay up, and what happens when `--timeout` expires.
 
 use std::time::Duration;
 
@@ -10,21 +10,22 @@ use super::run::{ChangeRun, Turn};
 use crate::execute::watch::WatchEnd;
 
 impl ChangeRun {
-    /// Returns the time for which the tasks of a step have to stay up.
+    /// Returns how long a step's tasks must stay up before the step counts as done.
     pub(super) fn settle_time(&self, turn: Turn<'_>) -> Duration {
         let options = &self.options;
         if turn.step.expects.needs_head_start
             && turn.direction == Direction::Forward
             && options.chosen.settle_seconds.is_none()
         {
-            // The job and the servers need their share of the timeout.
+            // Use at most a third of the remaining timeout, leaving the rest for the job and the long-running services.
             let share = options.deadline.map_or(Duration::MAX, |deadline| deadline.saturating_sub(self.now()) / 3);
             return options.stuck.min(share).max(options.settle);
         }
         if turn.step.settles() { options.settle } else { Duration::ZERO }
     }
 
-    /// Returns the end of a step that waits, or has not begun, when the time is over. A rollback has its own time.
+    /// Ends a waiting or unstarted step if the `--timeout` deadline has passed. Returns `None` if the step may
+    /// continue, as a rollback always may.
     pub(super) fn time_out(&mut self, turn: Turn<'_>, wait: Option<&Wait>) -> Option<WatchEnd> {
         if turn.direction == Direction::Back
             || self.progress.steps[turn.at].has_returned()
@@ -33,7 +34,7 @@ impl ChangeRun {
             return None;
         }
         let problem = match wait {
-            // Its tasks are up, so it is about to be done.
+            // The tasks are up, so the step is about to finish.
             Some(Wait::MonitorPeriod) => return None,
             Some(Wait::JobRuns { .. } | Wait::Gate(GateWait::EarlierRun)) => {
                 self.note(turn.at, "timed out; the job keeps running");

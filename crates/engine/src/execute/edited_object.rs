@@ -1,4 +1,4 @@
-//! The service or node that a step edits, as drivers and gates read it.
+//! A common interface to the service or node that a step edits, and helpers that retry failed reads.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -15,43 +15,44 @@ use super::lease::LeaseLost;
 use super::run::{ChangeRun, Turn};
 use crate::docker::{Docker, DockerError, PacedUpdate, ServiceRevision, SourceSpec, SpecEditState, UpdateCredentials};
 
-/// The interval between two reads of an object whose update has an unknown result.
+/// The pause between attempts to read or update a service or node.
 pub(crate) const RETRY: Duration = Duration::from_millis(300);
-/// The maximum number of attempts of an update that the engine neither accepts nor finally refuses.
+/// How many times to try an update that Docker neither confirms nor definitely rejects.
 pub(crate) const TRIES: u32 = 60;
 
-/// A service or a node at one version, read for an update.
+/// The spec of a service or node together with its version index, as needed to post an update.
 #[async_trait]
 pub(crate) trait Revision: Sized + Send + Sync {
     type Id: Sync;
-    /// The word for such an object.
+    /// The word for this kind of object in messages: "service" or "node".
     const NOUN: &str;
-    /// The advice after another tool changed it.
+    /// The hint to show when another tool has changed the service or node.
     const OVERTAKEN_HINT: &str;
 
     async fn read(docker: &Docker, id: &Self::Id) -> Result<Self, DockerError>;
 
-    /// Returns the object as it would be without the temporary policies of a change.
+    /// Returns the service or node with the change's temporary update policies replaced by the original policies.
     fn behind(self, _: &[TemporaryPolicy]) -> Self {
         self
     }
 
-    /// Posts the spec that was read, with the step's edits, at the version that was read.
+    /// Applies the step's edits to this spec, and posts the result at this version index.
     async fn post(&self, docker: &Docker, turn: Turn<'_>, prepared: &Preparation) -> Result<(), DockerError>;
 
-    /// Posts the unchanged spec at the version that was read, which only moves the version.
+    /// Posts this spec unchanged, in order to advance the version index.
     async fn post_as_read(&self, docker: &Docker) -> Result<(), DockerError>;
 
     fn index(&self) -> u64;
 
     fn state(&self, step: &Step) -> SpecEditState;
 
-    /// Returns the hash of the rest of the spec as it was before these edits.
+    /// Returns the hash of the fields that `edits` do not touch, as they were before the edits.
     fn rest_before(&self, edits: &[SpecEdit]) -> UntouchedHash;
 
     fn object(&self) -> EditedObject<'_>;
 
-    /// Returns the state of the edited fields, relative to the direction of a step.
+    /// Returns whether the edited fields have the step's starting values, its target values, or neither. For a
+    /// rollback, start and target are swapped.
     fn fields(&self, turn: Turn<'_>) -> EditedFieldsState {
         match (self.state(turn.step), turn.direction) {
             (SpecEditState::Diverged, _) => EditedFieldsState::Diverged,
@@ -62,14 +63,14 @@ pub(crate) trait Revision: Sized + Send + Sync {
         }
     }
 
-    /// Returns whether the fields that a step does not edit are as its plan saw them.
+    /// True if the fields that the step does not edit are unchanged since the plan was made.
     fn has_planned_rest(&self, step: &Step) -> bool {
-        // The replicas are among them, and what else another tool changed is kept.
+        // A scheduled service always passes: its scheduler changes the replica count, and other tools' edits are kept.
         step.rewrite().is_some_and(|rewrite| rewrite.is_scheduled)
             || step.spec().is_some_and(|spec| self.rest_before(spec.edits) == *spec.rest)
     }
 
-    /// Returns what another tool did, with the advice for it.
+    /// Builds the problem to report when another tool has changed the service or node. `why` describes that change.
     fn overtaken(why: String) -> Problem {
         Problem::new(why, Self::OVERTAKEN_HINT)
     }
@@ -121,15 +122,16 @@ impl Revision for ServiceRevision {
     }
 }
 
-/// The preparation of a step's POST, done once.
+/// Data that is gathered before a step's first POST and reused for retries.
 pub(crate) struct Preparation {
-    /// The credentials for the POST, the same for each attempt.
+    /// The registry credentials to send with every attempt.
     pub auth: UpdateCredentials,
     /// The ids of the service's tasks before the update.
     pub known: BTreeSet<String>,
-    /// The copy of the revision that the step restores.
+    /// The earlier spec that the step restores, if the step restores one.
     pub source: Option<SourceSpec>,
-    /// What the driver has composed for the version that was read last.
+    /// The update that the driver built for the most recently read version. If `None`, the step's plain edits are
+    /// posted.
     pub update: Option<PacedUpdate>,
 }
 
@@ -139,7 +141,7 @@ impl Preparation {
     }
 }
 
-/// Reads a step's object, with retries; `None` if it no longer exists.
+/// Reads a service or node, retrying on errors. Returns `None` if the object no longer exists.
 pub(crate) async fn read<R: Revision>(
     id: &R::Id,
     run: &mut ChangeRun,
@@ -167,7 +169,8 @@ pub(crate) async fn read<R: Revision>(
     }
 }
 
-/// Repeats a read without which a step cannot start; `what` names its subject in the error.
+/// Retries a read that a step needs before it can start. `what` names the data in the error message, such as "the
+/// nodes".
 pub(crate) async fn patiently<T, F: Future<Output = Result<T, DockerError>>>(
     what: &str,
     read: impl Fn() -> F,

@@ -1,6 +1,10 @@
-//! Runs the watch at the end of a change, and fails the steps that have broken a service.
+//! Runs the *change watch* at the end of a change, and fails the steps that broke a service.
 //!
-//! The watch ends before the ticket does, so whoever takes over an interrupted change watches it again.
+//! The watch compares the updated services, their clients and the rest of the group with how they behaved before the
+//! change. Core's `diagnosis::change_watch` gives each service a `ServiceEffect`. This module marks the harmful steps
+//! as failed, so that the usual failure policy rolls them back.
+//!
+//! The watch finishes before the ticket is closed, so whoever takes over an interrupted change repeats the watch.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -20,7 +24,7 @@ impl ChangeRun {
         WatchedChange::of(&self.record.plan, progress, self.claimed, self.options.settle, self.options.stuck)
     }
 
-    /// Begins to read the logs once all new tasks are up.
+    /// Starts reading logs for the change watch in the background, once all new tasks are up.
     pub(super) fn read_ahead(&mut self) {
         if !self.watch.ahead.is_empty()
             || self.options.settle.is_zero()
@@ -35,8 +39,8 @@ impl ChangeRun {
         self.watch.ahead.spawn(ChangeWatcher::read_ahead(self.cluster.clone(), self.watched_change(&finished)));
     }
 
-    /// Watches the services before the change ends, or before a deploy that may yet be rolled back does something irreversible.
-    /// Returns whether the decision has to be made again.
+    /// Runs the change watch if `decision` ends the change, or starts an irreversible step of a deploy that could still
+    /// be rolled back. Returns true if the watch ran, in which case the caller must decide again.
     pub(super) async fn watch_before(&mut self, decision: &Decision) -> Result<bool, LeaseLost> {
         let patience = match decision {
             _ if self.doubt.is_some() || !self.policies.is_empty() => return Ok(false),
@@ -58,7 +62,8 @@ impl ChangeRun {
         Ok(true)
     }
 
-    /// Watches with no more than this patience. An order ends the watch.
+    /// Runs the change watch and reports the effect on each service. `patience` limits how long the watch waits, and
+    /// any order from the operator ends it early.
     pub(super) async fn watch_services(&mut self, patience: Patience) {
         self.watch.watched_states = self.progress.letters();
         self.forget_replaced_versions();
@@ -83,7 +88,7 @@ impl ChangeRun {
             Err(fault) => ChangeWatcher::not_begun(&change, &fault),
         };
         for (service, later) in effects {
-            // After a rollback, the harm stays on record beside the recovery.
+            // After a rollback, keep the recorded harm and add the recovery to it.
             let effect = match self.progress.effects.get(&service).filter(|earlier| earlier.harm.is_some()) {
                 Some(earlier) => ServiceEffect { repair: later.repair, ..earlier.clone() },
                 None => later,
@@ -92,7 +97,8 @@ impl ChangeRun {
         }
     }
 
-    /// Of a version that has been rolled back, only what went wrong is still worth telling.
+    /// Clears the watch results of rolled-back services, except for what went wrong. The rest describes a version that
+    /// no longer runs.
     fn forget_replaced_versions(&mut self) {
         for (_, step) in self.steps_in(|state| state == StepState::RolledBack) {
             if let Some(ServiceEffect { harm, culprits, new_error, .. }) =
@@ -120,7 +126,10 @@ impl ChangeRun {
         watcher.end()
     }
 
-    /// A refresh rolls back for any harm, and other updates for crashes. For the rest, the operator has to ask with `--on-errors`.
+    /// Fails the steps that the change watch blames for harming a service.
+    ///
+    /// In a refresh, any harm counts. Other updates fail only for crashes, unless the operator opted in with
+    /// `--on-errors`.
     async fn fail_harmful_steps(&mut self) -> Result<(), LeaseLost> {
         let record = self.record.clone();
         let plan = &record.plan;
@@ -140,7 +149,7 @@ impl ChangeRun {
                 if self.state_of(at) != StepState::Done || !can_go_back || !failed.insert(at) {
                     continue;
                 }
-                // The journal keeps this text, so it quotes no log.
+                // This text is stored in the journal, so it must not quote any log.
                 let why = match harm {
                     Harm::Crashes(_) if step.name != service => format!("{service} began to crash after this update"),
                     _ if step.name != service => format!("{service} began to fail after this update"),

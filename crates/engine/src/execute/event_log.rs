@@ -1,4 +1,4 @@
-//! The events of a change in the program's log: its id, the step, the phase and the result.
+//! Writes the events of a change to pinnace's own diagnostic log.
 
 use pinnace_core::change::{ChangeEventKind, ChangeRecord};
 

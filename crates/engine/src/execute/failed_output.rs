@@ -1,4 +1,4 @@
-//! Reads the logs of a step that fails: to quote them, and to tell whether the step's own version is at fault.
+//! Reads the logs of a failed step, to quote them and to judge whether the step's own version is at fault.
 
 use std::time::Duration;
 
@@ -9,12 +9,15 @@ use pinnace_core::swarm::postmortem::Postmortem;
 use super::run::{ChangeRun, Turn};
 
 const LINES: usize = 10;
-/// The most time by which a silent node delays the rollback.
+/// The timeout for reading a task's log. It limits how long an unresponsive node can delay a rollback.
 const LOG_TIMEOUT: Duration = Duration::from_secs(5);
 
 impl ChangeRun {
-    /// Quotes a task that still runs when its step fails, as at a gate. Once the rollback has stopped that task, nothing marks it as the
-    /// one that failed, and the end of its log is about its shutdown. For a job, the run that failed is quoted.
+    /// Reports the last log lines of a task that is still running when its step fails, for example at a gate. For a
+    /// job, quotes the failed run.
+    ///
+    /// This must happen before the rollback. Afterwards nothing identifies the task as the failed one, and its log ends
+    /// with shutdown messages.
     pub(super) async fn quote_output(&mut self, at: usize) {
         let tasks = &self.progress.steps[at].tasks;
         let failed_run =
@@ -26,7 +29,7 @@ impl ChangeRun {
         }
     }
 
-    /// Returns what the ticket has to record about a step whose tasks have failed.
+    /// Returns the mark that blames a failed step in the ticket, or `None` if the step should not be blamed.
     pub(super) async fn mark_of_failure(&self, turn: Turn<'_>) -> Option<StepMark> {
         let plan = &self.record.plan;
         let mark = match turn.direction {
@@ -37,7 +40,8 @@ impl ChangeRun {
         (!self.may_only_lack_server(turn.at).await).then_some(mark)
     }
 
-    /// True if a task crashed with a connection error after the change had restarted another service. No other version would help then.
+    /// True if a task crashed with a connection error after the change had restarted another service. In that case, no
+    /// other version would work either.
     async fn may_only_lack_server(&self, at: usize) -> bool {
         let crashed = self.progress.steps[at].tasks.iter().find(|task| task.fresh && task.has_crashed());
         let Some(task) = crashed.filter(|_| self.progress.disturbing_since(&self.record.plan, at).is_some()) else {

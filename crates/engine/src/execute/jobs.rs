@@ -1,4 +1,6 @@
-//! The helper jobs of a change. The ticket names one before it is made, so that any owner knows to look for them.
+//! Tracks the short-lived helper services ("jobs") that a change starts.
+//!
+//! A job is announced in the ticket before it is created, so that a later owner knows to clean up.
 
 use super::lease::LeaseLost;
 use super::run::ChangeRun;
@@ -6,7 +8,7 @@ use crate::docker::DockerError;
 use pinnace_core::text::command::Command;
 
 impl ChangeRun {
-    /// Returns the name for a job, once the ticket has it and the lease is fresh.
+    /// Announces a helper job in the ticket, confirms the lease, and returns the name to give the job.
     pub(super) async fn announce_job(&mut self, purpose: &str) -> Result<String, LeaseLost> {
         let name = format!("pinnace-{}-{purpose}", self.record.change);
         if self.keeper.stored().job().as_ref() != Some(&name) {

@@ -1,9 +1,12 @@
-//! The lease of a change. One task, the keeper, makes all writes of a ticket, one at a time, with heartbeats in
-//! between.
+//! The lease that makes a process the owner of a change. Start at [`TicketWriter`].
 //!
-//! A write replaces the whole label set at the index last read. Its reply proves nothing: the ticket is read again,
-//! and only its stored state counts. Same index: the identical write is repeated. Moved, with our labels: done.
-//! Anything else: the lease is lost to another owner, and nothing is written or posted any more.
+//! One background task, the *keeper*, makes all writes to the ticket one at a time, and sends heartbeats in between.
+//! Each write replaces all labels at the version index that was last read. Docker's reply proves nothing, so the keeper
+//! reads the ticket back:
+//!
+//! - If the index is unchanged, the keeper repeats the same write.
+//! - If the index has advanced and the labels are ours, the write succeeded.
+//! - Otherwise another owner has the lease, and this process writes and posts nothing more.
 
 use std::time::Duration;
 
@@ -15,34 +18,34 @@ use crate::journal::Journal;
 use pinnace_core::journal::{ChangeTicket, TicketContent};
 
 const HEARTBEAT: Duration = Duration::from_secs(3);
-/// The age of the last successful write, counted from its sending, above which an owner sends a heartbeat before it
-/// posts.
+/// How old the last successful ticket write may be when the owner posts an update. If the write was sent longer ago,
+/// the owner sends a heartbeat first.
 pub(crate) const FENCE: Duration = Duration::from_secs(10);
-/// The time after which a hanging write is reported.
+/// How long a ticket write may hang before the operator is told.
 const SLOW: Duration = Duration::from_secs(5);
-/// The interval between two attempts of a write.
+/// The pause between attempts to write the ticket.
 const RETRY: Duration = Duration::from_millis(300);
-/// The time after which a write is given up.
+/// How long to keep retrying a ticket write.
 const GIVE_UP: Duration = Duration::from_secs(120);
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum LeaseLost {
-    /// Another owner has the lease, or the ticket is gone; the text says which.
+    /// Another owner has the lease, or the ticket was removed. The string explains which.
     TakenOver(String),
-    /// The swarm accepted no write for too long; the last write may still be carried out. The text is the last
+    /// The swarm confirmed no write for too long, although the last write may still take effect. The string is the last
     /// error.
     Stuck(String),
 }
 
-/// The state that the keeper publishes.
+/// The state of the lease, as published by the background task that writes the ticket.
 #[derive(Clone, Debug)]
 pub struct LeaseStatus {
     pub stored: TicketContent,
-    /// The time at which the last successful write was sent, by the boot clock.
+    /// The boot-clock time at which the last successful ticket write was sent.
     pub sent: Duration,
-    /// Set when the keeper has stopped: the lease is lost, or a write was given up.
+    /// Why the lease ended, either by takeover or by a write that never succeeded. `None` while the lease is held.
     pub lost: Option<LeaseLost>,
-    /// The start of the write in progress, by the boot clock; `None` if there is none.
+    /// The boot-clock time at which the current ticket write began, or `None` if no write is in progress.
     pub hangs_since: Option<Duration>,
 }
 
@@ -53,7 +56,7 @@ struct TicketWrite {
     done: oneshot::Sender<Result<(), LeaseLost>>,
 }
 
-/// A handle to the task that keeps the lease. Clones share the task.
+/// A handle to the background task that writes a change's ticket and sends its heartbeats. Clones share the task.
 #[derive(Clone)]
 pub struct TicketWriter {
     jobs: mpsc::Sender<TicketWrite>,
@@ -64,7 +67,8 @@ pub struct TicketWriter {
 }
 
 impl TicketWriter {
-    /// Starts the keeper of a ticket that we own. `sent` is the time of its last write, by the boot clock.
+    /// Spawns the background task for a ticket that this process owns. `sent` is the boot-clock time of the ticket's
+    /// last write.
     pub fn start(journal: Journal, ticket: ChangeTicket, sent: Duration) -> Self {
         let (jobs, inbox) = mpsc::channel(8);
         let (show, shown) =
@@ -75,7 +79,7 @@ impl TicketWriter {
         keeper
     }
 
-    /// Edits the ticket's labels; returns when the swarm has stored them.
+    /// Edits the ticket's labels, and waits until the swarm has stored them.
     pub async fn write(&self, edit: impl FnOnce(&mut TicketContent) + Send + 'static) -> Result<(), LeaseLost> {
         let (done, reply) = oneshot::channel();
         let closed =
@@ -84,7 +88,8 @@ impl TicketWriter {
         reply.await.map_err(|_| closed())?
     }
 
-    /// Sends a heartbeat first if the last successful write is too old to be sure that we still hold the lease.
+    /// Confirms that this process still holds the lease, sending a heartbeat if the last successful write is too old.
+    /// Call this right before posting an update.
     pub async fn fresh(&self) -> Result<(), LeaseLost> {
         while self.clock.boottime().saturating_sub(self.shown.borrow().sent) > FENCE {
             self.write(|_| ()).await?;
@@ -92,22 +97,22 @@ impl TicketWriter {
         self.lost().map_or(Ok(()), Err)
     }
 
-    /// Returns the labels as the last write left them.
+    /// Returns the ticket's labels as of the last successful write.
     pub fn stored(&self) -> TicketContent {
         self.shown.borrow().stored.clone()
     }
 
-    /// Returns the reason why the lease is lost; `None` while it is held.
+    /// Returns why the lease was lost, or `None` while it is held.
     pub fn lost(&self) -> Option<LeaseLost> {
         self.shown.borrow().lost.clone()
     }
 
-    /// Returns whether a write has been hanging for so long that it must be reported.
+    /// True if a ticket write has been hanging long enough to tell the operator.
     pub(crate) fn is_slow(&self) -> bool {
         self.shown.borrow().hangs_since.is_some_and(|since| self.clock.boottime().saturating_sub(since) > SLOW)
     }
 
-    /// Checks that the ticket can be read.
+    /// Tests whether the manager still answers reads, by reading the ticket.
     pub(crate) async fn reads(&self) -> Result<(), DockerError> {
         self.journal.ticket(&self.config).await.map(drop)
     }
@@ -135,8 +140,8 @@ impl TicketWriterTask {
             if let Err(lost) = &result {
                 self.show.send_modify(|shown| shown.lost = Some(lost.clone()));
             }
-            // After a write with an unknown result, no further write is made: its effects would look like those of
-            // another owner.
+            // Stop after a write with an unknown result. If that write took effect later, it would look like another
+            // owner's.
             let over = terminal || result.is_err();
             if let Some(done) = done {
                 let _ = done.send(result);
@@ -147,7 +152,7 @@ impl TicketWriterTask {
         }
     }
 
-    /// Makes one write, repeated until the stored ticket shows its result.
+    /// Writes the labels, retrying until the stored ticket shows the result.
     async fn swap(&mut self, labels: TicketContent) -> Result<(), LeaseLost> {
         let began = self.journal.clock().boottime();
         self.show.send_modify(|shown| shown.hangs_since = Some(began));
@@ -162,14 +167,15 @@ impl TicketWriterTask {
             if let Err(fault) = self.journal.swap(&self.ticket, labels).await {
                 why = fault.to_string();
             }
-            // Only the stored ticket shows the result; until it is read, the identical write is not repeated either.
+            // Only the stored ticket shows the result, so do not repeat the write until the ticket has been read.
             loop {
                 match self.journal.ticket(&self.ticket.config).await {
                     Ok(Some(now)) if now.index == self.ticket.index => break,
                     Ok(Some(now)) if now.labels.is_stored_as(labels) => {
-                        // The stored version is higher while the ticket names a policy that older programs would ignore.
+                        // Keep our format version. The stored version is higher while the ticket lists a policy that
+                        // older programs would ignore.
                         self.ticket = ChangeTicket { v: self.ticket.v, ..now };
-                        // It is unknown which attempt succeeded: count from the first one.
+                        // Any of the attempts may have succeeded, so use the time of the first.
                         self.show.send_modify(|shown| {
                             shown.sent = began;
                             shown.stored.clone_from(&self.ticket.labels);
@@ -194,7 +200,7 @@ impl TicketWriterTask {
         Ok(())
     }
 
-    /// Describes the write that replaced ours, with its operator.
+    /// Describes who took the ticket away from this process, and what they did.
     fn rival(&self, now: &ChangeTicket) -> String {
         let by = &now.labels.by;
         if now.labels.state.is_terminal() {

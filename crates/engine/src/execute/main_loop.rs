@@ -1,4 +1,5 @@
-//! The main loop of a change: it does what `next` decides, until the change ends or is left to another owner.
+//! The main loop of a change. It carries out the decisions of core's `next` until the change ends or is left to another
+//! owner.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -11,25 +12,25 @@ use super::gates::Gates;
 use super::lease::LeaseLost;
 use super::run::ChangeRun;
 
-/// The time limit for pruning the journal after a change; the next change prunes the rest.
+/// The timeout for pruning the journal after a change. The next change prunes whatever remains.
 const PRUNING: Duration = Duration::from_secs(10);
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum RunOutcome {
     /// The change has ended in this terminal state.
     Ended(ChangeState),
-    /// The change was detached before its end; any operator can take it over.
+    /// The change was detached before it finished. Any operator can take it over.
     Detached,
-    /// Another owner has the change, or its ticket was removed; the text says which.
+    /// Another owner took over the change, or its ticket was removed. The string explains which.
     Lost(String),
-    /// The swarm accepts no writes, so the change stays unfinished; the text is the last error.
+    /// The swarm accepts no writes, so the change remains unfinished. The string is the last error.
     Unfinished(String),
 }
 
 impl ChangeRun {
-    /// Waits until the record can be read, and writes it again if it is missing.
+    /// Waits until the change's record can be read from the journal, and writes the record again if it is missing.
     ///
-    /// Without its record nobody could take the change over, so the first step has to wait for it.
+    /// The first step must wait for this, because nobody could take over a change that has no record.
     pub(super) async fn record_is_there(&mut self) -> Result<(), LeaseLost> {
         loop {
             match self.cluster.journal.record(&self.record.change).await {
@@ -42,7 +43,7 @@ impl ChangeRun {
         }
     }
 
-    /// Runs until the end, a detachment or the loss of the lease.
+    /// Runs the main loop until the change ends, is detached, or loses its lease.
     pub(super) async fn carry_on(&mut self) -> Result<RunOutcome, LeaseLost> {
         let mut is_prepared = false;
         loop {
@@ -55,7 +56,7 @@ impl ChangeRun {
                 continue;
             }
             match decision {
-                // The result of a POST in doubt decides the outcome.
+                // The outcome depends on whether the unconfirmed POST took effect.
                 Decision::End(_) | Decision::EndKeeping(_) if self.doubt.is_some() => drop(self.settle_doubt().await?),
                 Decision::End(_) | Decision::EndKeeping(_) if !self.policies.is_empty() => {
                     self.restore_policies_or_detach().await?;
@@ -96,7 +97,8 @@ impl ChangeRun {
         }
     }
 
-    /// Asks a question, which the ticket shows too, and waits for an order. If the console is gone, the change is detached.
+    /// Asks the operator a question, stores the question in the ticket, and waits for an order. Detaches the change if
+    /// nobody is left to answer.
     async fn ask(&mut self, question: Question) -> Result<(), LeaseLost> {
         self.emit(ChangeEventKind::Asked { question });
         self.write_question().await?;
@@ -114,13 +116,15 @@ impl ChangeRun {
         Ok(())
     }
 
-    /// Ends the change. One ticket write stores the outcome and releases the lease; local log, event log and pruning
-    /// are best effort. `kept` are the steps that an automatic rollback left as they are.
+    /// Ends the change with one ticket write, which stores the outcome and releases the lease. Writing the logs and
+    /// pruning are best effort.
+    ///
+    /// `kept` lists the steps that an automatic rollback did not undo.
     async fn end(&mut self, state: ChangeState, kept: &[usize]) -> Result<RunOutcome, LeaseLost> {
         self.remove_jobs().await;
         let mut plan = self.record.plan.clone();
         if state == ChangeState::Partial {
-            // The others are as they were before the change.
+            // Summarize only the steps that are in effect. The other services are as they were before the change.
             let mut at = 0..;
             plan.steps.retain(|_| at.next().is_some_and(|at| self.progress.carries(at)));
         }
@@ -173,7 +177,7 @@ impl ChangeRun {
 
     async fn detach(&mut self) -> Result<RunOutcome, LeaseLost> {
         self.settle_doubt().await?;
-        // The open question keeps the deploy of another file from taking over.
+        // An open question prevents a deploy of a different stack file from taking over.
         if self.options.mode.step
             && self.record.plan.deploy.is_some()
             && self.progress.open_question(&self.record.plan).is_none()

@@ -1,5 +1,25 @@
-//! The execution of a plan by the protocol in `docs/development/journal-format.md`: every step is journaled before it is made, steps
-//! follow one another, and each decision comes from the plan or from an order.
+//! The executor, which applies a plan to a swarm. Start at [`execute`].
+//!
+//! A *change* is a plan that is being applied. It is stored as two Docker configs, so it can be finished through any
+//! manager: the *record* holds the plan, and the *ticket* holds the state. The process that runs the change is its
+//! *owner*, and keeps a *lease* on the ticket by writing heartbeats. Every write to the swarm is announced in the
+//! ticket first. `docs/development/journal-format.md` describes the protocol.
+//!
+//! The executor decides nothing itself. Its events are folded into a `Progress`, and core's
+//! `next(plan, progress, policy)` decides what happens next. The only other input is an *order*: a command from the
+//! operator, such as stop or roll back. The main loop hands each step to a *driver*, which consults the step's *gates*.
+//! A *takeover* continues another owner's change with the same loop, using the policy from the record and the progress
+//! from the ticket.
+//!
+//! - `start.rs` claims a new change, and `resume.rs` takes over an unfinished one.
+//! - `main_loop.rs` runs the change, and `run.rs` holds its state.
+//! - `lease.rs` writes the ticket.
+//! - `drivers/` performs each kind of step, and `gates/` has the checks before and after a step.
+//! - `watch.rs` waits for steps to converge, within the limits in `deadline.rs`.
+//! - `effects.rs` and `relapse.rs` look for failures that appear after a step has finished.
+//! - `concurrent_checks.rs` detects interference by other operators.
+//! - `failed_output.rs` and `pull_failures.rs` explain failures.
+//! - `releases.rs` stores releases, and `jobs.rs` tracks helper jobs.
 
 mod concurrent_checks;
 mod deadline;
@@ -39,27 +59,29 @@ use crate::process::Process;
 
 #[derive(Clone, Debug)]
 pub struct ExecuteOptions {
-    /// The reaction to a failed step, the pauses between steps, and whether questions can be asked.
+    /// What to do when a step fails, whether to pause between steps, and whether the operator can be asked questions.
     pub mode: ExecutionPolicy,
-    /// The time that tasks have to stay up before a step is done.
+    /// How long tasks must stay up before a step counts as done.
     pub settle: Duration,
-    /// The time that a step may wait for something that will not happen automatically, before it counts as stuck.
+    /// How long a step may wait for something that will not happen automatically, before the step counts as stuck.
     pub stuck: Duration,
-    /// The image of the job that asks a probe.
+    /// The image of the helper job that sends probe requests.
     pub probe_image: String,
     pub by: String,
-    /// What of this the operator chose; set by [`Self::with`].
+    /// The options that the operator chose explicitly, as opposed to defaults. Set by [`Self::with`].
     pub chosen: PolicyChoice,
-    /// Set if the next deploy takes the change over, and no operator: it answers no question, and passes over no failure.
+    /// True if a new deploy, rather than an operator, is taking over the change. Such a takeover neither answers open
+    /// questions nor skips failed steps.
     pub is_rerun: bool,
-    /// The time by the boot clock at which the way forward fails. Until then, being stuck ends nothing.
+    /// The boot-clock time at which unfinished steps time out. While a deadline is set, stuck steps keep waiting until
+    /// then. Rollbacks ignore the deadline.
     pub deadline: Option<Duration>,
-    /// Set if a step of a deploy fails when its release is blamed for logged errors.
+    /// True if a deploy step should fail when its new version is blamed for errors in the logs.
     pub fails_on_errors: bool,
 }
 
 impl ExecuteOptions {
-    /// Returns the options that the settings give to a change by the operator of a process.
+    /// Builds the default options from the settings, with the user of `process` as the operator.
     pub fn new(process: &Process, settings: &Settings, mode: ExecutionPolicy) -> Self {
         Self {
             mode,
@@ -83,21 +105,23 @@ impl ExecuteOptions {
     }
 }
 
-/// An admitted change that is ready to be executed.
+/// A change that has passed admission and is ready for [`execute`].
 #[derive(Clone, Debug)]
 pub struct ExecutionStart {
     admitted: Admitted,
     change: ChangeId,
-    /// The journal's entries for a change that is taken over.
+    /// For a takeover, the ticket and record of the unfinished change. `None` for a new change.
     unfinished: Option<Box<resume::Unfinished>>,
 }
 
 impl ExecutionStart {
-    /// Prepares a change under its id from [`change_id`]. For a takeover, it reads the change from the journal and waits for a sign
-    /// of life from its owner, unless `is_silent` says that the caller has watched that ticket long enough.
+    /// Prepares a change for execution. `change` comes from [`change_id`].
+    ///
+    /// For a takeover, reads the change from the journal and waits to see whether its owner is still alive. The wait is
+    /// skipped if `is_silent` returns true, meaning that the caller has already watched the ticket long enough.
     ///
     /// # Errors
-    /// If the change cannot be taken over; nothing was written.
+    /// Fails if the change cannot be taken over. Nothing has been written in that case.
     pub async fn prepare(
         cluster: &Cluster,
         admitted: Admitted,
@@ -112,19 +136,20 @@ impl ExecutionStart {
     }
 }
 
-/// The channels of a running change: orders in, events out.
+/// The channels through which a front end sends orders to a running change and receives its events.
 pub struct ChangeChannels {
-    /// The operator's orders, read between steps and while waiting. When the sender is dropped, a question ends in a
-    /// detachment.
+    /// The operator's orders, read between steps and while waiting. Once the sender is dropped, the change detaches
+    /// when it needs an answer to a question.
     pub orders: mpsc::UnboundedReceiver<SentCommand>,
-    /// All events in order; sending never waits.
+    /// Receives every event of the change, in order. The channel is unbounded so that a slow reader never delays the
+    /// change.
     pub events: mpsc::UnboundedSender<ChangeEvent>,
 }
 
-/// The reason why a change did not start; nothing was posted.
+/// The reason why a change did not start. No service or node was updated.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum StartRefusal {
-    /// The state that the plan was made from has changed.
+    /// The swarm has changed since the plan was made. `moved` describes the difference.
     #[error("the plan is stale: {moved}")]
     Stale { moved: String },
     /// The group has an unfinished change.
@@ -132,28 +157,28 @@ pub enum StartRefusal {
     GroupBusy { change: String, by: String },
     #[error("not started, because the change could not be recorded in the journal: {why}")]
     NotJournaled { why: String },
-    /// The swarm refused the record, which is written first.
+    /// The swarm rejected the change's record, which is the first journal entry to be written.
     #[error("not started, because the journal cannot be written: {}", .0.why())]
     JournalRefused(DockerError),
     /// The change was claimed, but another operator took it over before its first step.
     #[error("{by} took over the change before its first step")]
     Lost { by: String },
-    /// The group's newest change was made by a newer version of pinnace.
+    /// The group's latest change was made by a newer version of pinnace.
     #[error("change {change} was made by a newer version of pinnace")]
     Newer { change: String },
-    /// An entry of the journal that is no change has the number that the change needs.
+    /// The next change number is taken by a config that is not a readable change.
     #[error("not started: config {config} occupies the next change number, but is not a readable change")]
     NumberBlocked { config: String },
-    /// The record of an unfinished change is that of another change.
+    /// The ticket of the unfinished change points to a record that belongs to a different change.
     #[error("change {change} cannot be resumed: its journal record belongs to another change")]
     Misplaced { change: String },
-    /// The claim may or may not have succeeded.
+    /// The write that claims the change got no clear answer, so it may or may not have succeeded.
     #[error("not started: {why}; no service was changed, but this attempt may appear in the history")]
     Unknown { why: String },
-    /// The leader does not reach a majority of the managers.
+    /// The swarm's leader cannot reach a majority of the managers.
     #[error("not started: {}", .0.describe())]
     CutOff(CutOff),
-    /// The cluster does not answer, or answers with an error.
+    /// A Docker API call failed.
     #[error("not started: {}", .0.why())]
     Fault(DockerError),
 }
@@ -188,12 +213,11 @@ impl StartRefusal {
     }
 }
 
-/// Executes a change until its end, a detachment or the loss of the lease.
-///
-/// A started POST is never cancelled.
+/// Runs a change until it ends, is detached, or loses its lease. An update request that has been sent is never
+/// cancelled.
 ///
 /// # Errors
-/// A refusal: nothing was posted.
+/// Fails if the change cannot start. Nothing of its plan has been posted in that case.
 pub async fn execute(
     cluster: Cluster,
     start: ExecutionStart,
@@ -225,7 +249,7 @@ pub async fn execute(
     Ok(outcome.unwrap_or_else(|lost| run.lease_lost(lost)))
 }
 
-/// Returns the id of the change that is taken over, or creates one for a new change.
+/// Returns the existing change's id for a takeover, and a new id otherwise.
 pub fn change_id(process: &Process, admitted: &Admitted) -> ChangeId {
     admitted.takeover().map_or_else(|| process.new_change(), |takeover| takeover.change.clone())
 }

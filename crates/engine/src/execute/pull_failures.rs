@@ -1,4 +1,4 @@
-//! Why a node could not pull an image.
+//! Finds out why a node could not pull an image.
 
 use std::time::Duration;
 
@@ -9,10 +9,10 @@ use pinnace_core::text::problem::Problem;
 
 use crate::cluster::Cluster;
 
-/// The maximum delay of a change by one registry lookup.
+/// The longest that one registry lookup may delay a change.
 const REGISTRY_LOOKUP_TIMEOUT: Duration = Duration::from_secs(3);
 
-/// Asks the registry about an image, without delaying the change for long.
+/// Looks up an image in its registry, with a short timeout so that the change is not held up.
 pub(crate) async fn look_up(cluster: &Cluster, image: &ImageRef) -> Fact<ResolvedImage> {
     tokio::time::timeout(REGISTRY_LOOKUP_TIMEOUT, cluster.image(&image.text)).await.unwrap_or_else(|_| Fact::Failed {
         why: LookupError::Unreachable(format!("no answer in {} s", REGISTRY_LOOKUP_TIMEOUT.as_secs())),
@@ -20,7 +20,8 @@ pub(crate) async fn look_up(cluster: &Cluster, image: &ImageRef) -> Fact<Resolve
     })
 }
 
-/// Adds the cause to a failed pull, as far as it can be found from here: most engines report every one as `No such image`.
+/// Adds the likely cause to a failed pull by querying the registry from this machine. Most engines report every pull
+/// failure as `No such image`.
 pub(crate) async fn explain_pull(
     cluster: &Cluster,
     image: &str,

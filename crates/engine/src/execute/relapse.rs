@@ -1,4 +1,5 @@
-//! A server of a deploy may crash after its own step, while later ones are still watched. It is then watched again.
+//! Detects *relapses* in a deploy: a long-running service crashes after its step has finished, while later steps are
+//! still running. The step is then reopened and watched again.
 
 use pinnace_core::change::{ChangeState, Decision};
 use pinnace_core::plan::StepState;
@@ -10,7 +11,8 @@ use super::lease::LeaseLost;
 use super::run::ChangeRun;
 
 impl ChangeRun {
-    /// Returns whether a deploy is about to act on all of its servers working: it ends, or begins what is never rolled back.
+    /// True if `decision` assumes that all long-running services of a deploy work: it ends the deploy successfully, or
+    /// starts the first irreversible step.
     pub(super) fn relies_on_servers(&self, decision: &Decision) -> bool {
         let plan = &self.record.plan;
         let is_due = match decision {
@@ -21,13 +23,13 @@ impl ChangeRun {
         plan.deploys_file() && is_due && !self.has_gone_beyond_servers() && self.doubt.is_none()
     }
 
-    /// True once a deploy has begun a step that no rollback takes back, such as the removal of a service.
+    /// True once a deploy has started a step that cannot be rolled back, such as removing a service.
     pub(super) fn has_gone_beyond_servers(&self) -> bool {
         let mut steps = self.record.plan.active();
         steps.any(|(at, step)| step.follows_servers() && self.state_of(at) != StepState::Untouched)
     }
 
-    /// Opens the steps again whose tasks have failed since they were done; returns whether there were any.
+    /// Reopens the finished steps whose tasks have failed since. Returns true if there were any.
     pub(super) async fn reopen_relapses(&mut self) -> Result<bool, LeaseLost> {
         let (docker, record) = (self.cluster.docker.clone(), self.record.clone());
         let now = docker.clock().now();

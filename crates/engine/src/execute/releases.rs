@@ -1,4 +1,5 @@
-//! The releases before and after a change. Whatever goes wrong with them, the change goes on.
+//! Stores a release (an encrypted copy of a group's working specs) before and after a change. A failure to store a
+//! release never stops the change.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -26,11 +27,13 @@ async fn capture(
     }
     let mut world = cluster.world().await?;
     cluster.learn_logs_of_deploys(&plan.group, &mut world).await;
-    // A long watch of this change's own steps says nothing against what was there before.
+    // Cap the settle time. A long watch of this change's steps is no reason to doubt the services that ran before.
     Ok(Capture::of(&world, &plan.group, cluster.docker.clock().now().before(settle.min(SETTLED)), watched))
 }
 
-/// Stores what a change is about to replace, and returns why it could not. It removes no release: the change may restore the oldest.
+/// Stores the specs that a change is about to replace as a release. Returns the error message if that fails.
+///
+/// No old release is removed, because the change may be restoring the oldest one.
 pub(super) async fn keep_before(cluster: &Cluster, plan: &Plan, settle: Duration) -> Option<String> {
     let keep = async {
         let Some(capture) = capture(cluster, plan, settle, &BTreeSet::new()).await? else { return Ok(None) };
@@ -48,7 +51,8 @@ async fn in_time(
     }
 }
 
-/// Reads the values of a restore that is taken over. Without them, it stops before its next write.
+/// Reloads a release's spec values when taking over a change that restores the release. If this fails, the change stops
+/// before its next write.
 pub(super) async fn recall_values(cluster: &Cluster, plan: &Plan) {
     let Some(DeploySource { release: Some(number), without, .. }) = &plan.deploy else { return };
     let choice = ReleaseChoice { without: without.clone(), ..ReleaseChoice::whole(plan.group.clone(), *number) };
@@ -58,7 +62,8 @@ pub(super) async fn recall_values(cluster: &Cluster, plan: &Plan) {
 }
 
 impl ChangeRun {
-    /// Stores what a change that has ended leaves, and returns the number of the release if that is a new one.
+    /// Stores the result of a finished change as a release, unless the services are broken or unverified. Returns the
+    /// release number if a new release was created.
     pub(super) async fn keep_release(&mut self) -> Option<u64> {
         let was_cut_short =
             self.keeper.stored().orders().iter().any(|entry| entry.order == OperatorCommand::EndWatch.label());

@@ -1,4 +1,7 @@
-//! The takeover of an unfinished change.
+//! Takes over an unfinished change from an owner that has stopped or detached.
+//!
+//! [`unfinished`] reads the change and checks that its owner is gone, and [`begin`] claims the ticket. [`make_way`]
+//! uses a takeover to end a held canary that blocks a new change.
 
 use std::time::Duration;
 
@@ -25,11 +28,11 @@ use crate::cluster::Cluster;
 use crate::docker::DockerError;
 use crate::journal::Liveness;
 
-/// The time after which the way back of a canary is stuck, while another change waits for it.
+/// The stuck limit for rolling back a held canary. It is short because a new change is waiting.
 const HOLD_PATIENCE: Duration = Duration::from_secs(10);
-/// The text between the present operator's name and that of the operator who began the change.
+/// Separates the current operator from the original operator in a ticket, as in "bob, begun by alice".
 const BEGUN_BY: &str = ", begun by ";
-/// An unfinished change whose owner shows no sign of life, with the order that takes it over.
+/// An unfinished change that has no active owner, with the order that the new owner will carry out.
 #[derive(Clone, Debug)]
 pub(super) struct Unfinished {
     ticket: ChangeTicket,
@@ -38,7 +41,7 @@ pub(super) struct Unfinished {
 }
 
 impl Unfinished {
-    /// Returns the failures that its order does not pass.
+    /// Returns the indexes of the failed steps that the order to continue must not skip. Empty for any other order.
     pub(super) fn unanswered_failures(&self) -> Vec<usize> {
         if self.order == OperatorCommand::Continue {
             self.ticket.unanswered_failures(&self.record.plan)
@@ -50,13 +53,13 @@ impl Unfinished {
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum TakeoverRefusal {
-    /// The journal no longer has its ticket.
+    /// The change's ticket is no longer in the journal.
     Gone,
-    /// Its plan is not known.
+    /// The change's record is missing, so its plan is unknown.
     NoRecord,
-    /// The operator of this name is still applying it.
+    /// The named operator is still applying the change.
     OwnerAlive(String),
-    /// The cluster does not answer, or answers with an error.
+    /// A Docker API call failed.
     Fault(DockerError),
 }
 
@@ -78,8 +81,10 @@ impl TakeoverRefusal {
     }
 }
 
-/// Reads a change from the store, because the texts in a world are sanitised for the screen, and checks that its owner is silent.
-/// The takeover starts from the ticket as it was last read: if the owner wakes up after that, the takeover's write fails.
+/// Reads a change from the journal, and checks that its owner is no longer active. The copy in the `World` cannot be
+/// used, because its texts are sanitized for display.
+///
+/// The takeover is based on the ticket version read here. If the owner wakes up later, the takeover's write fails.
 pub(super) async fn unfinished(
     cluster: &Cluster,
     takeover: &Takeover,
@@ -100,7 +105,7 @@ pub(super) async fn unfinished(
     Ok(Unfinished { ticket, record, order: takeover.order })
 }
 
-/// Takes a change over: from this write on, the next ticket write of the previous owner fails.
+/// Takes over a change by writing a new owner into its ticket. The previous owner's next ticket write then fails.
 pub(super) async fn begin(
     cluster: Cluster,
     Unfinished { ticket, record, order }: Unfinished,
@@ -117,17 +122,17 @@ pub(super) async fn begin(
     if !ticket.is_described_by(&record) {
         return Err(StartRefusal::Misplaced { change: ticket.name() });
     }
-    // The policy is that of the way forward: a long time to settle must not hold up a rollback.
+    // The stored policy applies only when continuing: a long settle time must not delay a rollback.
     let mut policy = earlier;
     if order == OperatorCommand::Continue {
         policy = options.chosen.or(earlier);
-        // A console keeps the times of its settings: it shows those, and has no way to choose others.
+        // The console keeps the times from its settings, because it displays those and offers no way to choose others.
         let without_times = PolicyChoice { on_failure: policy.on_failure, ..PolicyChoice::default() };
         let inherited = if options.mode.asks { without_times } else { policy };
         options = options.with(inherited);
     }
     let overriding = (record.policy() != Some(policy)).then_some(policy);
-    // To keep the services as they are needs no update.
+    // Keeping the services as they are needs no permission to update them.
     if !matches!(order, OperatorCommand::KeepAsIs | OperatorCommand::Detach) {
         may_update(&cluster, &record.plan).await?;
     }
@@ -190,7 +195,7 @@ pub(super) async fn begin(
     Ok(run)
 }
 
-/// Ends the hold that stands in a plan's way, if there is one and the plan is still up to date.
+/// Ends the held canary that blocks a plan, if there is one. Refuses first if the plan is stale.
 pub(super) async fn make_way(
     cluster: &Cluster,
     plan: &Plan,
@@ -210,7 +215,8 @@ pub(super) async fn make_way(
     Ok(())
 }
 
-/// Ends a held change before another one begins: its canary is taken back, and its other steps stay as they are.
+/// Ends a held change so that another change can begin. The canary is rolled back, and the other steps stay as they
+/// are.
 async fn end_hold(cluster: &Cluster, hold: &EndedHold, options: &ExecuteOptions) -> Result<(), StartRefusal> {
     let tickets = cluster.journal.tickets().await.map_err(StartRefusal::Fault)?;
     let Some(ticket) =
@@ -257,7 +263,7 @@ async fn end_hold(cluster: &Cluster, hold: &EndedHold, options: &ExecuteOptions)
     }
 }
 
-/// Returns the operator's name for the ticket: the one who takes over, and the one who began the change.
+/// Returns the ticket's operator text after a takeover, such as "bob, begun by alice". `before` is the previous text.
 fn taker(by: &str, before: &str) -> String {
     let by = clean(by);
     let first = before.rsplit_once(BEGUN_BY).map_or(before, |(_, first)| first);
@@ -265,17 +271,17 @@ fn taker(by: &str, before: &str) -> String {
 }
 
 impl ChangeRun {
-    /// Begins to carry out the order with which a change was taken over.
+    /// Applies the order that was given with a takeover. The `unanswered` steps are reported as failed again.
     pub(super) async fn resume_with(&mut self, order: OperatorCommand, unanswered: &[usize]) -> Result<(), LeaseLost> {
         if self.progress.order.is_some() && order != OperatorCommand::RollBack {
             return Ok(());
         }
-        // A rollback has to read each of these services anyway.
+        // A rollback reads each of these services anyway.
         if order != OperatorCommand::RollBack {
             self.find_reversed().await?;
         }
         if self.options.is_rerun && order == OperatorCommand::KeepAsIs {
-            // The first task of a probed update cannot be kept: its hold would stay.
+            // An unreleased canary cannot be kept, because its hold would stay in the spec.
             for (at, step) in self.steps_in(|state| state != StepState::Untouched) {
                 if step.canary().is_some()
                     && self.progress.carries(at)
@@ -287,7 +293,7 @@ impl ChangeRun {
             }
             self.obey(order.into());
         } else if self.options.is_rerun {
-            // Whatever halted the change does so again if it still holds.
+            // If the reason for the halt still applies, the change halts again.
             self.progress.halt = None;
             for (at, _) in self.steps_in(|state| state != StepState::Updating) {
                 if self.progress.steps[at].marks.contains(&StepMark::Culprit) {
@@ -304,7 +310,8 @@ impl ChangeRun {
         Ok(())
     }
 
-    /// The ticket has no words for a failure.
+    /// Reports a step's failure from before the takeover. The message is generic, because the ticket does not store the
+    /// original one.
     fn recall_failure(&mut self, at: usize) {
         let hint = Command::Logs(self.name_of(at)) + " shows their output";
         self.fail(at, Problem::new("the new tasks failed before the interruption", hint));

@@ -1,4 +1,5 @@
-//! A running change, and what the loop, the drivers and the gates do with it: take orders, report events and write the ticket.
+//! [`ChangeRun`], the state of a running change. The main loop, the drivers and the gates use it to receive orders,
+//! emit events and write the ticket.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -27,11 +28,11 @@ use crate::cluster::Cluster;
 use crate::docker::DockerError;
 use crate::journal::LocalLogError;
 
-/// The interval between two attempts of a read, and the most that may fail.
+/// The pause between attempts of a read that the change depends on. `FAULTS` limits the number of failed attempts.
 const RETRY: Duration = Duration::from_millis(500);
 const FAULTS: u32 = 240;
 
-/// A step of the running change, and the direction in which it is taken.
+/// A step of the running change, and whether it is being applied or rolled back.
 #[derive(Clone, Copy)]
 pub(crate) struct Turn<'a> {
     /// The step's index in the plan.
@@ -46,7 +47,7 @@ impl<'a> Turn<'a> {
     }
 }
 
-/// What the operator is told only once.
+/// A notice that has been shown to the operator and should not be repeated.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Told {
     SlowWrites,
@@ -54,14 +55,14 @@ pub(super) enum Told {
     OtherEdits { step: usize },
 }
 
-/// What a running change remembers of its watch.
+/// The state of the change watch, which checks the group's services for harm at the end of a change.
 #[derive(Default)]
 pub(super) struct WatchMemory {
-    /// The reading that runs during the settle time. It is aborted when the change is dropped.
+    /// The background task that reads logs during the settle time. Dropping the change aborts the task.
     pub ahead: JoinSet<Option<World>>,
-    /// The states of the steps at the last watch. Another one is due only after they have changed.
+    /// The step states when the change watch last ran. The watch runs again only after they change.
     pub watched_states: Vec<StepState>,
-    /// When steps were failed for the harm that they had done.
+    /// When the change watch failed steps for harming a service. `None` if that has not happened.
     pub harm_found: Option<Time>,
 }
 
@@ -72,25 +73,25 @@ pub(crate) struct ChangeRun {
     pub(super) keeper: TicketWriter,
     pub(super) orders: mpsc::UnboundedReceiver<SentCommand>,
     pub(super) progress: Progress,
-    /// When the change began, which is before this process did if it has taken the change over.
+    /// When the change was first claimed. After a takeover, this is earlier than the start of this run.
     pub(super) claimed: Time,
     pub(super) watch: WatchMemory,
     pub(super) doubt: Option<UpdateIntent>,
-    /// The update policies that may stand in for the services' own; each write of the ticket names them.
+    /// The temporary update policies that may currently replace the services' own. Every ticket write lists them.
     pub(super) policies: Vec<TemporaryPolicy>,
-    /// Set if the operator of a takeover accepts what it costs.
+    /// True if the operator acknowledged the risks of a takeover, such as losing Docker's copy of the previous spec.
     pub(super) is_acknowledged: bool,
-    /// The orders that came from an operator or a signal, and not from the executor itself.
+    /// The orders that came from an operator or a signal, as opposed to those that the executor gave itself.
     pub(super) obeyed: BTreeSet<OperatorCommand>,
     pub(super) told: BTreeSet<Told>,
     pub(super) crashed: CrashedSteps,
-    /// When the way back first waited for a start, by the boot clock.
+    /// The boot-clock time at which the rollback first waited for a service to finish starting.
     pub(super) sparing_since: Option<Duration>,
-    /// Set once nobody will answer a question any more.
+    /// True once nobody is left to answer questions.
     pub(super) is_unattended: bool,
-    /// The orders that the ticket does not name yet.
+    /// Orders that have not been written to the ticket yet.
     pressed: Vec<OperatorCommandEntry>,
-    /// The marks that the ticket does not have yet.
+    /// Step marks that have not been written to the ticket yet.
     marks: Vec<(usize, StepMark)>,
     events: mpsc::UnboundedSender<ChangeEvent>,
     pub(super) log: Vec<ChangeEvent>,
@@ -129,7 +130,7 @@ impl ChangeRun {
         }
     }
 
-    /// Applies an order, and names it in the ticket with the next write: by the operator, or by the signal that caused it.
+    /// Applies an order. The next ticket write records the order, along with the operator or signal that gave it.
     pub(super) fn obey(&mut self, order: SentCommand) {
         let by = order.signal.map_or_else(|| clean(&self.options.by), str::to_owned);
         self.is_unattended |= order.is_last;
@@ -141,7 +142,7 @@ impl ChangeRun {
         }
     }
 
-    /// Applies an event to the progress, and sends it.
+    /// Applies an event to the change's progress, logs the event, and sends it to the front end.
     pub(super) fn emit(&mut self, kind: ChangeEventKind) {
         let event = ChangeEvent { index: self.log.len() as u64, at: self.cluster.docker.clock().now(), kind };
         self.progress.apply(&event);
@@ -152,7 +153,7 @@ impl ChangeRun {
         let _ = self.events.send(event);
     }
 
-    /// Writes the ticket if it does not show the open question, or shows one that is answered.
+    /// Writes the ticket if the question stored there differs from the currently open question.
     pub(super) async fn write_question(&mut self) -> Result<(), LeaseLost> {
         if self.keeper.stored().question() == self.progress.open_question(&self.record.plan) {
             return Ok(());
@@ -160,7 +161,8 @@ impl ChangeRun {
         self.write(|_| ()).await
     }
 
-    /// Stops the change before a step; the order to continue is the answer.
+    /// Stops the change before a step, with `text` as the reason. If the operator continues, `concern` counts as
+    /// accepted.
     pub(super) fn stop_for(&mut self, at: usize, concern: Option<Concern>, text: String) {
         let open = OpenQuestion::new(Question::Stopped, concern, &text);
         self.note(at, text);
@@ -173,14 +175,14 @@ impl ChangeRun {
         self.emit(ChangeEventKind::Ordered { order });
     }
 
-    /// Applies the orders received so far.
+    /// Applies all queued orders without waiting for more.
     pub(super) fn take_orders(&mut self) {
         while let Ok(order) = self.orders.try_recv() {
             self.obey(order);
         }
     }
 
-    /// Pauses; returns whether an order or a rollback has ended the wait of a step that has not begun.
+    /// Sleeps for `pause`, then returns true if an order or a rollback has cancelled the step that is waiting to start.
     pub(super) async fn is_called_off_after(
         &mut self,
         pause: Duration,
@@ -196,7 +198,8 @@ impl ChangeRun {
         })
     }
 
-    /// Repeats a read without which the change cannot go on.
+    /// Retries a read that the change cannot continue without, and reports each error. Gives up after about two
+    /// minutes.
     pub(super) async fn insist<T, F: Future<Output = Result<T, DockerError>>>(
         &mut self,
         read: impl Fn() -> F,
@@ -217,7 +220,7 @@ impl ChangeRun {
         }
     }
 
-    /// Finds out whether a manager that has not answered a write still answers reads, and describes that.
+    /// Describes a hanging write for the operator, after testing whether the manager still answers reads.
     pub(super) async fn why_writes_hang(&self) -> String {
         match self.keeper.reads().await {
             Ok(()) => "the manager answers reads but not writes; still waiting".to_owned(),
@@ -225,7 +228,7 @@ impl ChangeRun {
         }
     }
 
-    /// Reports when ticket writes begin to hang, and when they no longer do; an error once the lease is lost.
+    /// Tells the operator when ticket writes start or stop hanging. Returns an error once the lease is lost.
     pub(super) async fn report_slow_ticket(&mut self) -> Result<(), LeaseLost> {
         if let Some(lost) = self.keeper.lost() {
             return Err(lost);
@@ -241,14 +244,14 @@ impl ChangeRun {
         Ok(())
     }
 
-    /// Reports a trouble if it is new; an empty text reports its end.
+    /// Shows a temporary problem to the operator, unless it is already shown. An empty `text` clears the problem.
     pub(super) fn trouble(&mut self, text: &str) {
         if self.progress.trouble != text {
             self.emit(ChangeEventKind::Trouble { text: text.to_owned() });
         }
     }
 
-    /// Reports a failed call. Its path and the engine's answer name a service by its id, which nobody knows.
+    /// Shows a failed Docker call to the operator, with service and node ids replaced by names.
     pub(super) fn report_fault(&mut self, fault: &DockerError) {
         let mut text = fault.to_string();
         for step in &self.record.plan.steps {
@@ -259,7 +262,7 @@ impl ChangeRun {
         self.trouble(&text);
     }
 
-    /// Reports what a gate waits for before a step, if that is new.
+    /// Reports what a gate is waiting for before a step, if that has changed. `None` clears the wait.
     pub(super) fn show_wait(&mut self, unit: usize, wait: Option<GateWait>, tasks: Vec<TaskLine>) {
         let wait = wait.map(Wait::Gate);
         if self.progress.steps[unit].wait != wait {
@@ -267,12 +270,12 @@ impl ChangeRun {
         }
     }
 
-    /// Returns the time by the boot clock.
+    /// Returns the boot-clock time, which is monotonic and keeps counting while the machine is suspended.
     pub(super) fn now(&self) -> Duration {
         self.cluster.docker.clock().boottime()
     }
 
-    /// Returns the steps that are taken and have such a state, with their indexes.
+    /// Returns the active steps whose state matches `is_meant`, with their indexes in the plan.
     pub(super) fn steps_in(&self, is_meant: fn(StepState) -> bool) -> Vec<(usize, Step)> {
         let steps = self.record.plan.active().filter(|(at, _)| is_meant(self.state_of(*at)));
         steps.map(|(at, step)| (at, step.clone())).collect()
@@ -282,7 +285,7 @@ impl ChangeRun {
         self.progress.steps.get(at).map_or(StepState::Untouched, |step| step.state)
     }
 
-    /// Returns the name of the target of a step, as a word of a command.
+    /// Returns the name of a step's service or node, quoted for use in a shell command.
     pub(super) fn name_of(&self, at: usize) -> String {
         quoted(&self.record.plan.steps[at].name)
     }
@@ -295,13 +298,14 @@ impl ChangeRun {
         self.emit(ChangeEventKind::Failed { unit: at, why, hint });
     }
 
-    /// Records something about a step. The ticket gets the mark with the next write, which is that of the step's new state.
+    /// Adds a mark to a step. The mark reaches the ticket with the next write, which also stores the step's new state.
     pub(super) fn add_mark(&mut self, unit: usize, mark: StepMark) {
         self.marks.push((unit, mark));
         self.emit(ChangeEventKind::Marked { unit, mark });
     }
 
-    /// Sets a step's state, in the ticket first.
+    /// Writes a step's state to the ticket, then reports the state. `post` is the update to announce, or `None` to
+    /// clear the announcement.
     pub(super) async fn mark(
         &mut self,
         unit: usize,
@@ -327,7 +331,7 @@ impl ChangeRun {
         Ok(())
     }
 
-    /// Sets the state of steps that share their fate, in one write.
+    /// Sets the state of several steps in a single ticket write.
     pub(super) async fn mark_all(&mut self, units: &[usize], state: StepState) -> Result<(), LeaseLost> {
         let marked = units.to_vec();
         self.write(move |labels| {
@@ -345,7 +349,8 @@ impl ChangeRun {
         Ok(())
     }
 
-    /// Writes the ticket, and reports when the write hangs.
+    /// Writes the ticket with `edit` applied, along with any pending orders, marks and question. Tells the operator if
+    /// the write hangs.
     pub(super) async fn write(
         &mut self,
         edit: impl FnOnce(&mut TicketContent) + Send + 'static,
@@ -373,7 +378,7 @@ impl ChangeRun {
         let result = loop {
             match tokio::time::timeout(Duration::from_secs(1), &mut writing).await {
                 Ok(result) => break result,
-                // Only the result of the write itself counts.
+                // Ignore errors here: only the result of the write itself counts.
                 Err(_) => drop(self.report_slow_ticket().await),
             }
         };
@@ -383,14 +388,14 @@ impl ChangeRun {
         result
     }
 
-    /// Adds an entry to the local log; after the claim a failure is only reported.
+    /// Appends an entry to the local log. A failure is only a warning, because the change has already been claimed.
     pub(super) async fn log_locally(&mut self, kind: LoggedEventKind) {
         if let Err(error) = append_to_local_log(&self.cluster, &self.record, kind).await {
             self.warn_of_disk(&error.to_string());
         }
     }
 
-    /// Reports once that the local log cannot be written; the change continues without it.
+    /// Warns the operator, once, that the local log cannot be written. The change continues without the log.
     pub(super) fn warn_of_disk(&mut self, why: &str) {
         tracing::warn!(why, "the journal on disk could not be written");
         if self.told.insert(Told::NoLocalLog) {

@@ -1,4 +1,5 @@
-//! The start of a change: check that the plan is not stale, journal it, claim the group's next number.
+//! Starts a new change: checks that the plan is not stale, writes it to the journal, and claims the group's next change
+//! number.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -23,12 +24,12 @@ use crate::docker::DockerError;
 use crate::journal::{ClaimResult, Liveness};
 use crate::observe::confirmed_nodes;
 
-/// The interval between two attempts of a claim whose result is unknown.
+/// The pause before retrying a claim whose result is unknown.
 const RETRY: Duration = Duration::from_millis(500);
-/// The time after which a claim with an unknown result is given up; a leader election takes up to half of it.
+/// How long to retry a claim whose result is unknown. A leader election can take up to half of this time.
 const CLAIM_TIMEOUT: Duration = Duration::from_secs(60);
 
-/// Checks a plan, journals it and claims the group's next number for it.
+/// Checks that a plan is still current, writes it to the journal, and claims the group's next change number.
 pub(super) async fn begin(
     cluster: Cluster,
     admitted: &Admitted,
@@ -37,9 +38,10 @@ pub(super) async fn begin(
     control: ChangeChannels,
 ) -> Result<ChangeRun, StartRefusal> {
     let plan = admitted.plan().clone();
-    // Without a majority of managers this fails, before anything is written anywhere.
+    // Without a majority of managers this fails, before anything is written.
     let nodes = reached_nodes(&cluster).await?;
-    // In this order: a change that ends after its ticket was read has taken the number that the claim needs.
+    // Check the tickets before the services. A change that ends after this check has already taken our number, so the
+    // claim fails.
     newest_is_parent(&cluster, &plan).await?;
     still_holds(&cluster, &plan).await?;
     if let Some(found) = concurrent_changes(&cluster, &plan).await.map_err(StartRefusal::Fault)?.first() {
@@ -86,16 +88,16 @@ pub(super) async fn begin(
     Ok(run)
 }
 
-/// Reads the nodes, and refuses if their leader cannot write anything: it is cut off from the other managers.
+/// Lists the nodes. Refuses the change if the leader is cut off from the other managers, and so cannot write.
 pub(super) async fn reached_nodes(cluster: &Cluster) -> Result<Vec<Node>, StartRefusal> {
     let nodes = confirmed_nodes(&cluster.docker).await.map_err(StartRefusal::Fault)?.items;
     CutOff::of(nodes.iter()).map_or(Ok(nodes), |cut_off| Err(StartRefusal::CutOff(cut_off)))
 }
 
-/// Refuses a plan if one of its services or nodes has changed since it was made.
+/// Refuses a plan if any of its services or nodes has changed since the plan was made.
 pub(super) async fn still_holds(cluster: &Cluster, plan: &Plan) -> Result<(), StartRefusal> {
     let mut seen = BTreeSet::new();
-    // Of several steps with one target, only the first starts from its present state.
+    // If several steps have the same target, only the first starts from the target's current state.
     for step in plan.active().map(|(_, step)| step).filter(|step| seen.insert(step.target())).collect::<Vec<_>>() {
         if let Some(moved) = driver(step).moved(&cluster.docker, step).await.map_err(StartRefusal::Fault)? {
             return Err(StartRefusal::Stale { moved });
@@ -104,7 +106,7 @@ pub(super) async fn still_holds(cluster: &Cluster, plan: &Plan) -> Result<(), St
     Ok(())
 }
 
-/// Refuses a plan if a filter before the engine would refuse its first update.
+/// Refuses a plan if a filter in front of the Docker API, such as a socket proxy, would block the plan's first update.
 pub(super) async fn may_update(cluster: &Cluster, plan: &Plan) -> Result<(), StartRefusal> {
     let first = plan.active().map(|(_, step)| step.target()).find(|target| *target != Target::Nothing);
     cluster.docker.updates_pass(first.unwrap_or(Target::Nothing)).await.map_err(StartRefusal::Fault)
@@ -142,7 +144,7 @@ async fn claim(
     let began = cluster.docker.clock().boottime();
     loop {
         match cluster.journal.claim(&plan.group, plan.parent + 1, &record.change, &labels, record.v).await {
-            // It is unknown which attempt succeeded: count from the first one.
+            // Any of the attempts may have succeeded, so use the time of the first.
             Ok(ClaimResult::Ours(ticket)) => return Ok((*ticket, began)),
             Ok(ClaimResult::Taken(ticket)) => return Err(taken(*ticket, &record.change)),
             Ok(ClaimResult::Blocked(config)) => return Err(StartRefusal::NumberBlocked { config }),
@@ -155,7 +157,7 @@ async fn claim(
     }
 }
 
-/// Refuses if the swarm's journal has an open change of the group while this process keeps its journal on disk.
+/// With a journal on disk, refuses the plan if the swarm's own journal has an unfinished change for the same group.
 async fn not_in_the_swarm(cluster: &Cluster, plan: &Plan) -> Result<(), StartRefusal> {
     if !cluster.journal.is_local() {
         return Ok(());
@@ -167,7 +169,7 @@ async fn not_in_the_swarm(cluster: &Cluster, plan: &Plan) -> Result<(), StartRef
     }
 }
 
-/// Returns the refusal for a ticket that another owner created under our number.
+/// Explains why a claim failed, given the ticket that already has the change number.
 fn taken(ticket: ChangeTicket, change: &ChangeId) -> StartRefusal {
     let (name, by) = (ticket.name(), ticket.labels.by);
     if ticket.change == *change {
@@ -179,8 +181,8 @@ fn taken(ticket: ChangeTicket, change: &ChangeId) -> StartRefusal {
     }
 }
 
-/// Checks that the newest ticket is the plan's parent and terminal; a ticket that was abandoned before its first step is
-/// closed.
+/// Checks that the group's latest change is the one that the plan was based on, and that it has ended. If that change
+/// was abandoned before its first step, closes its ticket.
 async fn newest_is_parent(cluster: &Cluster, plan: &Plan) -> Result<(), StartRefusal> {
     let tickets = cluster.journal.tickets_of(&plan.group).await.map_err(StartRefusal::Fault)?;
     let Some(mut newest) = tickets.last().cloned() else {
@@ -203,15 +205,17 @@ async fn newest_is_parent(cluster: &Cluster, plan: &Plan) -> Result<(), StartRef
     }
     let is_silent = newest.is_unbegun()
         && cluster.journal.liveness(&mut newest).await.map_err(StartRefusal::Fault)? == Liveness::Unresponsive;
-    // A write that came late may have begun or ended it.
+    // A delayed write may have started or ended the change during the wait.
     if !is_silent || !newest.is_unbegun() || newest.labels.state.is_terminal() {
         return Err(StartRefusal::GroupBusy { change: newest.name(), by: newest.labels.by });
     }
     close(cluster, newest).await
 }
 
-/// Refuses a plan if other pins are in force than those it was made from: its parent was claimed before the plan was
-/// made, and done later. The plan's pins would replace those of that change.
+/// Refuses a plan if the group's pins have changed since the plan was made.
+///
+/// This happens when the previous change was still running during planning. The plan would overwrite that change's
+/// pins.
 async fn same_pins(cluster: &Cluster, tickets: Vec<ChangeTicket>, plan: &Plan) -> Result<(), StartRefusal> {
     let (mut world, now) = (World::default(), cluster.docker.clock().now());
     world.apply(Observation::Tickets(tickets), now);
@@ -219,7 +223,7 @@ async fn same_pins(cluster: &Cluster, tickets: Vec<ChangeTicket>, plan: &Plan) -
     if let Some(change) = unread {
         world.apply(cluster.journal.observe_record(&change).await.map_err(StartRefusal::Fault)?, now);
     }
-    // They may have ended with their stack.
+    // The pins may have expired because their stack was removed.
     if plan.pins_before.is_none() && world.pins(&plan.group) != Ok(None) {
         world.apply(
             Observation::Services(
@@ -235,8 +239,9 @@ async fn same_pins(cluster: &Cluster, tickets: Vec<ChangeTicket>, plan: &Plan) -
     Err(StartRefusal::Stale { moved: format!("{by} changed the pins in the meantime") })
 }
 
-/// Closes a change without a live owner that has posted nothing. If its owner is alive after all, its next ticket
-/// write fails, so nothing will be posted.
+/// Marks a change as abandoned. The change must have no live owner and must not have posted anything.
+///
+/// If the owner is alive after all, its next ticket write fails, so it still posts nothing.
 async fn close(cluster: &Cluster, ticket: ChangeTicket) -> Result<(), StartRefusal> {
     let (change, by) = (ticket.name(), ticket.labels.by.clone());
     let keeper = TicketWriter::start(cluster.journal.clone(), ticket, cluster.docker.clock().boottime());

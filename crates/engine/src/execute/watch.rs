@@ -1,5 +1,8 @@
-//! The watch over a step whose edits are in the spec, until its tasks have converged and settled, it has failed, or an order
-//! interrupts it. All times are by the boot clock.
+//! Watches steps after their updates have been posted. Start at [`converge`].
+//!
+//! A step has *converged* when its tasks are in the wanted state, and has *settled* when the same tasks have stayed up
+//! for the settle time. A watch ends when the step settles or fails, or when an order interrupts it. Each kind of step
+//! supplies an [`Observer`] that takes and judges the readings. All times use the boot clock.
 
 use std::time::Duration;
 
@@ -15,11 +18,11 @@ use crate::execute::lease::LeaseLost;
 use crate::execute::run::{ChangeRun, Turn};
 use pinnace_core::change::{Decision, OnFailure, next};
 
-/// The interval between two readings.
+/// The default polling interval while a step is watched.
 const LOOK: Duration = Duration::from_millis(250);
-/// The maximum number of tasks in one event.
+/// The maximum number of tasks to list in one progress event.
 const SHOWN: usize = 12;
-/// The factor on the stuck limit for a wait that may end automatically.
+/// The multiplier for the stuck limit when a wait may end without intervention, such as an image pull.
 pub(crate) const BY_ITSELF: u32 = 5;
 
 pub(crate) enum WatchEnd {
@@ -27,44 +30,44 @@ pub(crate) enum WatchEnd {
     Failed(Problem),
     RolledBackByEngine(Problem),
     Superseded(Problem),
-    /// An order that applies to this step arrived.
+    /// An order from the operator interrupted the step.
     Interrupted,
-    /// A gate needs a write that the ticket no longer takes.
+    /// The lease was lost, for example while a gate was writing the ticket.
     Lost(LeaseLost),
 }
 
 pub(crate) struct Watch<'a> {
     pub turn: Turn<'a>,
     pub began: Duration,
-    /// The time that tasks have to stay up.
+    /// How long the tasks must stay up before the step counts as done.
     pub settle: Duration,
-    /// The time after which the operator is asked about a wait that will not end by itself.
+    /// How long to wait before asking the operator about a wait that will not end by itself.
     pub patience: Duration,
-    /// The part of the present wait that the service's update policy asks for.
+    /// Extra waiting time that the service's update policy accounts for. It is added to the stuck limit.
     pub policy_wait: Duration,
-    /// The ids of the tasks that are up.
+    /// The ids of the tasks that are up, and when that list last changed.
     pub up: Since<Vec<String>>,
-    /// The same when the step converged; `None` until then.
+    /// The ids of the tasks that were up when the step converged. `None` while the step has not converged.
     arrived: Option<Since<Vec<String>>>,
-    /// Since when only the engine's monitor period has been waited for. Tasks settle meanwhile.
+    /// When Docker's monitor period became the only thing left to wait for. This time counts towards the settle time.
     monitored: Option<Duration>,
-    /// The pause before the next reading, if that is longer than usual.
+    /// A longer pause before the next reading. `None` uses the default interval.
     pub rest: Option<Duration>,
-    /// Set if its tasks may need what a later step brings.
+    /// True if the step's tasks may depend on a later step, which should then be allowed to run first.
     pub gives_way: bool,
     wait: Since<Option<Wait>>,
-    /// Set when the wait has been put as a question.
+    /// True if the operator has been asked about the current wait.
     asked: bool,
 }
 
-/// A value, and the time since when it is the same.
+/// A value and the time at which it last changed.
 pub(crate) struct Since<T> {
     pub value: T,
     pub since: Duration,
 }
 
 impl<T: PartialEq> Since<T> {
-    /// Sets the value; returns whether it is another one.
+    /// Sets the value, and returns true if it changed.
     pub(crate) fn set(&mut self, value: T, now: Duration) -> bool {
         let is_other = self.value != value;
         if is_other {
@@ -74,31 +77,33 @@ impl<T: PartialEq> Since<T> {
     }
 }
 
-/// What a kind of step adds to the watch.
+/// The part of watching a step that depends on the kind of step.
 #[async_trait]
 pub(crate) trait Observer: Send + Sync {
-    /// Reads and judges once; returns the result if the watch ends.
+    /// Takes one reading and judges it. Returns the step's result, or `None` to keep watching.
     async fn observe(&mut self, run: &mut ChangeRun, watch: &mut Watch<'_>) -> Option<WatchEnd>;
 
     async fn explain(&self, run: &ChangeRun, turn: Turn<'_>, problem: Problem) -> Problem;
 
-    /// Begins anew, because the engine rolls the step back.
+    /// Resets the observer because Docker has started to roll the step back.
     fn turn_back(&mut self, _: &ChangeRun, _: &mut Watch<'_>) {}
 }
 
-/// A step whose write is made.
+/// A step whose update has been posted and that still needs to be watched.
 pub(crate) struct Posted<'a> {
     pub watch: Watch<'a>,
     pub observer: Box<dyn Observer + 'a>,
 }
 
-/// Watches steps, and records their results. An automatic rollback by the engine counts as a failure; the tasks of the old image are
-/// then watched like those of any other rollback.
+/// Watches the given steps together, and records each result in the ticket.
+///
+/// An automatic rollback by Docker counts as a failure. The tasks of the old image are then watched as in any other
+/// rollback.
 pub(crate) async fn converge(run: &mut ChangeRun, mut open: Vec<Posted<'_>>) -> Result<(), LeaseLost> {
     let mut is_undone = false;
     while !open.is_empty() {
         for Posted { mut watch, mut observer } in std::mem::take(&mut open) {
-            // Nothing is rolled back under a job that runs.
+            // Keep watching a running job: nothing is rolled back until the job ends.
             if is_undone && !watch.turn.step.is_job() {
                 continue;
             }
@@ -139,14 +144,14 @@ pub(crate) async fn converge(run: &mut ChangeRun, mut open: Vec<Posted<'_>>) -> 
     Ok(())
 }
 
-/// Marks the result of a watch in the ticket, and returns the step's state; `None` if the watch was interrupted.
+/// Writes the result of a watch to the ticket. Returns the step's new state, or `None` if the watch was interrupted.
 async fn record(
     observer: &dyn Observer,
     run: &mut ChangeRun,
     turn: Turn<'_>,
     end: WatchEnd,
 ) -> Result<Option<StepState>, LeaseLost> {
-    // The ticket keeps the question of a hold that is left to another operator.
+    // If a canary hold is left to another operator, its question stays in the ticket.
     let is_over =
         run.progress.asking == Some(Question::Held { unit: turn.at }) && !matches!(end, WatchEnd::Interrupted);
     if is_over || run.progress.asking == Some(Question::Stuck { unit: turn.at }) {
@@ -157,7 +162,7 @@ async fn record(
         WatchEnd::Interrupted => return Ok(None),
         WatchEnd::Lost(lost) => return Err(lost),
         WatchEnd::Converged => (if is_forward { StepState::Done } else { StepState::RolledBack }, None),
-        // The old spec is back, and no better than it was.
+        // The old spec is back, and fails as it did before the change.
         WatchEnd::Failed(problem) if !is_forward && run.record.plan.was_failing(turn.step) => {
             run.note(turn.at, format!("still failing, as before the change: {}", problem.why));
             (StepState::RolledBack, None)
@@ -177,7 +182,7 @@ async fn record(
         }
         run.fail(turn.at, problem);
     }
-    // The ticket keeps naming a POST of another step that is in doubt.
+    // Keep the announcement of another step's unconfirmed POST in the ticket.
     run.mark(turn.at, state, run.doubt).await?;
     if state == StepState::Failed && (turn.step.service().is_some() || turn.step.is_job()) {
         run.quote_output(turn.at).await;
@@ -187,7 +192,7 @@ async fn record(
 
 async fn pause(run: &mut ChangeRun, rest: Duration) -> Result<(), LeaseLost> {
     tokio::time::sleep(rest).await;
-    // A step is watched to its end even if the ticket cannot be written any more.
+    // Keep watching the step even if the ticket can no longer be written.
     let told = match run.report_slow_ticket().await {
         Ok(()) => run.write_question().await,
         told => told,
@@ -218,7 +223,8 @@ impl<'a> Watch<'a> {
         }
     }
 
-    /// Watches for as long as the crashes before the step demand, unless the operator chose the time.
+    /// Extends the settle time for a service that was crashing before the step, so that a repeat of the crash would be
+    /// seen. A settle time that the operator chose is not changed.
     pub(crate) fn outlive(&mut self, run: &mut ChangeRun, repair: RepairWatch) {
         if run.options.chosen.settle_seconds.is_none() {
             self.settle = repair.length(self.settle);
@@ -229,7 +235,7 @@ impl<'a> Watch<'a> {
         }
     }
 
-    /// Returns whether the step had converged at the last reading.
+    /// True if the step had converged at the last reading.
     pub(crate) fn has_arrived(&self) -> bool {
         self.arrived.is_some()
     }
@@ -238,7 +244,8 @@ impl<'a> Watch<'a> {
         run.note(self.turn.at, text);
     }
 
-    /// Reports the observed state of the step, if it has changed. The most important tasks come first.
+    /// Reports the step's tasks and current wait, if they have changed. Pass the most important tasks first, because
+    /// the list is truncated.
     pub(crate) fn show(
         &self,
         run: &mut ChangeRun,
@@ -254,8 +261,8 @@ impl<'a> Watch<'a> {
         }
     }
 
-    /// Returns whether the step has settled: the same tasks ran for the settle time, and the spec, read once more, still has the
-    /// wanted values.
+    /// True if the same tasks have stayed up for the settle time, and a fresh read of the spec still has the step's
+    /// target values.
     pub(crate) async fn has_settled<R: Revision>(&mut self, run: &mut ChangeRun, id: &R::Id, now: Duration) -> bool {
         let since = match &self.arrived {
             Some(arrived) if arrived.value == self.up.value => arrived.since,
@@ -274,15 +281,18 @@ impl<'a> Watch<'a> {
                 .is_ok_and(|now| now.behind(&run.policies).fields(self.turn) == EditedFieldsState::Target)
     }
 
-    /// Records a new reason to wait, and withdraws the question about the old one.
+    /// Records what the step is waiting for. If that has changed, withdraws any question about the previous wait.
     pub(crate) fn moves_on(&mut self, run: &mut ChangeRun, wait: Option<Wait>, now: Duration) {
         if self.wait.set(wait, now) && std::mem::take(&mut self.asked) {
             run.emit(ChangeEventKind::Withdrawn);
         }
     }
 
-    /// Records that the step has not converged, also after it had, and asks about one that makes no progress; returns the result if
-    /// it is given up. The question is withdrawn when the step moves on; nothing is rolled back because of it.
+    /// Records that the step is waiting, even if it had converged earlier. Returns a result if the step times out or is
+    /// given up.
+    ///
+    /// If the step makes no progress for too long, the operator is asked. The question itself rolls nothing back, and
+    /// is withdrawn when the step makes progress.
     pub(crate) fn waits_for(&mut self, run: &mut ChangeRun, wait: Wait, now: Duration) -> Option<WatchEnd> {
         if self.arrived.take().is_some() {
             self.enter(run, StepPhase::Converge);
@@ -302,7 +312,7 @@ impl<'a> Watch<'a> {
             run.options.stuck.saturating_mul(BY_ITSELF).saturating_add(self.policy_wait)
         };
         self.moves_on(run, Some(wait), now);
-        // Of steps that are watched together, one is asked about at a time.
+        // Ask about only one stuck step at a time.
         let is_taken = matches!(run.progress.asking, Some(Question::Stuck { .. }));
         if self.asked || is_taken || now.saturating_sub(self.wait.since) < limit {
             return None;
@@ -312,7 +322,8 @@ impl<'a> Watch<'a> {
         if run.options.mode.asks {
             return None;
         }
-        // Nobody can be asked. An update is left in its present state, unless a refresh chose it; a rollback gives way to the other steps.
+        // Nobody can be asked. A stuck update is left as it is, unless it belongs to a refresh or the service was
+        // already failing. A stuck rollback fails so that the other steps can proceed.
         if is_forward && !was_failing && !run.record.plan.refresh {
             run.emit(ChangeEventKind::Ordered { order: OperatorCommand::KeepAsIs });
         }
@@ -323,7 +334,7 @@ impl<'a> Watch<'a> {
         run.emit(ChangeEventKind::Phase { unit: self.turn.at, phase, direction: self.turn.direction });
     }
 
-    /// Returns the result if an order or a closed console ends the watch.
+    /// Applies queued orders. Returns a result if an order or a closed console ends the watch.
     fn interrupted(&self, run: &mut ChangeRun) -> Option<WatchEnd> {
         run.take_orders();
         match run.progress.order {
@@ -332,7 +343,7 @@ impl<'a> Watch<'a> {
             _ if run.progress.stops_going_forward() && self.turn.direction == Direction::Forward => {
                 Some(WatchEnd::Interrupted)
             }
-            // The console is gone and cannot answer: the next owner continues the watch.
+            // The console is gone and cannot answer, so leave the watch to the next owner.
             _ if self.asked && run.options.mode.asks && run.orders.is_closed() => {
                 run.emit(ChangeEventKind::Ordered { order: OperatorCommand::Detach });
                 Some(WatchEnd::Interrupted)
@@ -342,7 +353,7 @@ impl<'a> Watch<'a> {
         }
     }
 
-    /// Returns the failure of a stuck step that is no longer waited for.
+    /// Builds the failure result for a stuck step that will not be waited for any longer.
     fn given_up(&self) -> Option<WatchEnd> {
         let wait = self.wait.value.as_ref()?;
         Some(WatchEnd::Failed(Problem::new(format!("stuck: {wait}"), wait.hint(&self.turn.step.name))))
@@ -350,7 +361,8 @@ impl<'a> Watch<'a> {
 }
 
 impl ChangeRun {
-    /// Returns whether a step has failed and takes the others of its wave back, so that there is no point in waiting for them.
+    /// True if a failure is about to roll back the step's whole wave (the steps that run together), so that waiting for
+    /// the other steps is pointless.
     pub(super) fn undoes_wave(&self, turn: Turn<'_>) -> bool {
         turn.direction == Direction::Forward
             && turn.step.wave.is_some()

@@ -1,8 +1,8 @@
-//! The journal's objects in a folder of this machine, for swarms in which no configs may be created.
+//! Stores the journal in a folder on this machine, for swarms in which configs cannot be created. No other machine can
+//! see this journal.
 //!
-//! Each object is a file, written beside its place and renamed. All changes are made under one file lock, which
-//! makes claims possible: of two processes that take the same name, only one finds it free. No other machine
-//! sees any of it.
+//! Each object is a file, which is written under a temporary name and then renamed. All writes happen under one file
+//! lock. This makes claims atomic: if two processes create the same name, only one succeeds.
 
 use std::collections::BTreeMap;
 use std::fs::File;
@@ -26,7 +26,7 @@ struct StoredObject {
     data: String,
 }
 
-/// The objects of one swarm's journal on this machine.
+/// A folder that holds one swarm's journal, and imitates the behaviour of Docker configs.
 #[derive(Clone, Debug)]
 pub(super) struct FileStore {
     docker: Docker,
@@ -35,12 +35,13 @@ pub(super) struct FileStore {
 }
 
 impl FileStore {
-    /// Makes the store of the swarm behind `docker`, in `state` (`$XDG_STATE_HOME/pinnace`); touches no file.
+    /// Creates a store under `state` (`$XDG_STATE_HOME/pinnace`) for the swarm that `docker` is connected to. No file
+    /// is accessed yet.
     pub(super) fn new(docker: Docker, state: PathBuf) -> Self {
         Self { docker, state, swarm: Arc::default() }
     }
 
-    /// Returns the folder of the objects.
+    /// Returns the journal's folder. The first call asks Docker for the swarm id, which is part of the folder's name.
     pub(super) async fn path(&self) -> Result<PathBuf, DockerError> {
         let make = || async {
             let swarm = self.docker.info().await?.engine.swarm;
@@ -122,7 +123,7 @@ impl FileStore {
         .await
     }
 
-    /// Runs a change of the store under its lock.
+    /// Runs `work` on a blocking thread while holding the journal's file lock. Fails in read-only mode.
     async fn changed(
         &self,
         work: impl FnOnce(&Path) -> Result<(), DockerError> + Send + 'static,
@@ -157,8 +158,7 @@ fn missing(name: &str) -> DockerError {
     DockerError::Http { what: "reading the journal".to_owned(), status: 404, message: format!("{name} does not exist") }
 }
 
-/// Returns the file name for an object. Names are the journal's own; any other must not point outside of the
-/// folder.
+/// Returns the file name for an object. Unusual names are sanitized so that they cannot point outside the folder.
 fn file_name(name: &str) -> String {
     let plain = name.bytes().all(|b| b.is_ascii_alphanumeric() || matches!(b, b'-' | b'_' | b'.'));
     if plain && !name.starts_with('.') { format!("{name}.json") } else { format!("{}.json", safe_name(name)) }
@@ -199,7 +199,7 @@ fn all(folder: &Path, prefixes: &[String]) -> io::Result<Vec<ConfigObject>> {
         let name = entry?.file_name().to_string_lossy().into_owned();
         let is_meant = |name: &&str| prefixes.iter().any(|prefix| name.starts_with(prefix));
         let Some(name) = name.strip_suffix(".json").filter(is_meant) else { continue };
-        // An unreadable object has no labels and no version: only the audit of the journal lists it.
+        // An unreadable file gets no labels and no version, so only the journal audit lists it.
         let unreadable = || {
             let data = String::from_utf8_lossy(&std::fs::read(folder.join(file_name(name))).ok()?).into_owned();
             Some(config(name, StoredObject { index: 0, created: Time::default(), labels: BTreeMap::new(), data }))
@@ -224,7 +224,7 @@ fn write(folder: &Path, name: &str, stored: &StoredObject) -> Result<(), DockerE
     place().map_err(|error| fault(WRITING, folder, &error))
 }
 
-/// Runs disk access on another thread: disks stall, and the threads that handle keys and sockets must not.
+/// Runs disk access on a blocking thread, so that a stalled disk does not freeze keyboard and network handling.
 async fn off_thread<T: Send + 'static>(
     work: impl FnOnce() -> Result<T, DockerError> + Send + 'static,
 ) -> Result<T, DockerError> {

@@ -1,8 +1,8 @@
-//! The local log: one event per line, with a checksum, appended under a short lock and synced.
+//! The local log: an append-only file with one event per line. Each append takes a brief lock and is synced to disk.
 //!
-//! A line is `{"sum":…,"event":…}`, where `sum` is the first 16 hexadecimal digits of the SHA-256 of the
-//! event's text, byte by byte. The file is appended to; an incomplete last line after a crash is moved to a file
-//! beside it, and the oldest lines go once it is large.
+//! A line has the form `{"sum":…,"event":…}`, where `sum` is the first 16 hexadecimal digits of the SHA-256 of the
+//! event's exact text. If a crash leaves an incomplete last line, that line is moved to a separate file. When the log
+//! grows large, its oldest lines are dropped.
 
 use std::fs::File;
 use std::io;
@@ -20,41 +20,39 @@ use tokio::task::spawn_blocking;
 use crate::private_files::{LOCK, lock, plain, private_file, private_folder, safe_name};
 use crate::process::Process;
 
-/// The most bytes of the log that are read.
+/// The maximum number of bytes to read from the end of the log.
 const MOST: u64 = 64_000_000;
 
-/// The size from which the oldest half of the log is dropped, in bytes. With the copy from before, it takes 20 MB at most.
+/// The size in bytes above which the older half of the log is dropped. Together with its backup copy, the log takes at
+/// most 20 MB.
 const FULL: u64 = 10_000_000;
 
-/// The reason why the local log could not be read or written.
 #[derive(Debug, thiserror::Error)]
 pub enum LocalLogError {
-    /// A file or folder that could not be used.
     #[error("cannot {doing} {}: {cause}", path.display())]
     Io { doing: &'static str, path: PathBuf, cause: io::Error },
-    /// A lock that another process holds and did not release in time.
+    /// Another process did not release the lock on this file in time.
     #[error("another process has held the lock of {} for {} s", .0.display(), LOCK.as_secs())]
     Locked(PathBuf),
-    /// An event that could not be written as JSON.
     #[error("cannot write the event: {0}")]
     Json(#[from] serde_json::Error),
     #[error("read-only: nothing is written to {}", .0.display())]
     ReadOnly(PathBuf),
-    /// An operation that was cut short because the program is ending.
+    /// The operation was cut short because pinnace is exiting.
     #[error("pinnace is shutting down")]
     Ending,
 }
 
-/// The content of the local log, as far as it could be read.
+/// The readable events of the local log, with warnings about anything that was skipped.
 #[derive(Debug, Default)]
 pub struct LoadedLog {
-    /// The events, in the order written.
+    /// The events in the order in which they were written.
     pub events: Vec<LocalEvent>,
-    /// One sentence for each line that could not be read, and for a torn last line that was moved.
+    /// A message for each unreadable line, and for an incomplete last line that was moved aside.
     pub warnings: Vec<String>,
 }
 
-/// The local log of one swarm, on this machine's disk.
+/// A file on this machine that records the changes and events seen in one swarm.
 #[derive(Clone, Debug)]
 pub struct LocalLog {
     path: PathBuf,
@@ -70,7 +68,7 @@ struct ChecksummedEvent<'a> {
 }
 
 impl LocalLog {
-    /// Makes the handle of the log of this swarm in `folder` (`$XDG_STATE_HOME/pinnace`); touches no file.
+    /// Creates a handle to a swarm's log in `folder` (`$XDG_STATE_HOME/pinnace`). No file is accessed yet.
     pub fn new(folder: &Path, swarm: &str, read_only: bool) -> Self {
         Self { path: folder.join(format!("{}.jsonl", safe_name(swarm))), read_only, is_simulated: false }
     }
@@ -79,8 +77,8 @@ impl LocalLog {
         Self { is_simulated: process.is_simulated(), ..self }
     }
 
-    /// A simulated process uses the disk on its own thread. With another one, the machine would decide which of two operators
-    /// goes on first.
+    /// Runs disk access on a blocking thread. A simulated process runs it inline instead, so that thread scheduling
+    /// cannot decide which of two simulated operators goes first.
     async fn access<T: Send + 'static>(
         &self,
         work: impl FnOnce() -> Result<T, LocalLogError> + Send + 'static,
@@ -92,15 +90,15 @@ impl LocalLog {
         &self.path
     }
 
-    /// Appends an event; when this returns, the event is on the disk.
+    /// Appends an event, and returns once it is synced to disk.
     pub async fn append(&self, event: &LocalEvent) -> Result<(), LocalLogError> {
         let journal = self.clone();
         let line = write_line(event)?;
         self.access(move || journal.write_lines(&mut journal.open_to_write()?, &line)).await
     }
 
-    /// Appends the events that `make` returns for those that are logged already. Nobody else writes in between, so that two
-    /// consoles do not log the same twice.
+    /// Passes the logged events to `make`, and appends the events that `make` returns. The file stays locked
+    /// throughout, so two consoles cannot log the same event twice.
     pub async fn extend(
         &self,
         make: impl FnOnce(&[LocalEvent]) -> Vec<LocalEvent> + Send + 'static,
@@ -115,13 +113,13 @@ impl LocalLog {
         .await
     }
 
-    /// Reads all events. A missing file holds none.
+    /// Reads the events in the log. A missing file counts as an empty log.
     pub async fn load(&self) -> Result<LoadedLog, LocalLogError> {
         let journal = self.clone();
         self.access(move || journal.load_now()).await
     }
 
-    /// Opens the file, makes it if it does not exist, and locks it.
+    /// Opens and locks the log, creating the file if necessary. An incomplete last line is moved aside.
     fn open_to_write(&self) -> Result<File, LocalLogError> {
         if self.read_only {
             return Err(LocalLogError::ReadOnly(self.path.clone()));
@@ -138,24 +136,26 @@ impl LocalLog {
         Ok(file)
     }
 
-    /// Appends lines; the caller holds the lock.
+    /// Appends lines and syncs them, shortening the log first if it is full. The caller must hold the lock.
     fn write_lines(&self, file: &mut File, lines: &str) -> Result<(), LocalLogError> {
         let length = |file: &File| file.metadata().map(|data| data.len()).map_err(|cause| self.io("read", cause));
         if length(file)? > FULL {
             self.drop_oldest(file).map_err(|cause| self.io("shorten", cause))?;
         }
         let whole = length(file)?;
-        // One write: a reader without the lock sees all of it or a torn end, never a mixture.
+        // Use a single write, so that a reader without the lock sees at worst an incomplete last line.
         let written = file.write_all(lines.as_bytes()).and_then(|()| file.sync_data());
         written.map_err(|cause| {
-            // The part that fitted on a full disk goes again: the next writer need not move it aside.
+            // Remove what was partially written to a full disk, so that the next writer need not move it aside.
             let _ = file.set_len(whole);
             self.io("write", cause)
         })
     }
 
-    /// Keeps the newest half of the lines; all of them stay in a file beside it until the next time. If that file cannot be
-    /// written, as on an almost full disk, the log stays as long as it is: no change must fail for that.
+    /// Drops the older half of the log, after copying the whole log to a `.old` file.
+    ///
+    /// If the copy fails, for example on a nearly full disk, the log is left as it is. A change must not fail for that
+    /// reason.
     fn drop_oldest(&self, file: &mut File) -> io::Result<()> {
         let (_, bytes) = newest(file, MOST)?;
         if let Err(cause) = self.keep_old(&bytes) {
@@ -174,7 +174,7 @@ impl LocalLog {
         old.set_len(0)?;
         let kept = old.write_all(bytes).and_then(|()| old.sync_data());
         if kept.is_err() {
-            // The engine may keep its own store on the disk that this has just filled.
+            // Free the space again: Docker may keep its own data on the disk that this write has just filled.
             let _ = old.set_len(0);
         }
         kept
@@ -212,7 +212,8 @@ impl LocalLog {
         Ok(loaded)
     }
 
-    /// Moves an incomplete last line to `.torn`; the caller holds the lock.
+    /// Moves an incomplete last line to a `.torn` file, and returns a warning if there was one. The caller must hold
+    /// the lock.
     fn mend(&self, file: &mut File) -> Result<Option<String>, LocalLogError> {
         let length = file.metadata().map_err(|cause| self.io("read", cause))?.len();
         let whole = last_line(file, length).map_err(|cause| self.io("read", cause))?;
@@ -246,14 +247,14 @@ impl LocalLog {
     }
 }
 
-/// Runs disk access on another thread: disks stall, and the threads that handle keys and sockets must not.
+/// Runs disk access on a blocking thread, so that a stalled disk does not freeze keyboard and network handling.
 pub(crate) async fn off_thread<T: Send + 'static>(
     work: impl FnOnce() -> Result<T, LocalLogError> + Send + 'static,
 ) -> Result<T, LocalLogError> {
     spawn_blocking(work).await.unwrap_or(Err(LocalLogError::Ending))
 }
 
-/// Returns where the last line begins, reading from the end: behind the last line feed.
+/// Returns the offset just after the file's last line feed, or 0 if there is none. Reads backwards from the end.
 fn last_line(file: &mut File, length: u64) -> io::Result<u64> {
     let mut start = length;
     let mut block = [0; 4096];
@@ -270,14 +271,15 @@ fn last_line(file: &mut File, length: u64) -> io::Result<u64> {
     Ok(0)
 }
 
-/// Reads the newest whole lines, at most `most` bytes, and returns how many bytes before them were skipped.
+/// Reads up to `most` bytes of whole lines from the end of the file. Returns the number of bytes skipped, and the bytes
+/// read.
 fn newest(file: &mut File, most: u64) -> io::Result<(u64, Vec<u8>)> {
     let mut skipped = file.metadata()?.len().saturating_sub(most);
     let mut bytes = Vec::new();
     file.seek(SeekFrom::Start(skipped))?;
     file.take(most).read_to_end(&mut bytes)?;
     if skipped > 0 {
-        // The first line is one that was cut.
+        // Reading started in the middle of a line, so drop that line.
         let cut = bytes.iter().position(|byte| *byte == b'\n').map_or(bytes.len(), |at| at + 1);
         bytes.drain(..cut);
         skipped += cut as u64;
@@ -431,7 +433,7 @@ mod tests {
     #[tokio::test]
     async fn a_log_that_cannot_be_shortened_is_still_written() {
         let home = tempfile::tempdir().unwrap();
-        // A folder stands where the old lines would go, as a full disk would not let them be written either.
+        // A folder in place of the backup file makes the copy fail, as a full disk would.
         std::fs::create_dir(home.path().join("s.jsonl.old")).unwrap();
         let journal = LocalLog::new(home.path(), "s", false);
         let long = "x".repeat(1 << 20);

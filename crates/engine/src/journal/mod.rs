@@ -1,7 +1,14 @@
-//! The two places where a change is recorded: the journal, in the swarm's Raft store or instead in a folder of
-//! this machine, and the local log on this machine's disk.
+//! Storage for the history of changes. Start at [`Journal`].
+//!
+//! A change is recorded in two places. The *journal* is shared by all operators as Docker configs, or is kept in a
+//! folder on this machine if configs cannot be created. The *local log* is a file on this machine. Core's `journal`
+//! module defines the stored values; this module only reads and writes them.
+//!
+//! - `store.rs` implements the journal's protocol, on top of `object_store.rs`.
+//! - `file_store.rs` emulates Docker configs in a folder.
+//! - `local_log.rs` reads and appends to the local log.
 
-/// The note shown when the journal is on disk.
+/// The warning shown when the journal is kept on disk instead of in the swarm.
 pub const LOCAL_JOURNAL: &str =
     "the journal is on this machine only: pinnace on other machines cannot see past or running changes";
 

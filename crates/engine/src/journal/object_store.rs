@@ -1,12 +1,14 @@
-//! Storage of the journal's objects. An object has a name, labels and data: a name can be taken once, data
-//! never changes, and labels are swapped at the version last read.
+//! Stores the journal's objects in either Docker configs or local files.
+//!
+//! An object has a name, labels and data. Names are unique, the data never changes, and the labels can be replaced only
+//! at the version that was last read.
 
 use std::collections::BTreeMap;
 
 use super::file_store::FileStore;
 use crate::docker::{ConfigObject, Docker, DockerError};
 
-/// The swarm's configs, or a folder of this machine with the same semantics.
+/// The journal's backend: the swarm's configs, or a local folder that behaves the same way.
 #[derive(Clone, Debug)]
 pub(super) enum JournalObjectStore {
     Swarm(Docker),
@@ -14,7 +16,8 @@ pub(super) enum JournalObjectStore {
 }
 
 impl JournalObjectStore {
-    /// Lists the objects that carry all these labels, each `key` or `key=value`. `read` takes what is needed of each.
+    /// Lists the objects that have all the given labels, each written as `key` or `key=value`. `read` converts each
+    /// object, or returns `None` to skip it.
     pub(super) async fn labelled<T>(
         &self,
         labels: &[&str],
@@ -26,7 +29,8 @@ impl JournalObjectStore {
         }
     }
 
-    /// Lists the objects whose names begin with one of these prefixes. `read` takes what is needed of each.
+    /// Lists the objects whose names start with any of the prefixes. `read` converts each object, or returns `None` to
+    /// skip it.
     pub(super) async fn named<T>(
         &self,
         prefixes: &[&str],
@@ -38,7 +42,7 @@ impl JournalObjectStore {
         }
     }
 
-    /// Returns the object with this id or exact name; a missing one is a fault.
+    /// Returns the object with this id or exact name. Fails if there is none.
     pub(super) async fn get(&self, id_or_name: &str) -> Result<ConfigObject, DockerError> {
         match self {
             Self::Swarm(docker) => docker.config(id_or_name).await,
@@ -46,7 +50,7 @@ impl JournalObjectStore {
         }
     }
 
-    /// Creates an object; a name that is taken is a fault.
+    /// Creates an object. Fails if the name is already taken.
     pub(super) async fn create(
         &self,
         name: &str,
@@ -73,7 +77,7 @@ impl JournalObjectStore {
         }
     }
 
-    /// Removes an object; a missing one is a success.
+    /// Removes an object. Succeeds if the object does not exist.
     pub(super) async fn remove(&self, id: &str) -> Result<(), DockerError> {
         match self {
             Self::Swarm(docker) => docker.remove_config(id).await,

@@ -1,10 +1,12 @@
-//! The journal's objects, by the protocol in `docs/development/journal-format.md`: small configs in the swarm's Raft store.
+//! Reads and writes the journal, following the protocol in `docs/development/journal-format.md`. Start at
+//! [`Journal::claim`].
 //!
-//! A config's name is claimed atomically (409 for a second claim), its data never changes, and its labels are
-//! changed by compare-and-swap on its version index. Where no configs may be created, files do the same for one
-//! machine.
+//! The journal consists of small Docker configs, because every manager has them and nothing needs to be installed. Each
+//! change has a *record* with its plan, a *ticket* with its state, and *logs* with its events.
 //!
-//! Configs are used because every manager has them, and nothing has to be installed.
+//! The protocol relies on three properties of configs: a name is claimed atomically (a second attempt gets a 409), the
+//! data never changes, and labels are updated by compare-and-swap on the version index. Where configs cannot be
+//! created, files provide the same properties for one machine.
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
@@ -28,24 +30,24 @@ use crate::clock::Clock;
 use crate::docker::{ConfigObject, Docker, DockerError};
 use crate::process::Process;
 
-/// The largest size of a change's log, in bytes.
+/// The maximum size of a change's event log in the journal, in bytes.
 const LOG_LIMIT: usize = 64 * 1024;
 
-/// The most records that are read in one call: the names of more would make its address too long for some proxies.
+/// The maximum number of records to read in one request. More names would make the URL too long for some proxies.
 const RECORDS_AT_ONCE: usize = 50;
 
-/// The winner of a claim: this process, or the change that was faster.
+/// The result of trying to create the ticket for a group's next change number.
 #[derive(Clone, Debug)]
 pub enum ClaimResult {
-    /// A ticket that this process claimed.
+    /// This process created the ticket, and owns the change.
     Ours(Box<ChangeTicket>),
-    /// A ticket whose number another change has taken.
+    /// The change number is already taken by this ticket, which has another owner.
     Taken(Box<ChangeTicket>),
-    /// An entry that has the number and is no ticket that this version can read; holds the name of its config.
+    /// The change number is taken by a config that is not a readable ticket. Holds the config's name.
     Blocked(String),
 }
 
-/// The part that every version of a record has.
+/// The format version of a record, which can be parsed even if the rest of the record cannot.
 #[derive(serde::Deserialize)]
 struct RecordVersion {
     v: u32,
@@ -58,30 +60,30 @@ pub struct Journal {
 }
 
 impl Journal {
-    /// Waits until a change has ended, asks for a decision, or its owner shows no sign of life.
+    /// Waits until a change ends, asks a question, or loses its owner. Keeps `ticket` up to date.
     pub async fn await_rest(&self, ticket: &mut ChangeTicket) -> Result<(), DockerError> {
         while ticket.labels.question().is_none() && self.liveness(ticket).await? == Liveness::Alive {}
         Ok(())
     }
 
-    /// Makes the handle of the journal in the swarm's Raft store.
+    /// Creates a handle to the journal that is stored in the swarm's configs.
     pub fn new(docker: Docker) -> Self {
         Self { store: JournalObjectStore::Swarm(docker.clone()), docker }
     }
 
-    /// Makes the handle of the journal in `state` (`$XDG_STATE_HOME/pinnace`) of this machine, which no other
-    /// machine sees.
+    /// Creates a handle to a journal in the folder `state` (`$XDG_STATE_HOME/pinnace`), which other machines cannot
+    /// see.
     pub fn on_disk(docker: Docker, state: PathBuf) -> Self {
         Self { store: JournalObjectStore::Local(FileStore::new(docker.clone(), state)), docker }
     }
 
-    /// Returns whether the journal is on this machine only.
+    /// True if the journal is kept on this machine's disk instead of in the swarm.
     pub fn is_local(&self) -> bool {
         matches!(self.store, JournalObjectStore::Local(_))
     }
 
-    /// Returns an open change of a group in the swarm's own store, also if this journal is on disk: another
-    /// operator, who may create configs, can be carrying it out.
+    /// Returns a group's unfinished change from the swarm's configs, even if this journal is on disk. Another operator,
+    /// who is allowed to create configs, may be running that change.
     pub(crate) async fn open_in_swarm(&self, group: &GroupKey) -> Result<Option<ChangeTicket>, DockerError> {
         let tickets = Self::new(self.docker.clone()).tickets_of(group).await?;
         Ok(tickets.into_iter().find(|ticket| !ticket.labels.state.is_terminal()))
@@ -96,13 +98,13 @@ impl Journal {
         Some(ChangeTicket { written: config.updated, clock_offset: self.docker.clock_offset(), ..ticket })
     }
 
-    /// Lists all tickets of all groups.
+    /// Lists the tickets of all groups, including those of finished changes.
     pub async fn tickets(&self) -> Result<Vec<ChangeTicket>, DockerError> {
         self.store.labelled(&[LABEL_V], |config| self.read(&config)).await
     }
 
-    /// Lists all tickets of all groups, also those in the swarm's own store if this journal is on disk, as far as they can be
-    /// read there.
+    /// Lists the tickets of all groups. If this journal is on disk, also includes any tickets that can be read from the
+    /// swarm's configs.
     pub(crate) async fn all_tickets(&self) -> Result<Vec<ChangeTicket>, DockerError> {
         let mut tickets = self.tickets().await?;
         if self.is_local() {
@@ -111,7 +113,7 @@ impl Journal {
         Ok(tickets)
     }
 
-    /// Lists a group's tickets, by number.
+    /// Lists a group's tickets, sorted by change number.
     pub(crate) async fn tickets_of(&self, group: &GroupKey) -> Result<Vec<ChangeTicket>, DockerError> {
         let hash = group.hash();
         let filter = format!("{LABEL_GROUP}={hash}");
@@ -121,15 +123,15 @@ impl Journal {
         Ok(tickets)
     }
 
-    /// Reads a ticket; `None` if its config no longer exists.
+    /// Reads a ticket. Returns `None` if its config no longer exists or is not a ticket.
     pub async fn ticket(&self, config: &str) -> Result<Option<ChangeTicket>, DockerError> {
         Ok(found(self.store.get(config).await)?.and_then(|config| self.read(&config)))
     }
 
-    /// Reads a change's record; `None` if there is none that this version can read.
+    /// Reads a change's record, or returns `None` if the record does not exist.
     ///
     /// # Errors
-    /// Fails if the store cannot be read, or if the record is damaged.
+    /// Fails if the store cannot be read, or if the record is damaged or has a newer format that cannot be parsed.
     pub async fn record(&self, change: &ChangeId) -> Result<Option<ChangeRecord>, DockerError> {
         let config = found(self.store.get(&format!("{RECORD}{change}")).await)?;
         config.as_ref().map(read_record).transpose().map_err(|damaged| {
@@ -138,13 +140,14 @@ impl Journal {
         })
     }
 
-    /// Observes a change's record: its content, that it does not exist, or that it cannot be read.
+    /// Reads a change's record as an observation for the `World`. A missing or unparsable record is also an
+    /// observation, not an error.
     pub(crate) async fn observe_record(&self, change: &ChangeId) -> Result<Observation, DockerError> {
         let config = found(self.store.get(&format!("{RECORD}{change}")).await)?;
         Ok(observed(change.clone(), config.as_ref().map(read_record)))
     }
 
-    /// Observes the records of many changes, with one call for up to [`RECORDS_AT_ONCE`] of them.
+    /// Reads the records of many changes as observations, in batches of up to [`RECORDS_AT_ONCE`].
     pub(crate) async fn observe_records(&self, changes: &[ChangeId]) -> Result<Vec<Observation>, DockerError> {
         let mut seen = Vec::new();
         for changes in changes.chunks(RECORDS_AT_ONCE) {
@@ -161,8 +164,7 @@ impl Journal {
         Ok(seen)
     }
 
-    /// Writes a record. An existing record of that name is the same one, because change ids are never used
-    /// twice.
+    /// Writes a change's record. Succeeds if the record already exists, because change ids are never reused.
     pub async fn put_record(&self, record: &ChangeRecord) -> Result<(), DockerError> {
         let what = format!("the record of change {}", record.change);
         let data = serde_json::to_vec(record).map_err(|error| DockerError::bad(&what, error))?;
@@ -178,7 +180,7 @@ impl Journal {
         }
     }
 
-    /// Lists the external deploys recorded for a group; records that cannot be read are left out.
+    /// Lists the recorded deploys that other tools made to a group. Unreadable records are skipped.
     pub async fn sightings(&self, group: &GroupKey) -> Result<Vec<ExternalDeploy>, DockerError> {
         let record = |config: ConfigObject| {
             let record = serde_json::from_slice::<ChangeRecord>(&config.data).ok();
@@ -188,10 +190,14 @@ impl Journal {
         Ok(found.into_iter().flatten().collect())
     }
 
-    /// Creates a ticket: the one Raft write that is claim, intent and order at once.
+    /// Tries to create the ticket with change number `seq`. This single Raft write locks the group, announces the
+    /// change, and fixes its place in the history.
     ///
-    /// `version` is the format version that the change needs. After any reply the ticket is read back: it is ours only if change, owner, state and beat are exactly what
-    /// was written. `Err` means that the result is unknown, and that the claim may still appear.
+    /// `version` is the format version that the change needs. Whatever the reply, the ticket is read back. It is ours
+    /// only if its change, owner, state and heartbeat are exactly as written.
+    ///
+    /// # Errors
+    /// An error means that the result is unknown, and the ticket may still appear later.
     pub async fn claim(
         &self,
         group: &GroupKey,
@@ -206,7 +212,7 @@ impl Journal {
         let reply = self.store.create(&name, &written, data.as_bytes()).await;
         let stored = found(self.store.get(&name).await)?;
         match (stored.map(|config| self.read(&config)), reply) {
-            // Without a version it is in no list of tickets, so that no plan will ever know it.
+            // An entry without a format version appears in no list of tickets, so no plan will ever know about it.
             (Some(None), _) => Ok(ClaimResult::Blocked(name)),
             (Some(Some(ticket)), _) if ticket.v == 0 => Ok(ClaimResult::Blocked(name)),
             (Some(Some(ticket)), _) => {
@@ -220,8 +226,8 @@ impl Journal {
         }
     }
 
-    /// Swaps a ticket's labels at the index last read. Whatever the reply, only reading the ticket back shows
-    /// whether the swap took effect.
+    /// Replaces a ticket's labels, provided that its version index is unchanged. Whatever the reply, only reading the
+    /// ticket back shows whether the write took effect.
     pub async fn swap(&self, ticket: &ChangeTicket, labels: &TicketContent) -> Result<(), DockerError> {
         let group = ticket.group_hash.clone();
         let name = format!("{TICKET}{group}.{}", ticket.seq);
@@ -229,7 +235,8 @@ impl Journal {
         self.store.relabel(&ticket.config, ticket.index, &name, &written).await
     }
 
-    /// Writes the events of a change, without the oldest ones if they are too many; best effort.
+    /// Stores a change's events in the journal, dropping the oldest if they exceed the size limit. Callers treat this
+    /// as best effort.
     pub(crate) async fn put_log(
         &self,
         change: &ChangeId,
@@ -252,8 +259,7 @@ impl Journal {
         self.store.create(&name, &labels, lines.join("\n").as_bytes()).await
     }
 
-    /// Removes the objects that the journal need not keep; what cannot be removed now is left for the next
-    /// time.
+    /// Removes old entries that the journal no longer needs. Entries that cannot be removed are left for the next time.
     pub async fn prune(&self) -> Result<(), DockerError> {
         let read = |config: ConfigObject| {
             StoredConfig::read(&config.id, config.index, config.created, &config.name, &config.labels, &config.data)
@@ -295,30 +301,31 @@ fn found(reply: Result<ConfigObject, DockerError>) -> Result<Option<ConfigObject
     }
 }
 
-// The liveness of the owner of an unfinished change. The wait is only a courtesy: with writes stuck, a live owner looks the
-// same as a dead one, and a takeover is safe in both cases.
+// The code below checks whether the owner of an unfinished change is alive. The check is only a courtesy: when writes
+// are stuck, a live owner looks like a dead one, and a takeover is safe in both cases.
 
-/// The interval between two reads of a ticket.
+/// The interval for polling a ticket to see whether its owner is alive.
 const LOOK: Duration = Duration::from_secs(1);
-/// The number of failed reads in a row after which the wait fails.
+/// How many consecutive reads of a ticket may fail before the liveness check gives up.
 const TRIES: u32 = 30;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Liveness {
-    /// An owner that keeps writing its ticket.
+    /// The owner keeps writing the change's ticket.
     Alive,
-    /// An owner that ended the change or gave it up, whose process has ended, or whose ticket did not change for the whole
-    /// wait.
+    /// The owner has ended or detached the change, its process has exited, or the ticket did not change during the
+    /// whole wait.
     Unresponsive,
 }
 
-/// Returns whether it is certain, without a wait, that nobody holds the change.
+/// True if a change certainly has no owner, because it was detached or the owner's process is known to have exited.
+/// This needs no waiting.
 pub fn is_given_up(ticket: &ChangeTicket, observer: &Process) -> bool {
     ticket.labels.owner.is_empty() || observer.sees_end_of(&ticket.labels.home)
 }
 
 impl Journal {
-    /// Lists the jobs that no running change has, by their names.
+    /// Lists the names of leftover helper jobs, which belong to no running change.
     pub async fn left_jobs(&self) -> Result<Vec<String>, DockerError> {
         let (jobs, mut left) = (self.docker.jobs().await?, Vec::new());
         let tickets = if jobs.is_empty() { Vec::new() } else { self.all_tickets().await? };
@@ -329,7 +336,7 @@ impl Journal {
                 _ => left.push(name),
             }
         }
-        // An owner may have removed its job and stopped while it was watched.
+        // An owner may have removed its job and stopped during the liveness check.
         if !left.is_empty() {
             let jobs = self.docker.jobs().await?;
             left.retain(|name| jobs.iter().any(|(still, _)| still == name));
@@ -337,7 +344,7 @@ impl Journal {
         Ok(left)
     }
 
-    /// Returns whether an owner still writes one of these tickets. Each silent owner takes the whole wait.
+    /// True if any of the tickets has an owner that still writes it. Each silent owner costs the full waiting time.
     pub async fn has_live_owner(&self, tickets: &[ChangeTicket]) -> Result<bool, DockerError> {
         for ticket in tickets {
             if self.liveness(&mut ticket.clone()).await? == Liveness::Alive {
@@ -347,10 +354,11 @@ impl Journal {
         Ok(false)
     }
 
-    /// Watches a ticket until its owner shows that it is alive, or has not written it for long enough; keeps `ticket` up to date.
+    /// Polls a ticket until its owner proves to be alive, or has been silent for long enough. Keeps `ticket` up to
+    /// date.
     ///
-    /// One write proves nothing: an owner that was stopped or killed can have one on its way. It cannot have two, because it
-    /// reads each back before it sends the next.
+    /// An owner counts as alive after two writes. A stopped or killed owner can still have one write in flight, but not
+    /// two, because it reads each write back before sending the next.
     ///
     /// # Errors
     /// Fails if the ticket cannot be read for a long time.
@@ -388,7 +396,7 @@ impl Journal {
         Ok(Liveness::Unresponsive)
     }
 
-    /// Reads all entries of the journal, also those that cannot be read.
+    /// Lists all journal entries for an audit, including entries that cannot be parsed.
     pub async fn audited(&self) -> Result<Vec<AuditedConfig>, DockerError> {
         let read = |config: ConfigObject| {
             AuditedConfig::read(&config.id, config.index, config.created, &config.name, &config.labels, &config.data)
@@ -396,10 +404,10 @@ impl Journal {
         self.store.named(&[PREFIX], read).await
     }
 
-    /// Returns the place of the entries.
+    /// Returns where the journal is stored: in the swarm, or in a local folder.
     ///
     /// # Errors
-    /// Fails if the engine does not say which swarm it is in, for a journal on this machine.
+    /// Fails if the journal is on disk and Docker does not report the swarm id.
     pub async fn place(&self) -> Result<JournalPlace, DockerError> {
         Ok(match &self.store {
             JournalObjectStore::Swarm(_) => JournalPlace::Swarm,
@@ -407,10 +415,10 @@ impl Journal {
         })
     }
 
-    /// Removes a faulty entry, or writes its record again. An entry that has changed since the audit stays.
+    /// Removes a faulty entry, or restores its record. An entry that has changed since the audit is left alone.
     ///
     /// # Errors
-    /// Fails if the entry has changed, or the store refuses the write.
+    /// Fails if the entry has changed, or the store rejects the write.
     pub async fn repair(&self, fault: &FaultyEntry) -> Result<(), DockerError> {
         if matches!(fault.repair, JournalRepair::Keep(_)) {
             return Ok(());
@@ -424,7 +432,7 @@ impl Journal {
                 Ok(_) => self.store.remove(id).await?,
                 // A file that cannot be read has no version.
                 Err(DockerError::BadAnswer { .. }) if *index == 0 => self.store.remove(id).await?,
-                // Whoever ended a change meanwhile removed old entries as well.
+                // A change that ended in the meantime has already pruned the entry.
                 Err(gone) if gone.is_not_found() => {}
                 Err(error) => return Err(error),
             }

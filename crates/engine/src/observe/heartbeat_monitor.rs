@@ -1,4 +1,5 @@
-//! Running changes of others. They are read every few seconds, because an owner that stops sends no event.
+//! Monitors the changes that other processes are running. Their tickets are polled every few seconds, because an owner
+//! that stops sends no event.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -12,19 +13,20 @@ use crate::cluster::Cluster;
 use crate::journal::{Journal, is_given_up};
 use crate::process::Process;
 
-/// The interval between two reads of the open tickets.
+/// The interval for polling the tickets of running changes.
 const LOOK: Duration = Duration::from_secs(3);
 
-/// A live owner writes within this time. It confirms the date of a heartbeat, which a wrong clock can make look old.
+/// A live owner writes its ticket at least this often. A heartbeat that looks old counts only after this much silence,
+/// because the clocks may differ.
 const MISSED_BEAT: Duration = Duration::from_secs(5);
 
-/// The tickets that have an owner, by their config's id.
+/// Tracks how long the ticket of each running change has gone without a write. Tickets are keyed by config id.
 pub(super) struct HeartbeatMonitor {
     tickets: BTreeMap<String, TicketIdleTimer>,
     next: Instant,
 }
 
-/// One read of a ticket, with the times of request and answer, by a clock that includes suspension.
+/// The result of reading a ticket, with the boot-clock times of the request and the response.
 pub(super) struct TicketRead {
     config: String,
     ticket: Option<ChangeTicket>,
@@ -38,7 +40,7 @@ impl HeartbeatMonitor {
         Self { tickets: BTreeMap::new(), next: Instant::now() + LOOK }
     }
 
-    /// Records a ticket as read; one without an owner, or of an ended change, is not watched any more.
+    /// Starts monitoring a ticket, or stops if its change has ended or has no owner.
     pub(super) fn learn(&mut self, ticket: &ChangeTicket) {
         if ticket.labels.state.is_terminal() || ticket.labels.owner.is_empty() {
             self.tickets.remove(&ticket.config);
@@ -47,18 +49,19 @@ impl HeartbeatMonitor {
         }
     }
 
-    /// Returns the time of the next read, if there are tickets to read.
+    /// Returns when to poll next, or `None` if no tickets are monitored.
     pub(super) fn due(&self) -> Option<Instant> {
         (!self.tickets.is_empty()).then_some(self.next)
     }
 
-    /// Returns the tickets to read now, by their config's id, and schedules the next read.
+    /// Returns the config ids of the tickets to poll, and schedules the next poll.
     pub(super) fn take(&mut self) -> Vec<String> {
         self.next = Instant::now() + LOOK;
         self.tickets.keys().cloned().collect()
     }
 
-    /// Records what was read, and returns what it shows about each owner.
+    /// Records the results of a poll. Returns an observation for each ticket that was read, showing whether its owner
+    /// is active, overdue or silent.
     pub(super) fn heard(&mut self, reads: Vec<TicketRead>, observer: &Process) -> Vec<Observation> {
         let mut seen = Vec::new();
         for TicketRead { config, ticket, asked, answered, at } in reads {
@@ -83,7 +86,7 @@ impl HeartbeatMonitor {
     }
 }
 
-/// Reads tickets one after another.
+/// Reads the tickets one after another, timing each request. A failed read gives a result without a ticket.
 pub(super) async fn read_all(journal: &Journal, configs: Vec<String>) -> Vec<TicketRead> {
     let clock = journal.clock();
     let mut reads = Vec::new();
@@ -96,8 +99,10 @@ pub(super) async fn read_all(journal: &Journal, configs: Vec<String>) -> Vec<Tic
 }
 
 impl Cluster {
-    /// Waits for the next heartbeat of each owner that looks overdue by a clock other than the leader's. It takes seconds, so it
-    /// is only for verbs that show whether a change is running.
+    /// Checks the running changes whose heartbeat looks overdue by a clock other than the leader's, by waiting for
+    /// their next heartbeat.
+    ///
+    /// This takes several seconds, so use it only in commands that show whether a change is running.
     pub async fn check_owners(&self, world: &mut World) {
         let clock = self.journal.clock();
         let suspects: Vec<ChangeTicket> = world

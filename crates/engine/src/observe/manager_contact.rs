@@ -1,4 +1,5 @@
-//! What is known of the managers beyond one session: whether the leader reaches the others, and what the calls show.
+//! Keeps what is known about the managers across reconnections: whether the leader reaches the others, and how healthy
+//! the API calls are.
 
 use std::time::Duration;
 
@@ -10,19 +11,19 @@ use tokio::time::sleep;
 
 use crate::docker::{ApiListing, Docker, DockerError};
 
-/// The time between two lists that both have to say that the leader is cut off.
+/// The pause before the nodes are listed again to confirm that the leader is cut off.
 const CONFIRM: Duration = Duration::from_secs(2);
 
-/// The contact of the connected manager with the others, and of pinnace with it.
+/// The state of pinnace's connection to the current manager, and of that manager's connection to the others.
 pub(super) struct ManagerContact {
-    /// What was last reported of the key of the releases.
+    /// Whether releases were enabled in the swarm when that was last reported.
     pub(super) keeps_releases: bool,
     pub(super) health: watch::Receiver<CallHealth>,
-    /// The state of the leader in the newest list of nodes.
+    /// Set if the latest node list shows the leader as cut off from the other managers.
     pub(super) cut_off: Option<CutOff>,
-    /// The node id of the connected engine.
+    /// The id of the node that pinnace is connected to.
     pub(super) engine: NodeId,
-    /// The node id of the leader, if there are other managers.
+    /// The leader's node id. `None` if the swarm has only one manager or no leader.
     leader: Option<NodeId>,
 }
 
@@ -43,21 +44,23 @@ impl ManagerContact {
         self.leader = nodes.iter().find(|node| node.leader && has_others).map(|node| node.id.clone());
     }
 
-    /// Returns whether the connected engine leads other managers. If it is cut off from them it can write no event about it, and
-    /// serves lists for 14 s more, so its list of nodes is read regularly.
+    /// True if the current node leads a swarm with several managers.
+    ///
+    /// The node list must then be polled. A leader that is cut off cannot write an event about that, and keeps serving
+    /// lists for another 14 s.
     pub(super) fn is_leader(&self) -> bool {
         self.leader.as_ref() == Some(&self.engine)
     }
 }
 
-/// Lists the nodes. A manager that just joined reads as unreachable for a moment, so a leader that seems to be cut off is asked
-/// twice.
+/// Lists the nodes, and lists them again if the leader seems to be cut off. A manager that has just joined appears
+/// unreachable for a moment.
 pub(crate) async fn confirmed_nodes(docker: &Docker) -> Result<ApiListing<Node>, DockerError> {
     let first = docker.list_nodes().await?;
     if CutOff::of(first.items.iter()).is_none() {
         return Ok(first);
     }
     sleep(CONFIRM).await;
-    // Its answers may end at any moment.
+    // A leader that is cut off may stop answering at any moment.
     Ok(docker.list_nodes().await.unwrap_or(first))
 }

@@ -1,9 +1,17 @@
-//! Observation of a cluster: the input of a [`World`].
+//! Reads a swarm and produces the observations that make up a [`World`]. Start at [`observe`], which follows a swarm
+//! continuously, or at [`snapshot`], which reads it once.
 //!
-//! The first screen takes five calls: a ping, then concurrently the engine's own facts, the nodes, the services
-//! and the journal's tickets. Then come the event stream, the running tasks, and the histories of services in doubt or in
-//! view. Tasks send no events and counts change without one, so both are listed again: every few seconds
-//! while the operator is active, else once a minute.
+//! The console's first screen needs five calls: a ping, then in parallel the engine info, the nodes, the services and
+//! the journal's tickets. After that come the event stream, the running tasks, and the *task histories* (all tasks,
+//! including ended ones) of services that look unhealthy or are on screen.
+//!
+//! Docker sends no events for tasks or replica counts, so both are polled: every few seconds while the operator is
+//! active, and otherwise once a minute.
+//!
+//! - `session.rs` schedules the calls over one connection.
+//! - `task_poll_selector.rs` decides whose tasks to read.
+//! - `heartbeat_monitor.rs` notices when the owner of a change has stopped.
+//! - `manager_contact.rs` tracks whether the leader reaches the other managers.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -30,32 +38,30 @@ mod manager_contact;
 mod session;
 mod task_poll_selector;
 
-/// The number of services whose task histories are read in one call.
+/// The maximum number of services to read, or to read task histories for, in one request.
 const SLICE: usize = 100;
-/// The most services in a part of a later list.
+/// The maximum number of changed services in one observation, except for the initial list.
 const PART: usize = 250;
 
-/// The operator's attention, which decides what is polled closely.
+/// What the operator is looking at, which determines what is polled and how often.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct OperatorAttention {
-    /// True while the operator is active.
+    /// True while the operator is active, which shortens the polling intervals.
     pub at_keys: bool,
-    /// The services whose task histories are needed, by id.
+    /// The services on screen, whose task histories are kept up to date.
     pub in_view: BTreeSet<ServiceId>,
-    /// The node of which all tasks are needed, by id.
+    /// The node on screen, for which all tasks are listed.
     pub node: Option<NodeId>,
-    /// The number of orders so far to read everything again; a new one also ends the wait before the next
-    /// attempt to connect.
+    /// A counter that the front end increments to request a full reload. An increment also triggers an immediate
+    /// attempt to reconnect.
     pub ask: u64,
 }
 
-/// The reason why a session ended.
 enum SessionEnd {
-    /// The loss of the attention's sender: observations are not needed any more.
+    /// The sender of the `attention` channel was dropped, so observations are no longer needed.
     Cancelled,
-    /// The orderly end of the event stream, as when the engine stops or a proxy closes it.
+    /// The event stream closed normally, for example because Docker stopped or a proxy ended the connection.
     StreamEnded,
-    /// A failed call.
     Fault(DockerError),
 }
 
@@ -67,7 +73,7 @@ impl From<DockerError> for SessionEnd {
 
 /// Observes a cluster and passes the observations to `out`, until the sender of `attention` is dropped.
 ///
-/// Never fails: a lost connection is reported as [`ConnectionState::Lost`], and tried again after 1 to 10 seconds.
+/// This never fails. A lost connection is reported as [`ConnectionState::Lost`], and retried after 1 to 10 seconds.
 pub async fn observe(cluster: Cluster, mut attention: watch::Receiver<OperatorAttention>, out: impl Fn(Observation)) {
     let mut failures = 0_u32;
     let mut contact = ManagerContact::new(&cluster.docker);
@@ -106,8 +112,8 @@ pub async fn observe(cluster: Cluster, mut attention: watch::Receiver<OperatorAt
     }
 }
 
-/// Returns the hint for a fault. A worker and a manager without a leader know the other managers, so the hint lists them as what
-/// to connect to.
+/// Returns the hint for a Docker error. If the current node is a worker or has no leader, the hint also lists the
+/// managers to connect to instead.
 pub async fn hint(docker: &Docker, fault: &DockerError) -> String {
     let hint = fault.hint();
     if !fault.is_not_manager() && !fault.is_no_leader() {
@@ -119,14 +125,13 @@ pub async fn hint(docker: &Docker, fault: &DockerError) -> String {
     }
 }
 
-/// Reads everything about a cluster once, for a command.
+/// Reads a cluster once, for a command-line command.
 ///
-/// `wanted` selects the services whose task histories are read, besides those in trouble; `all_running` adds
-/// all tasks that should run.
+/// Task histories are read for services that look unhealthy and for those that `wanted` selects. If `all_running` is
+/// true, all tasks that should be running are listed too.
 ///
 /// # Errors
-/// Fails if nodes, services or tasks cannot be read. A journal or engine facts that cannot be read are left
-/// out.
+/// Fails if the nodes, services or tasks cannot be read. An unreadable journal or engine info is not an error.
 pub async fn snapshot(
     cluster: &Cluster,
     all_running: bool,
@@ -176,20 +181,21 @@ pub async fn snapshot(
     Ok(seen)
 }
 
-/// Returns the services whose tasks a node in trouble last reported as running.
+/// Returns the services of the tasks that were last reported as running. Used for the tasks of a node that is not
+/// ready.
 fn left_running(tasks: &[Task]) -> Vec<ServiceId> {
     let running = tasks.iter().filter(|task| task.state == TaskState::Running);
     running.map(|task| task.service.clone()).collect()
 }
 
-/// Returns the observation that the journal's tickets cannot be read.
+/// Logs a failure to read the journal's tickets, and converts the error into an observation.
 pub fn unreadable(fault: &DockerError) -> Observation {
     tracing::warn!(%fault, "the journal's tickets cannot be read");
     Observation::UnreadableJournal(Problem::new(fault.why(), fault.hint()))
 }
 
-/// Reads the journal's tickets, with their texts cleaned for the screen; a process that writes a ticket reads it
-/// again.
+/// Lists the journal's tickets, with their texts sanitized for display. Code that writes a ticket must read the
+/// original again.
 async fn tickets(journal: &Journal) -> Result<Vec<ChangeTicket>, DockerError> {
     Ok(journal.tickets().await?.into_iter().map(cleaned).collect())
 }
@@ -209,7 +215,8 @@ fn cleaned(ticket: ChangeTicket) -> ChangeTicket {
     ChangeTicket { change: clean(&ticket.change).into(), labels, ..ticket }
 }
 
-/// Reads task histories by service. A missing service has none, and does not affect those of the others.
+/// Reads the task histories of the given services. A service that no longer exists is omitted, and does not affect the
+/// others.
 pub(crate) async fn histories_of(
     docker: &Docker,
     ids: &[ServiceId],
@@ -223,7 +230,7 @@ pub(crate) async fn histories_of(
                     by_service.entry(task.service.clone()).or_default().push(task);
                 }
             }
-            // The engine looks up every service of the filter, and fails for all if one is missing.
+            // Docker looks up every service in the filter, and fails the whole request if one is missing.
             Err(fault) if fault.is_not_found() => {
                 for id in ids {
                     match docker.tasks_of(id).await {
@@ -239,8 +246,10 @@ pub(crate) async fn histories_of(
     Ok(by_service)
 }
 
-/// Returns what a list of all services shows, by their ids and those that changed. A later one comes in parts if it is long: while
-/// thousands of services change, a key can be answered between two of them.
+/// Converts a full service list, given as all `ids` and the `changed` services, into observations.
+///
+/// Every list but the first is split into parts, so that the console can handle key presses in between when thousands
+/// of services change.
 fn listed(ids: BTreeSet<ServiceId>, mut changed: Vec<Service>, is_later: bool) -> Vec<Observation> {
     if !is_later {
         return vec![Observation::Services(changed)];
@@ -255,11 +264,12 @@ fn listed(ids: BTreeSet<ServiceId>, mut changed: Vec<Service>, is_later: bool) -
 }
 
 impl Cluster {
-    /// Reads the whole swarm once, with the task histories of services in trouble.
+    /// Reads the whole swarm once, including the task histories of services that look unhealthy.
     pub async fn world(&self) -> Result<World, DockerError> {
         let mut observations = snapshot(self, true, |_| false).await?;
         self.docker.sample_connected_clock().await;
-        // The tasks come last. If they show that the connected manager's clock is off, all else was dated wrongly.
+        // The tasks are read last. If they reveal that the current manager's clock is off, the earlier observations
+        // have wrong times and must be read again.
         let is_misdated = |node: &Node| node.clock_offset != self.docker.clock_offset();
         if observations.iter().any(|seen| matches!(seen, Observation::Nodes(nodes) if nodes.iter().any(is_misdated))) {
             observations = Box::pin(snapshot(self, true, |_| false)).await?;
@@ -271,10 +281,11 @@ impl Cluster {
         Ok(world)
     }
 
-    /// Returns the external deploys seen of a group: those in the journal, and those in the local log with its events.
+    /// Returns the deploys that other tools made to a group, from both the journal and the local log, along with the
+    /// local log's events.
     ///
     /// # Errors
-    /// Fails if those of the journal cannot be read.
+    /// Fails if the journal cannot be read. An unreadable local log is skipped.
     pub async fn sightings(&self, group: &GroupKey, swarm: &str) -> Result<Vec<Observation>, DockerError> {
         let mut sightings = self.journal.sightings(group).await?;
         let mut seen = Vec::new();
@@ -312,7 +323,7 @@ mod tests {
     use crate::credentials::CredentialStore;
     use crate::docker::fake_engine::{Call, FakeEngine, Reply, capture};
 
-    /// Answers like an engine whose third node is down.
+    /// Answers a request as an engine would in a swarm whose third node is down.
     fn answer(call: &Call) -> Reply {
         let path = call.path.trim_start_matches("/v1.41");
         let file = match path {
@@ -331,8 +342,8 @@ mod tests {
         Reply::told(200, capture(file))
     }
 
-    /// Returns the captured tasks that should run, which are of one service only, and made-up tasks of the other
-    /// services, as many as the engine counts.
+    /// Returns the running tasks of the test swarm. The capture covers only one service, so tasks for the others are
+    /// invented to match Docker's counts.
     fn running() -> Vec<Value> {
         let read = |file: &str| -> Vec<Value> { serde_json::from_str(&capture(file)).unwrap() };
         let mut tasks = read("70-tasks-node3-down.json");
@@ -429,7 +440,8 @@ mod tests {
         let tickets = r#"GET /configs?filters={"label":["pinnace.v"]}"#;
         assert_eq!(lists, [tickets, "GET /info", "GET /nodes", "GET /services?status=true"]);
         assert!(calls[5..].iter().any(|call| call.starts_with("GET /events?filters=") && call.contains("&since=")));
-        // Histories are read for the tasks on the node that is down, and for those that the list of running ones puts in doubt.
+        // Histories are read for the services on the node that is down, and for those whose running tasks look
+        // suspicious.
         let on_node = calls.iter().filter(|call| call.contains(r#""node":["#)).count();
         let histories = calls.iter().filter(|call| call.starts_with(r#"GET /tasks?filters={"service":["#));
         assert_eq!((on_node, histories.count()), (1, 2));
@@ -446,7 +458,8 @@ mod tests {
         watched.stop().await;
     }
 
-    /// Returns an engine with 250 services that lack their task. With `is_stuck`, it never answers the first call for histories.
+    /// Returns a fake engine with 250 services that each lack their task. If `is_stuck` is true, the first request for
+    /// task histories is never answered.
     fn engine_in_outage(mut is_stuck: bool) -> FakeEngine {
         let service = |at: usize| {
             json!({"ID": format!("s{at:03}"), "Version": {"Index": 1}, "Spec": {"Name": format!("s{at:03}")},
@@ -488,7 +501,7 @@ mod tests {
         let server = engine_in_outage(true);
         let watched = ObserverHarness::start(&server);
         millis(500).await;
-        // This makes a service of the first call due again.
+        // This queues a service from the first request again.
         watched.attention.send_modify(|attention| attention.in_view = ["s000".into()].into());
         millis(100).await;
         let seen = watched.seen();
@@ -513,13 +526,13 @@ mod tests {
         server.calls();
         sleep(Duration::from_secs(600)).await;
         let calls = server.calls();
-        // One of the nodes is down: they are listed too until all are well.
+        // One node is down, so the nodes are polled too until all are ready.
         assert_eq!((count(&calls, "/services?"), count(&calls, "/tasks?"), count(&calls, "/nodes")), (10, 10, 10));
         assert_eq!(calls.len(), 30, "{calls:?}");
         watched.attention.send_modify(|attention| attention.ask += 1);
         millis(100).await;
         assert_eq!(server.calls().len(), 5);
-        // The answer confirms the connection: a process that was stopped takes it for lost until then.
+        // The answer confirms the connection, which a suspended process considers lost until then.
         assert_eq!(links(&watched.seen()), [&ConnectionState::Live, &ConnectionState::Live]);
         watched.stop().await;
     }
@@ -636,7 +649,7 @@ mod tests {
         watched.stop().await;
     }
 
-    /// The message of engines 20.10.24 and 26.1.
+    /// The error that Docker 20.10.24 and 26.1 return on a node that is not in a swarm.
     const OUTSIDE: &str = r#"This node is not a swarm manager. Use "docker swarm init" or "docker swarm join" to connect this node to swarm and try again."#;
 
     #[tokio::test(start_paused = true)]
@@ -681,7 +694,7 @@ mod tests {
         assert!(!world.knows_history(&world.service_named("web").unwrap().id));
         assert_eq!(world.health(&pinned.id).unwrap().running, 0);
         assert!(server.calls().iter().all(|call| call.starts_with("GET ")));
-        // A service that vanished in between does not cost the others their history.
+        // The other services still get their histories when one service has vanished.
         let server = FakeEngine::new(|call| match &call.path {
             path if path.contains(r#""service":["a","b"]"#) || path.contains(r#"["a"]"#) => {
                 Reply::told(404, r#"{"message":"service a not found"}"#)
@@ -731,7 +744,7 @@ mod tests {
             });
             services.flatten().map(|service| format!("{} {}", service.name, service.image())).collect()
         };
-        // The last one is what the first list said, but not what was read last.
+        // The last image matches the first list, but differs from the most recent read.
         let back = vec!["web r/web:1"];
         for (set, expected) in [
             ("r/web:1", vec![]),

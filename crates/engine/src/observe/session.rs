@@ -1,4 +1,8 @@
-//! A session: observation over one connection, with first screen, events and periodic lists.
+//! Observes a swarm over one connection: loads the initial state, follows Docker's events, and polls what sends no
+//! events.
+//!
+//! Start at [`Session::run`]. Events and timers queue reads, `launch` starts the queued reads, and `pass_on` turns
+//! their results into observations.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -23,16 +27,16 @@ use crate::cluster::Cluster;
 use crate::docker::{ApiListing, Docker, DockerError, Event, EventStream, ServiceList, TaskFilter, released_group};
 use crate::journal::Journal;
 
-/// The time for which events are gathered before one call reads all their objects.
+/// How long to collect Docker events before reading all the affected objects in one request.
 const GATHER: Duration = Duration::from_millis(50);
-/// The interval of service lists while the operator is active.
+/// How often to list the services while the operator is active.
 const SERVICES: Duration = Duration::from_secs(10);
-/// The interval of lists of running tasks while the operator is active.
+/// How often to list the running tasks while the operator is active.
 const TASKS: Duration = Duration::from_secs(5);
-/// The interval of both lists while the operator is not active.
+/// How often to list the services and running tasks while the operator is idle.
 const IDLE: Duration = Duration::from_secs(60);
 
-/// The kind of a call; at most one call of each kind is in flight.
+/// A kind of Docker API request. At most one request of each kind is in flight.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum CallKind {
     Engine,
@@ -40,19 +44,20 @@ enum CallKind {
     Services,
     Some,
     Running,
-    /// Running tasks too. In the first round, the manager prepares one slice while another is decoded.
+    /// A second request for running tasks. During the initial check, the manager prepares one batch while pinnace
+    /// decodes another.
     NextSlice,
     OnNode,
     NodeInView,
     Histories,
-    /// Histories too. While the first check has a backlog, the manager prepares one list while another is decoded.
+    /// A second request for task histories. While the initial check has a backlog, the manager prepares one batch while
+    /// pinnace decodes another.
     NextHistories,
     Tickets,
     ChangeTicket,
     Open,
 }
 
-/// The objects that a call read.
 enum CallResult {
     Engine(EngineInfo),
     Nodes(ApiListing<Node>),
@@ -67,10 +72,10 @@ enum CallResult {
     Open(Vec<TicketRead>),
 }
 
-/// The calls to make next.
+/// The reads that are due but have not been started yet.
 #[derive(Default)]
 struct QueuedReads {
-    /// The kinds of complete lists to read.
+    /// The kinds of lists to read in full, rather than for specific ids.
     whole: BTreeSet<CallKind>,
     some: BTreeSet<ServiceId>,
     ticket: BTreeSet<String>,
@@ -89,30 +94,30 @@ pub(super) struct Session<'a, F> {
     open: HeartbeatMonitor,
     calls: FuturesUnordered<BoxFuture<'a, (CallKind, Result<CallResult, DockerError>)>>,
     flying: BTreeSet<CallKind>,
-    /// The services that each call for histories in flight has asked for.
+    /// The services covered by each task history request that is in flight.
     flying_histories: BTreeMap<CallKind, Vec<ServiceId>>,
-    /// Set if more histories were due than fitted into the last call.
+    /// True if more task histories were due than fitted into the last request.
     has_history_backlog: bool,
     due: QueuedReads,
-    /// The time at which the gathered events are handled.
+    /// When to process the collected Docker events. `None` if no events are waiting.
     gather: Option<Instant>,
     events: Vec<Event>,
     services_at: Instant,
     running_at: Instant,
     painted: (bool, bool),
-    /// Set until the tasks of all services have been looked at once.
+    /// True during the initial check, until the tasks of every service have been read once.
     is_checking: bool,
-    /// Set once a call for running tasks has ended.
+    /// True once the first request for running tasks has finished.
     has_listed_running: bool,
     ask: u64,
-    /// The node of which all tasks are read, by id.
+    /// The node on screen, for which all tasks are listed.
     node: Option<NodeId>,
-    /// Set from an order to read everything again until the services are read for it.
+    /// True if a full reload was requested and its service list has not been started yet.
     is_asked: bool,
-    /// Set while the services are read for such an order.
+    /// True while the service list for a full reload is in flight.
     is_answering: bool,
-    /// The calls that failed without ending the session, and are repeated until they succeed: without the journal's tickets no
-    /// change can be planned, and without the engine's facts nothing is known of earlier events.
+    /// The requests that failed without ending the session, and are retried until they succeed. Planning needs the
+    /// journal's tickets, and loading earlier events needs the engine info.
     failed: BTreeSet<CallKind>,
 }
 
@@ -156,10 +161,10 @@ impl<'a, F: Fn(Observation)> Session<'a, F> {
         }
     }
 
-    /// Observes until something ends the session; sets `live` once events are followed.
+    /// Observes the swarm until the session ends. Sets `live` to true once the event stream is connected.
     pub(super) async fn run(mut self, live: &mut bool) -> Result<std::convert::Infallible, SessionEnd> {
         let ping = self.docker.ping().await?;
-        // By the engine's clock, so that nothing between the lists and the stream is missed.
+        // Use the engine's clock, so that no event between the lists and the start of the stream is missed.
         let since = ping.date.map(|at| at.millis() / 1000);
         (self.out)(Observation::Checking(true));
         self.launch();
@@ -182,7 +187,8 @@ impl<'a, F: Fn(Observation)> Session<'a, F> {
         }
     }
 
-    /// Lists the running tasks of all services without a pause, and reports when the histories that they call for are read too.
+    /// Advances the initial check, which lists the running tasks of all services without pausing. Reports the end of
+    /// the check once the resulting task histories have been read too.
     fn continue_check(&mut self) {
         for kind in [CallKind::Running, CallKind::NextSlice] {
             if self.notes.is_in_first_round() && !self.flying.contains(&kind) {
@@ -197,18 +203,18 @@ impl<'a, F: Fn(Observation)> Session<'a, F> {
         }
     }
 
-    /// Waits for the next event, answer, change of attention or timer, and handles it.
+    /// Waits for the next Docker event, response, timer or change in the operator's attention, and handles it.
     async fn wait(&mut self, events: &mut EventStream) -> Result<(), SessionEnd> {
         let at_keys = self.attention.borrow().at_keys;
         let services_at = self.services_at + if at_keys { SERVICES } else { IDLE };
-        // Only answers show that a slow cluster is fast again.
+        // Keep polling a slow cluster, because only responses can show that it has recovered.
         let is_slow = self.contact.health.borrow().slow.is_some();
         let running_at = self.running_at + if at_keys || is_slow { TASKS } else { IDLE };
         let next = services_at.min(running_at).min(self.gather.unwrap_or(running_at));
         let open_at = self.open.due().filter(|_| !self.flying.contains(&CallKind::Open));
         let next = open_at.map_or(next, |open| next.min(open));
         tokio::select! {
-            // Events come last: a flood of them must not hold up the rest.
+            // Events come last, so that a flood of them cannot starve the other branches.
             biased;
             () = sleep_until(next) => {
                 let now = Instant::now();
@@ -221,7 +227,7 @@ impl<'a, F: Fn(Observation)> Session<'a, F> {
                 if now >= running_at {
                     self.running_at = now;
                     self.due.whole.extend([CallKind::Running, CallKind::NodeInView]);
-                    // A folder sends no events, and a list that failed is not repeated by one.
+                    // No event triggers a retry of a failed list, and a journal on disk sends no events at all.
                     self.due.whole.extend(self.failed.iter().copied());
                     self.due.whole.extend(self.journal.is_local().then_some(CallKind::Tickets));
                 }
@@ -241,7 +247,7 @@ impl<'a, F: Fn(Observation)> Session<'a, F> {
             }
             Ok(()) = self.contact.health.changed() => {
                 let health = self.contact.health.borrow_and_update().clone();
-                // The nodes say whether the leader lost the others.
+                // The node list shows whether the leader has lost the other managers.
                 self.due.whole.extend(health.failed_write.is_some().then_some(CallKind::Nodes));
                 (self.out)(Observation::Calls(health));
             }
@@ -258,7 +264,7 @@ impl<'a, F: Fn(Observation)> Session<'a, F> {
         Ok(())
     }
 
-    /// Applies the current attention of the operator.
+    /// Queues reads for whatever has come on screen, and for a full reload if one was requested.
     fn attend(&mut self) {
         let attention = self.attention.borrow_and_update().clone();
         self.due.histories.extend(self.notes.view(&attention.in_view));
@@ -282,7 +288,7 @@ impl<'a, F: Fn(Observation)> Session<'a, F> {
         }
     }
 
-    /// Turns gathered events into calls to make.
+    /// Queues the reads that the collected Docker events call for, and reports removed services.
     fn sort_events(&mut self) {
         let mut gone = Vec::new();
         for event in std::mem::take(&mut self.events) {
@@ -310,7 +316,7 @@ impl<'a, F: Fn(Observation)> Session<'a, F> {
         }
     }
 
-    /// Starts the calls that are due, one of each kind at a time.
+    /// Starts the queued reads, with at most one request of each kind in flight.
     fn launch(&mut self) {
         let (docker, journal) = (self.docker, self.journal);
         for kind in std::mem::take(&mut self.due.whole) {
@@ -350,7 +356,7 @@ impl<'a, F: Fn(Observation)> Session<'a, F> {
             let known = self.notes.known.clone();
             self.begin(CallKind::Some, async move {
                 let found = docker.list_changed_services(Some(&asked), &known).await?;
-                // One that cannot be understood is not removed.
+                // A service that cannot be parsed must not be mistaken for a removed one.
                 let asked = if found.changed.unreadable == 0 { asked } else { Vec::new() };
                 Ok(CallResult::Some { asked, found })
             });
@@ -373,23 +379,25 @@ impl<'a, F: Fn(Observation)> Session<'a, F> {
                 async move { docker.tasks(TaskFilter::On(&id)).await.map(CallResult::OnNode) },
             );
         }
-        // The first list of running tasks makes failing services due again. In an outage, their histories would be read twice.
+        // Wait for the first list of running tasks, which queues failing services again. In an outage, their histories
+        // would otherwise be read twice.
         if !self.has_listed_running && self.due.histories.len() > SLICE {
             return;
         }
         self.launch_histories(CallKind::Histories);
-        // Nobody waits for the later rounds, so they put less load on the managers.
+        // Only the initial check uses a second request. Nobody waits for later rounds, so they put less load on the
+        // managers.
         if self.is_checking && self.has_history_backlog {
             self.launch_histories(CallKind::NextHistories);
         }
     }
 
-    /// Starts a call for the next histories that are due, unless a call of this kind is in flight.
+    /// Requests the next batch of queued task histories, unless a request of this kind is in flight.
     fn launch_histories(&mut self, kind: CallKind) {
         if self.flying.contains(&kind) {
             return;
         }
-        // A service is never in two calls at once: the older answer could arrive last, and replace the newer one.
+        // Never request a service twice at once: the older response could arrive last and overwrite the newer one.
         let in_flight = self.flying_histories.values().flatten();
         let postponed: Vec<ServiceId> = in_flight.filter_map(|id| self.due.histories.take(id)).collect();
         let ids = self.notes.next_histories(&mut self.due.histories);
@@ -407,14 +415,14 @@ impl<'a, F: Fn(Observation)> Session<'a, F> {
         self.calls.push(Box::pin(async move { (kind, call.await) }));
     }
 
-    /// Handles the result of a call, and passes it on as observations.
+    /// Handles a finished request. Returns an error if the request failed in a way that ends the session.
     fn hear(&mut self, (kind, news): (CallKind, Result<CallResult, DockerError>)) -> Result<(), SessionEnd> {
         self.flying.remove(&kind);
         self.flying_histories.remove(&kind);
         self.has_listed_running |= kind == CallKind::Running;
         let news = match news {
             Ok(news) => news,
-            // An event reports an object that vanishes between two calls.
+            // The object vanished between two requests, and an event will report that.
             Err(fault) if fault.is_not_found() && !matches!(kind, CallKind::Nodes | CallKind::Services) => {
                 return Ok(());
             }
@@ -442,7 +450,7 @@ impl<'a, F: Fn(Observation)> Session<'a, F> {
         }
     }
 
-    /// Passes the objects that a call read on as observations, and notes what to read next.
+    /// Converts a response into observations, and queues any follow-up reads.
     fn pass_on(&mut self, news: CallResult) {
         let out = self.out;
         match news {
@@ -462,12 +470,12 @@ impl<'a, F: Fn(Observation)> Session<'a, F> {
                 self.notes.keep_only(&ids);
                 self.due.histories.extend(self.notes.services(&changed.items));
                 let is_later = std::mem::replace(&mut self.painted.1, true);
-                // First, as a service that cannot be understood any more is not removed.
+                // Report this first, so that a service that can no longer be parsed is not treated as removed.
                 out(Observation::Unreadable(ApiList::Services, changed.unreadable));
                 self.tell_of_releases();
                 listed(ids, changed.items, is_later).into_iter().for_each(out);
                 if std::mem::take(&mut self.is_answering) {
-                    // Whoever asked may have been stopped for hours, and not know whether the connection still stands.
+                    // The requester may have been suspended for hours, and not know whether the connection still works.
                     out(Observation::Link(ConnectionState::Live));
                 }
             }

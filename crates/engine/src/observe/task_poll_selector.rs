@@ -1,4 +1,8 @@
-//! The observer's memory, which decides which tasks to list. It does no IO, and is small for healthy services.
+//! Decides whose tasks to read, so that polling stays cheap in a large swarm. Start at [`TaskPollSelector::running`].
+//!
+//! The running tasks of all services are listed regularly, in *slices* (ranges of service ids) if there are many. A
+//! service's full task history is read only when something suggests a problem. Services whose tasks keep changing take
+//! *turns*. This module does no I/O, and stores little about healthy services.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -9,15 +13,16 @@ use pinnace_core::swarm::{Node, NodeState, Service, ServiceMode, Task, TaskState
 use pinnace_core::time::Time;
 use pinnace_core::timeline::limits::{RECENT, SLACK};
 
-/// The number of tasks above which they are listed in slices of about this size.
+/// Above this number of running tasks, they are listed in slices of about this size.
 const MOST_TASKS: u64 = 2000;
-/// The number of slots from which no further service joins a list of histories: the engine keeps five tasks a slot.
+/// A task history request takes no more services once it covers this many slots. Docker keeps five tasks per slot.
 const MOST_SLOTS: u64 = MOST_TASKS / 5;
-/// The most services in a slice, because all of them are in the request's URL.
+/// The maximum number of services in one request for running tasks, because all their ids go into the URL.
 const MOST_SERVICES: usize = 400;
-/// The most services in a turn: their histories are read again after each list of tasks, because their tasks come and go.
+/// The maximum number of unstable services whose task histories are reread after each list of running tasks. The others
+/// wait for their turn.
 const TURN_SERVICES: usize = 100;
-/// The number of slots from which no further service joins a turn.
+/// A batch of unstable services whose task histories are reread takes no more services once it covers this many slots.
 const TURN_SLOTS: u64 = 1000;
 
 #[derive(Debug, Default)]
@@ -26,90 +31,94 @@ struct TrackedService {
     created: Option<Time>,
     changed: Option<Time>,
     trouble: bool,
-    /// Set when fewer tasks run than should: the tasks come and go between two lists, and a restart delay hides
+    /// True if fewer tasks run than desired. Such tasks can start and end between two polls, and a restart delay hides
     /// them from both.
     short: bool,
-    /// The state of its last rollout: only the start and the end of one are events.
+    /// The state of the service's latest rollout. Docker sends events only when a rollout starts and ends.
     rollout: Option<UpdateState>,
     desired: u64,
     tasks: u64,
-    /// A hash of the tasks that should run, with their states and errors.
+    /// A hash of the ids, states and errors of the tasks that should be running, used to detect changes.
     looks: Option<u64>,
-    /// The newest task for which the history was read.
+    /// The id of the newest task that has already triggered a read of the task history.
     newest: Option<String>,
-    /// Set while tasks stop: no list of running tasks has them, and only the history says when they have stopped.
+    /// True while tasks are stopping. Lists of running tasks omit them, so only the task history shows when they have
+    /// stopped.
     is_stopping: bool,
 }
 
-/// The memory of an observer.
+/// Remembers enough about services and nodes to decide which task histories to read next.
 #[derive(Debug, Default)]
 pub(super) struct TaskPollSelector {
     services: BTreeMap<ServiceId, TrackedService>,
     bad_nodes: BTreeSet<NodeId>,
-    /// The services with tasks that are to stop on a node that does not respond: they stop when it comes back.
+    /// The services with tasks that should stop on an unresponsive node. These tasks stop when the node returns.
     cut_off: BTreeSet<ServiceId>,
-    /// Set while a node is not ready, or a manager not reachable: no event tells when a manager is reachable again.
+    /// True while a node is not ready or a manager is unreachable. The nodes must then be polled, because no event
+    /// reports that a manager is reachable again.
     pub(super) has_lost_node: bool,
-    /// The nodes that take tasks.
+    /// The nodes that can currently be assigned tasks.
     open_nodes: Vec<Node>,
-    /// The services that were read before.
+    /// The services that were read before, so that unchanged ones are not decoded again.
     pub(super) known: KnownServices,
     in_view: BTreeSet<ServiceId>,
     cursor: usize,
-    /// Set once every slice has been listed.
+    /// True once the running tasks of every slice of services have been listed.
     has_listed_all: bool,
-    /// The last service whose turn it was, of those in view and of the others.
+    /// The round-robin position for rereading task histories: the last service read among those on screen, and among
+    /// the others.
     last_turns: [ServiceId; 2],
-    /// The tasks that could not be read in each slice of the services, by its first and last id.
+    /// The number of unparsable tasks in each slice of services, keyed by the slice's first and last service id.
     unreadable: BTreeMap<(ServiceId, ServiceId), usize>,
 }
 
-/// Returns whether a job may still have tasks to run. No list of running tasks has them, because they should complete.
+/// True if a job may still have tasks to run. Lists of running tasks omit a job's tasks, because their desired state is
+/// `complete`.
 fn is_open_job(service: &Service) -> bool {
     let completed = service.completed.unwrap_or(0);
     match service.mode {
-        // After a completion too many, the engine may keep making tasks.
+        // After one completion too many, Docker may keep creating tasks.
         ServiceMode::ReplicatedJob(wanted) => completed != wanted,
         ServiceMode::GlobalJob => completed == 0 || service.running > Some(0) || service.desired > Some(0),
         _ => false,
     }
 }
 
-/// Only its tasks show whether a job runs more often than asked.
+/// True if a replicated job might be running more often than requested. Only its tasks can confirm that.
 fn may_repeat(service: &Service) -> bool {
     let ServiceMode::ReplicatedJob(wanted) = service.mode else { return false };
     service.completed > Some(wanted) || service.running > Some(0)
 }
 
-/// Returns whether fewer tasks run than should, according to a list of services.
+/// True if the service's counts show fewer running tasks than desired.
 fn is_short(service: &Service, open_nodes: &[Node]) -> bool {
-    // The engine's count of a global service leaves out tasks that wait for their restart delay.
+    // Docker's count for a global service omits tasks that are waiting for their restart delay.
     let nodes = || candidates(service, open_nodes.iter()).len() as u64;
     let least = if service.mode == ServiceMode::Global { nodes() } else { 0 };
     matches!((service.running, service.desired), (Some(running), Some(desired)) if running < desired.max(least))
 }
 
-/// Returns whether a service needs a closer look, according to a list of services.
+/// True if the service's entry in the service list suggests that its task history should be read.
 fn is_trouble(service: &Service, open_nodes: &[Node]) -> bool {
     is_short(service, open_nodes)
-        // No count says that a task of a global job failed.
+        // No count shows that a task of a global job has failed.
         || service.mode == ServiceMode::GlobalJob
  || may_repeat(service)
-        // Only its history has a task that was told to stop, and has not.
+        // Only the task history shows a task that was told to stop but is still running.
         || (!service.mode.is_job() && service.running > service.desired)
         || service.is_held()
         || service.update.as_ref().is_some_and(|update| update.state != UpdateState::Completed)
 }
 
 impl TaskPollSelector {
-    /// Forgets all other services.
+    /// Forgets every service that is not in `ids`.
     pub(super) fn keep_only(&mut self, ids: &BTreeSet<ServiceId>) {
         self.known.keep_only(ids);
         self.services.retain(|id, _| ids.contains(id));
         self.cut_off.retain(|id| ids.contains(id));
     }
 
-    /// Records services that are new or have changed; returns those whose task history is needed.
+    /// Records new or changed services, and returns those whose task history should be read.
     pub(super) fn services(&mut self, services: &[Service]) -> Vec<ServiceId> {
         let mut wanted = Vec::new();
         for service in services {
@@ -132,17 +141,17 @@ impl TaskPollSelector {
         wanted
     }
 
-    /// Forgets services that no longer exist.
     pub(super) fn gone(&mut self, ids: &[ServiceId]) {
         self.known.forget(ids);
         self.services.retain(|id, _| !ids.contains(id));
     }
 
-    /// Records how many running tasks could not be read, of these services or of all; returns their number over all.
+    /// Records how many running tasks of the services `of` (or of all services) could not be parsed. Returns the total
+    /// for the whole swarm.
     pub(super) fn unreadable_tasks(&mut self, of: Option<&[ServiceId]>, count: usize) -> usize {
         let ends = of.and_then(|of| Some((of.iter().min()?.clone(), of.iter().max()?.clone())));
         match ends {
-            // Slices are ranges of ids, whose ends move with the services.
+            // Slices are ranges of ids, and their bounds shift as services come and go.
             Some((first, last)) => {
                 self.unreadable.retain(|(from, to), _| *to < first || *from > last);
                 self.unreadable.insert((first, last), count);
@@ -152,13 +161,13 @@ impl TaskPollSelector {
         self.unreadable.values().sum()
     }
 
-    /// Records all nodes; returns those that are newly in trouble.
+    /// Records the current nodes, and returns those that have just stopped being ready.
     pub(super) fn nodes(&mut self, nodes: &[Node]) -> Vec<NodeId> {
         let bad: BTreeSet<NodeId> =
             nodes.iter().filter(|node| node.state != NodeState::Ready).map(|node| node.id.clone()).collect();
         let open_nodes = nodes.iter().filter(|node| node.takes_tasks()).cloned().collect();
         if open_nodes != self.open_nodes {
-            // How many tasks a global service should have depends on them.
+            // The desired task count of a global service depends on these nodes.
             self.known.clear();
             self.open_nodes = open_nodes;
         }
@@ -173,14 +182,18 @@ impl TaskPollSelector {
         fresh
     }
 
-    /// Records the tasks that should run, of these services or of all; returns the services whose history is
-    /// needed.
+    /// Records the tasks that should be running for the services `of` (or for all services), and returns the services
+    /// whose task history should be read.
     ///
-    /// Such services have fewer tasks than desired, according to the list of services or to this one; or are in
-    /// trouble or in view, and their tasks changed; or have a task that does not run or is on a node in
-    /// trouble; or have a task that may have replaced one which
-    /// ended by itself. Those whose tasks come and go take turns, the ones in view apart from the others: an outage must not
-    /// cost the managers more the larger it is.
+    /// A history is needed if the service:
+    ///
+    /// - has fewer tasks than desired, according to the service list or to `tasks`;
+    /// - looks unhealthy or is on screen, and its tasks have changed;
+    /// - has a task that is not running, or is on a node that is not ready;
+    /// - has a task that may have replaced one that ended by itself.
+    ///
+    /// Services whose tasks keep changing take turns, with a separate queue for those on screen. This keeps the load on
+    /// the managers from growing with the size of an outage.
     pub(super) fn running(&mut self, of: Option<&[ServiceId]>, tasks: &[Task], at: Time) -> Vec<ServiceId> {
         let listed = of.map_or_else(|| self.services.keys().cloned().collect(), <[ServiceId]>::to_vec);
         let mut by_service: BTreeMap<&ServiceId, Vec<&Task>> = listed.iter().map(|id| (id, Vec::new())).collect();
@@ -193,7 +206,7 @@ impl TaskPollSelector {
             let now = look(&tasks);
             let newest = tasks.iter().max_by_key(|task| task.created).copied();
             let younger = newest.filter(|newest| {
-                // Until a task has lasted, it may be the next of a loop, whatever was written since.
+                // A recent task may belong to a crash loop, even if the service was updated since.
                 let is_recent = newest.since.is_some_and(|since| at.since(since) < RECENT);
                 let explained = if is_recent { noted.created } else { noted.changed };
                 newest.created.zip(explained).is_some_and(|(created, written)| created.since(written) > SLACK)
@@ -216,7 +229,8 @@ impl TaskPollSelector {
             noted.tasks = tasks.len() as u64;
             noted.newest = unread.or_else(|| noted.newest.take());
         }
-        // A round of all slices takes minutes in a large swarm: what is known to move cannot wait for it.
+        // Listing all slices takes minutes in a large swarm, and services that are known to be changing cannot wait
+        // that long.
         let moves = |id: &ServiceId, noted: &TrackedService| {
             let is_rolling = noted.rollout.as_ref().is_some_and(UpdateState::is_in_progress);
             noted.short || noted.is_stopping || (is_rolling && of.is_some() && self.in_view.contains(id))
@@ -230,8 +244,8 @@ impl TaskPollSelector {
         wanted
     }
 
-    /// Takes the services whose histories to read next out of those that are due. Those in view come first: in an outage,
-    /// thousands wait.
+    /// Removes the next batch of services from `due`, for reading their task histories. Services on screen come first,
+    /// because thousands may be waiting in an outage.
     pub(super) fn next_histories(&self, due: &mut BTreeSet<ServiceId>) -> Vec<ServiceId> {
         let (mut next, mut slots, mut in_view) = (Vec::new(), 0, self.in_view.iter());
         while next.len() < SLICE
@@ -244,9 +258,9 @@ impl TaskPollSelector {
         next
     }
 
-    /// Records the history of a service.
+    /// Records whether a service's task history has tasks that are still stopping.
     pub(super) fn history(&mut self, service: &ServiceId, tasks: &[Task]) {
-        // Nobody knows when a task stops on a node that does not respond.
+        // There is no telling when a task on an unresponsive node will stop.
         let responds = |task: &Task| task.node.as_ref().is_some_and(|node| !self.bad_nodes.contains(node));
         let is_stopping = tasks.iter().any(|task| task.lingers() && responds(task));
         if tasks.iter().any(|task| task.lingers() && !responds(task)) {
@@ -257,14 +271,15 @@ impl TaskPollSelector {
         }
     }
 
-    /// Records which services are in view; returns those that are new.
+    /// Records which services are on screen, and returns those that have just appeared.
     pub(super) fn view(&mut self, in_view: &BTreeSet<ServiceId>) -> Vec<ServiceId> {
         let fresh = in_view.difference(&self.in_view).cloned().collect();
         self.in_view.clone_from(in_view);
         fresh
     }
 
-    /// Returns the services whose running tasks to list next; none to list all tasks at once.
+    /// Returns the next batch of services whose running tasks should be listed. `None` means that the swarm is small
+    /// enough to list all tasks at once.
     pub(super) fn slice(&mut self) -> Option<Vec<ServiceId>> {
         if self.services.values().map(|noted| noted.tasks).sum::<u64>() <= MOST_TASKS {
             self.cursor = 0;
@@ -289,7 +304,8 @@ impl TaskPollSelector {
     }
 }
 
-/// Returns the services whose turn it is, of these, which are sorted by id. `last` is the last one whose turn it was.
+/// Picks the next round-robin batch from `waiting`, which must be sorted by id. Starts after `last`, and updates
+/// `last`.
 fn take_turn(mut waiting: Vec<(&ServiceId, &TrackedService)>, last: &mut ServiceId) -> Vec<ServiceId> {
     let next = waiting.partition_point(|(id, _)| **id <= *last);
     waiting.rotate_left(next);
@@ -422,7 +438,7 @@ mod tests {
             ..sample::service("web", "i:1")
         };
         for (service, again) in [
-            // One of two tasks waits for its restart delay, and the engine does not count it.
+            // One of two tasks is waiting for its restart delay, and Docker does not count it.
             (of(ServiceMode::Global, 1, 0), true),
             (of(ServiceMode::Global, 2, 0), false),
             (of(ServiceMode::GlobalJob, 0, 0), true),

@@ -1,5 +1,5 @@
-//! A watch without a console, for `record --follow` and `events --follow`: it keeps the world up to date, and records what a
-//! console would.
+//! Watches a cluster without a console, for `record --follow` and `events --follow`. The follower keeps a `World` up to
+//! date, and records the same things that a console would.
 
 use std::collections::BTreeSet;
 
@@ -15,7 +15,7 @@ use tokio::sync::mpsc;
 use super::{ClusterWatch, News};
 use crate::cluster::Cluster;
 
-/// The number of the timeline's newest entries whose records are read.
+/// How many of the newest history entries have their journal records loaded.
 const NEWEST: usize = 60;
 
 pub struct Follower<'a> {
@@ -31,7 +31,7 @@ pub struct Follower<'a> {
 }
 
 impl<'a> Follower<'a> {
-    /// Begins to follow a cluster, on the current runtime.
+    /// Starts following a cluster. Must be called from within a tokio runtime.
     pub fn start(cluster: Cluster, settings: &'a Settings, protection: WriteProtection) -> Self {
         let (tell, news) = mpsc::unbounded_channel();
         Self {
@@ -47,7 +47,7 @@ impl<'a> Follower<'a> {
         }
     }
 
-    /// Takes in what arrived, and records what is due. Returns the world if there is news in it.
+    /// Applies the queued news, and stores any recordings that are due. Returns the world if there was any news.
     pub fn catch_up(&mut self) -> Option<&World> {
         let now = self.watch.cluster.docker.clock().now();
         let mut has_news = false;
@@ -58,7 +58,7 @@ impl<'a> Follower<'a> {
         if let Some(hosts) = self.recorder.registries.new_hosts(&self.world) {
             self.watch.ping(hosts);
         }
-        // The swarm may have been silent when its guards were looked for.
+        // The swarm may have been unreachable when its write protection was first looked up.
         let swarm = self.settings.protection_of_swarm(&self.world.engine.swarm);
         self.protection = self.protection.max(swarm);
         for recording in self.recorder.look(&mut self.world, self.protection, now, false) {
@@ -74,7 +74,7 @@ impl<'a> Follower<'a> {
         has_news.then_some(&self.world)
     }
 
-    /// Reads the swarm again after the process was stopped: what is known is as old as the stop.
+    /// Reloads the swarm. Call this after the process was suspended, because the known state is then out of date.
     pub fn refresh(&mut self) {
         if self.world.link == ConnectionState::Live {
             self.world.link = ConnectionState::Connecting;
@@ -82,7 +82,7 @@ impl<'a> Follower<'a> {
         self.watch.refresh();
     }
 
-    /// Records that the cluster is not watched any more.
+    /// Stops following, and records that the cluster is no longer being watched.
     pub async fn end(self) {
         self.watch.end().await;
     }

@@ -1,4 +1,5 @@
-//! The turns of a watch's readings of logs. Each task needs a connection, and a round would open hundreds at once.
+//! Limits how many task logs a cluster watch reads at once. Each task needs its own connection, so one round of queries
+//! could otherwise open hundreds.
 
 use std::pin::pin;
 use std::time::Duration;
@@ -6,9 +7,10 @@ use std::time::Duration;
 use tokio::sync::Semaphore;
 use tokio::time::timeout;
 
-/// The tasks whose logs are read at a time.
+/// The maximum number of tasks whose logs are read concurrently.
 const TASKS: u32 = 32;
-/// The time after which a reading gives up its turn and goes on: a node that does not answer must not hold up the others.
+/// How long a log read counts against the concurrency limit. A slower read continues outside the limit, so that an
+/// unresponsive node does not block the others.
 const TURN: Duration = Duration::from_secs(1);
 
 pub(super) struct LogTurns(Semaphore);
@@ -20,7 +22,7 @@ impl Default for LogTurns {
 }
 
 impl LogTurns {
-    /// Carries out a reading of so many tasks once it is its turn.
+    /// Waits until there is capacity to read the logs of `tasks` tasks, then runs `reading`.
     pub(super) async fn read<T>(&self, tasks: usize, reading: impl Future<Output = T>) -> T {
         let turn = self.0.acquire_many(u32::try_from(tasks).map_or(TASKS, |tasks| tasks.min(TASKS))).await;
         let mut reading = pin!(reading);

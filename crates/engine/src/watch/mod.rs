@@ -1,5 +1,11 @@
-//! The lasting watch of a cluster: its observer, the answers to queries, the pings of its registries, and what is recorded on this
-//! machine. A console has one for each cluster, and [`Follower`] runs one without a console.
+//! Follows one cluster in the background for a front end. Start at [`ClusterWatch`].
+//!
+//! A `ClusterWatch` observes the swarm, answers fact queries, pings registries, and records events and the deploys of
+//! other tools. Its results arrive as [`News`], which the console turns into messages. The console has one watch for
+//! each cluster.
+//!
+//! [`Follower`] runs a watch without a console, as `record --follow` does. `log_turns.rs` limits how many logs are read
+//! at once.
 
 mod follower;
 mod log_turns;
@@ -31,40 +37,41 @@ use crate::lock;
 use crate::observe::{OperatorAttention, observe};
 use crate::process::Process;
 
-/// How often a registry is asked whether it answers.
+/// How often to check that a registry is reachable.
 const PING: Duration = Duration::from_secs(60);
 
-/// The interval while one of them does not answer.
+/// How often to ping the registries while one of them is unreachable.
 const PING_AFTER_FAILURE: Duration = Duration::from_secs(12);
 
 #[derive(Debug)]
 pub enum News {
-    /// Observations of the cluster, in order.
+    /// Observations to apply to the `World`, in order.
     Observed(Vec<Observation>),
-    /// The answer to a query about an image, or the reason why there is none.
+    /// The answer to a query about an image, or the reason why the lookup failed.
     Learned(FactUpdate),
-    /// Queries that the swarm did not answer.
+    /// Queries that failed with a Docker error.
     Unanswered { wants: Vec<FactQuery>, fault: DockerError },
-    /// The result of a ping; `down` is the reason why the registry counts as down.
+    /// The result of pinging a registry. `down` holds the error, or `None` if the registry answered.
     Pinged { host: String, down: Option<String> },
 }
 
-/// The watch of one cluster. Its calls return at once, and their answers come as [`News`]. The observer ends when this is dropped.
+/// Observes one cluster in the background. Requests return immediately, and their results arrive as [`News`]. Dropping
+/// the watch stops the observation.
 pub struct ClusterWatch {
     pub cluster: Cluster,
     handle: Handle,
     tell: Arc<dyn Fn(News) + Send + Sync>,
     attention: watch::Sender<OperatorAttention>,
-    /// The id of the swarm, once the engine told it.
+    /// The swarm's id, or `None` until Docker has reported it.
     swarm: watch::Receiver<Option<String>>,
-    /// The tickets whose owners showed no sign of life, each with the version index at which that was observed.
+    /// Maps the config id of each ticket with a silent owner to the version index at which the silence was observed.
     silent: Arc<Mutex<BTreeMap<String, u64>>>,
     pings: Mutex<Option<JoinHandle<()>>>,
     log_turns: Arc<LogTurns>,
 }
 
 impl ClusterWatch {
-    /// Starts the watch; it connects once `turn` is ready.
+    /// Starts watching a cluster, and passes all news to `tell`. The connection is opened only once `turn` completes.
     pub fn start(
         handle: Handle,
         cluster: Cluster,
@@ -94,18 +101,19 @@ impl ClusterWatch {
         Self { cluster, handle, tell, attention, swarm, silent, pings: Mutex::default(), log_turns: Arc::default() }
     }
 
-    /// Changes what is polled closely.
+    /// Updates what the operator is looking at, which determines what is polled and how often.
     pub fn attend(&self, change: impl FnOnce(&mut OperatorAttention)) {
         self.attention.send_modify(change);
     }
 
-    /// Reads the swarm again at once, and the version manifest when it is needed next.
+    /// Reloads the swarm immediately, and discards the cached version manifest.
     pub fn refresh(&self) {
         self.cluster.versions.forget();
         self.attend(|attention| attention.ask += 1);
     }
 
-    /// Sends queries. Each is answered by itself, except those for records: there are many, and one call reads them all.
+    /// Answers fact queries in the background. Each query runs separately, except that queries for journal records are
+    /// batched because there are many.
     pub fn ask(&self, wants: BTreeSet<FactQuery>) {
         let (records, others): (Vec<_>, Vec<_>) =
             wants.into_iter().partition(|want| matches!(want, FactQuery::Record(_)));
@@ -133,7 +141,7 @@ impl ClusterWatch {
         }
     }
 
-    /// Asks these registries once a minute whether they answer, instead of those of the call before.
+    /// Pings the given registries once a minute, replacing the set from any previous call.
     pub fn ping(&self, hosts: BTreeSet<String>) {
         let (cluster, tell) = (self.cluster.clone(), Arc::clone(&self.tell));
         let task = self.handle.spawn(async move {
@@ -141,10 +149,10 @@ impl ClusterWatch {
             loop {
                 tokio::time::sleep(wait).await;
                 wait = PING;
-                // One after another: nobody waits for the answers, and they must not all come at once.
+                // Ping one at a time: nobody waits for the results, and they should not arrive in a burst.
                 for host in &hosts {
                     let down = cluster.ping(host).await.err().map(|why| why.text().into_owned());
-                    // An outage must not wait a minute for its confirmation, nor stay a minute after its end.
+                    // Ping sooner after a failure, so that both an outage and its end are noticed quickly.
                     wait = if down.is_some() { PING_AFTER_FAILURE } else { wait };
                     tell(News::Pinged { host: host.clone(), down });
                 }
@@ -155,7 +163,8 @@ impl ClusterWatch {
         }
     }
 
-    /// Writes a recording, unless another process did.
+    /// Stores events, releases or other tools' deploys in the background, unless another process has already stored
+    /// them.
     pub fn record(&self, recording: Recording) {
         let (cluster, tell, swarm) = (self.cluster.clone(), Arc::clone(&self.tell), self.swarm());
         self.handle.spawn(async move {
@@ -173,7 +182,7 @@ impl ClusterWatch {
                     for capture in captures {
                         let Err(error) = Box::pin(cluster.docker.keep_release(&capture)).await else { continue };
                         tracing::warn!(%error, group = %capture.group);
-                        // This makes the next look try again.
+                        // This makes the recorder try again on its next pass.
                         if matches!(&error, NotKept::Fault(fault) if !fault.is_final()) {
                             tell(News::Observed(vec![Observation::ReleasesChanged(capture.group.hash())]));
                         }
@@ -192,12 +201,12 @@ impl ClusterWatch {
         });
     }
 
-    /// Returns whether the owner of a ticket showed no sign of life, and has not written it since.
+    /// True if a ticket's owner was found to be unresponsive, and the ticket has not changed since.
     pub fn is_silent(&self, ticket: &ChangeTicket) -> bool {
         lock(&self.silent).get(&ticket.config) == Some(&ticket.index)
     }
 
-    /// Records that the cluster is not watched any more, and removes the sampler.
+    /// Removes the service that samples resource usage, and records that the cluster is no longer being watched.
     pub async fn end(&self) {
         if let Err(error) = self.cluster.stop_sampler().await {
             tracing::warn!(%error, "cannot remove the sampler");
@@ -207,19 +216,19 @@ impl ClusterWatch {
         }
     }
 
-    /// Returns the id of the swarm; empty until the engine told it.
+    /// Returns the swarm's id, or an empty string until Docker has reported it.
     fn swarm(&self) -> String {
         self.swarm.borrow().clone().unwrap_or_default()
     }
 }
 
-/// Reports the events of the cluster that this machine logged earlier, once the engine says which swarm it is in.
+/// Waits until the swarm's id is known, then reports the events that this machine logged for the swarm earlier.
 async fn tell_earlier_events(
     cluster: Cluster,
     mut swarm: watch::Receiver<Option<String>>,
     tell: Arc<dyn Fn(News) + Send + Sync>,
 ) {
-    // Without a sender, nothing is observed any more.
+    // If the sender is gone, the observation has ended.
     let Ok(swarm) = swarm.wait_for(Option::is_some).await.map(|known| known.clone()) else { return };
     let events = cluster.logged_events(&swarm.unwrap_or_default()).await.unwrap_or_else(|error| {
         tracing::warn!(%error, "what was seen earlier is left out");
@@ -228,7 +237,7 @@ async fn tell_earlier_events(
     tell(News::Observed(vec![Observation::Events(events)]));
 }
 
-/// Appends the external deploys that the local log does not hold yet.
+/// Appends other tools' deploys to the local log, skipping those that the log already has.
 async fn log_deploys(cluster: &Cluster, records: Vec<ChangeRecord>) -> Result<(), LocalLogError> {
     let Some(log) = records.first().and_then(|record| cluster.local_log(&record.plan.swarm)) else { return Ok(()) };
     let (now, process) = (cluster.docker.clock().now(), cluster.docker.process().clone());

@@ -1,4 +1,4 @@
-//! The driver of a step that gives a service an image, or an earlier revision.
+//! The driver for steps that give a service a different image or revision.
 
 use std::collections::BTreeSet;
 
@@ -62,8 +62,11 @@ impl SpecEditor for ImageStep {
         overtaken(&now.service, self.toward(direction))
     }
 
-    /// Looks the image up again. A registry that does not answer only gives a note, as it answered when the plan was made. Nothing
-    /// is looked up for a rollback or a deploy, for an image that was accepted without its registry, or for an update that is already in the spec.
+    /// Checks again that the registry has the image. An unreachable registry only adds a note, because it answered
+    /// during planning.
+    ///
+    /// The check is skipped for a rollback, a deploy, an image that was accepted without a registry check, and an
+    /// update that is already in the spec.
     async fn verify(&self, run: &mut ChangeRun, turn: Turn<'_>) -> Result<Option<Problem>, LeaseLost> {
         let Turn { at, step, direction } = turn;
         if direction == Direction::Back
@@ -89,7 +92,8 @@ impl SpecEditor for ImageStep {
             return Ok(None);
         }
         let refusal = refusal(&image, why);
-        // The operator's credentials are not those of the nodes: they matter only if they are sent with the update.
+        // The nodes have their own credentials. The operator's credentials matter only if they are sent with the
+        // update.
         let is_ours = why.concerns_login() && self.credentials == CredentialOrigin::Operator;
         if why.prevents_pull() || is_ours {
             return Ok(Some(Problem::new(
@@ -214,7 +218,7 @@ impl SpecEditor for ImageStep {
             let why = "another tool scaled the service to 0, so the new image was not verified";
             return Some(WatchEnd::Superseded(ServiceRevision::overtaken(why.to_owned())));
         }
-        // A member's gate has said what it proved.
+        // For a cluster member, the gate has already reported what it checked.
         if matches!(end, WatchEnd::Converged) && had_tasks && step.member_rule().is_none_or(|rule| rule.is_blind) {
             let text = checked(self.health_check, watch, &seen, &proof);
             run.emit(ChangeEventKind::Checked { unit: at, text });
@@ -227,7 +231,7 @@ impl SpecEditor for ImageStep {
     }
 }
 
-/// Says what was checked of a step that is done.
+/// Describes the checks that a finished step passed, such as "stayed up for 10s; health check passed".
 pub(super) fn checked(has_health_check: Option<bool>, watch: &Watch<'_>, seen: &Reading, proof: &Proof) -> String {
     let tasks =
         seen.tasks.iter().filter(|task| watch.up.value.contains(&task.id) && task.state == TaskState::Running).count();
@@ -250,7 +254,7 @@ pub(super) fn checked(has_health_check: Option<bool>, watch: &Watch<'_>, seen: &
     format!("{up}{health}{probe}{ready}")
 }
 
-/// Reads the copy of the revision that a step restores.
+/// Finds Docker's stored copy of the revision that a step restores. Fails if the copy is gone.
 async fn find_copy(
     docker: &Docker,
     now: &ServiceRevision,
@@ -263,7 +267,7 @@ async fn find_copy(
     patiently("the service's tasks", || docker.find_copy(now, copy, image)).await?.ok_or_else(gone)
 }
 
-/// Returns why no node can run a new task: the update would only stop the old one.
+/// Returns a problem if no node can run a new task of the service. An update would then only stop the old task.
 async fn nowhere(docker: &Docker, service: &Service) -> Option<Problem> {
     let nodes = nodes_by_id(docker.nodes().await.ok()?);
     let said = planned_update::unplaceable(service, Some(service), &nodes)
@@ -271,7 +275,8 @@ async fn nowhere(docker: &Docker, service: &Service) -> Option<Problem> {
     (said.severity == Severity::Error).then(|| Problem::new(said.message, said.hint).causing("not started"))
 }
 
-/// Returns the registry credentials for a POST, as the plan says. `Err` holds why the operator's are unavailable.
+/// Returns the registry credentials to send with an update, as chosen by the plan. Fails if the plan needs the
+/// operator's credentials and they are unavailable.
 async fn credentials(
     step: &ImageStep,
     cluster: &Cluster,
@@ -287,8 +292,9 @@ async fn credentials(
             Ok(UpdateCredentials::Operator(login))
         }
         (Direction::Back, _) if step.renews_login() => Ok(UpdateCredentials::Stored),
-        // The previous spec is the one from before our update: the engine keeps the service's own credentials with it. After
-        // another tool's post, or a fence, they are lost there, and those in the present spec stay.
+        // The previous spec is still the one from before our update, and Docker keeps the service's own credentials
+        // with it. After another tool's update or a fence, those credentials are gone, so the current spec's
+        // credentials stay.
         (Direction::Back, CredentialOrigin::Operator | CredentialOrigin::Previous)
             if previous.is_some_and(|previous| previous.image == step.from.image) =>
         {

@@ -1,4 +1,16 @@
-//! The drivers, one for each kind of step. The loop decides which step is taken; its driver takes it.
+//! The drivers, which carry out the steps of a plan. Start at [`Driver`] and `ChangeRun::take_step`.
+//!
+//! The main loop decides which step comes next, and there is one driver for each kind of step. A driver starts its step
+//! and returns what has to be watched, so that the steps of a *wave* (steps that run at the same time) are watched
+//! together. A driver that writes also reports whether its target has changed since planning, and resolves a write
+//! whose result is unknown.
+//!
+//! - `spec_edit/` is the protocol shared by all steps that edit a spec: `image.rs`, `scale.rs` and `node.rs`.
+//! - `object.rs` handles the deploy steps that edit no spec, such as creating or removing a service.
+//! - `site.rs` checks that a site answers.
+//! - `control_plane/` delegates updates to pgEdge's control plane.
+//! - `service.rs` has the shared code for watching a service's tasks.
+//! - `policies.rs` restores update policies that were replaced temporarily.
 
 mod control_plane;
 mod image;
@@ -22,25 +34,28 @@ use crate::docker::{Docker, DockerError};
 
 type Begun<'a> = Result<Option<Posted<'a>>, LeaseLost>;
 
-/// What the executor asks of a kind of step. A kind that writes nothing implements only `begin`.
+/// Carries out one kind of step. A driver that writes nothing only needs to implement `begin`.
 #[async_trait]
 pub(super) trait Driver: Sync {
-    /// Takes the step, or takes it back, and returns it if it has to be watched. Otherwise it marks the result in the ticket, unless an
-    /// order interrupts it. It can be called again for a step that an earlier owner has begun.
+    /// Applies or rolls back the step, and returns it if it needs to be watched. Otherwise writes the result to the
+    /// ticket, unless an order interrupted the step.
+    ///
+    /// This may be called again for a step that a previous owner started.
     async fn begin<'a>(&'a self, run: &mut ChangeRun, turn: Turn<'a>) -> Begun<'a>;
 
-    /// Describes how the target differs from what the plan saw, before the change is claimed; `None` if it does not.
+    /// Describes how the step's target has changed since the plan was made, or returns `None` if it has not. Called
+    /// before the change is claimed.
     async fn moved(&self, _: &Docker, _: &Step) -> Result<Option<String>, DockerError> {
         Ok(None)
     }
 
-    /// Marks a step that is done if its result has been lost since; asked after a takeover.
+    /// After a takeover, checks that a finished step is still in effect, and updates the step's state if not.
     async fn recheck(&self, _: &mut ChangeRun, _: Turn<'_>) -> Result<(), LeaseLost> {
         Ok(())
     }
 
-    /// Makes sure that an announced write can no longer be carried out, and returns whether it was. `index` is the version that
-    /// the write was announced for.
+    /// Ensures that an announced write can no longer take effect, and returns true if it already did. `index` is the
+    /// version for which the write was announced.
     async fn fence(&self, _: &mut ChangeRun, _: Turn<'_>, _index: u64) -> Result<bool, LeaseLost> {
         Ok(false)
     }
@@ -58,7 +73,7 @@ pub(super) fn driver(step: &Step) -> &dyn Driver {
     }
 }
 
-/// A change with such a step is neither planned nor taken over.
+/// A step from a newer version of pinnace. A change with such a step is never planned or taken over.
 #[async_trait]
 impl Driver for UnknownStep {
     async fn begin<'a>(&'a self, _: &mut ChangeRun, _: Turn<'a>) -> Begun<'a> {
@@ -67,12 +82,15 @@ impl Driver for UnknownStep {
 }
 
 impl ChangeRun {
-    /// Takes a step, or takes it back. Those that go with it are posted one after another, and watched together. An order lets those
-    /// end that were posted.
+    /// Applies or rolls back a step, along with the steps that run with it. The steps are posted one after another and
+    /// watched together.
+    ///
+    /// If an order arrives, no further step is posted, but the posted steps are still watched.
     pub(super) async fn take_step(&mut self, at: usize, direction: Direction) -> Result<(), LeaseLost> {
         let record = self.record.clone();
         let mut together = taken_with(&record.plan, &self.progress, self.options.mode, at, direction);
-        // The identical write at the same index needs no fence. Everything else does not start until the fence is confirmed.
+        // Repeating an unconfirmed write at the same index needs no fence. Any other write must wait until the fence is
+        // confirmed.
         if let Some(post) = self.doubt {
             together.sort_by_key(|at| *at != post.unit);
             if together.first() != Some(&post.unit) || post.direction != direction {
@@ -90,7 +108,7 @@ impl ChangeRun {
                 posted.retain(|posted: &Posted<'_>| posted.watch.turn.step.is_job());
                 return converge(self, posted).await;
             }
-            // The loop decides what follows from a step that did not begin.
+            // The main loop decides what follows from a step that did not start.
             let is_refused = begun.is_none() && turn.step.wave.is_some() && !record.plan.is_rollback();
             posted.extend(begun);
             self.take_orders();
@@ -105,7 +123,8 @@ impl ChangeRun {
         self.restore_settled_policies().await
     }
 
-    /// Stops the change before a step whose values only the process had that planned it.
+    /// Stops the change if the step needs spec values that this process lacks, because the journal does not store them.
+    /// Returns true if the change was stopped.
     fn stops_for_values(&mut self, turn: Turn<'_>) -> bool {
         let lacks_them = !self.cluster.docker.has_values(turn.step);
         if lacks_them {
@@ -126,7 +145,8 @@ impl ChangeRun {
         lacks_them
     }
 
-    /// Fences the write in doubt, and returns whether it was carried out. Required before a terminal or detached ticket write.
+    /// Ensures that an unconfirmed write can no longer take effect, and returns true if it already did. Must be called
+    /// before ending or detaching the change.
     pub(super) async fn settle_doubt(&mut self) -> Result<bool, LeaseLost> {
         let Some(UpdateIntent { unit: at, index, direction }) = self.doubt else { return Ok(false) };
         let Some(step) = self.record.plan.steps.get(at).cloned() else { return Ok(false) };
@@ -135,8 +155,8 @@ impl ChangeRun {
         Ok(landed)
     }
 
-    /// Marks the finished steps whose results were lost since: with them the change cannot end as done. The order that follows
-    /// passes them.
+    /// Finds finished steps that have been undone since, and updates their state so that the change cannot end as done.
+    /// The takeover's order then skips these steps.
     pub(super) async fn find_reversed(&mut self) -> Result<(), LeaseLost> {
         for (at, step) in self.steps_in(|state| state == StepState::Done) {
             driver(&step).recheck(self, Turn::forward(at, &step)).await?;

@@ -1,4 +1,5 @@
-//! The driver of a step on a node. Tasks that a drain or its labels move have to run in their new places.
+//! The driver for steps on a node. If a drain or a label change moves tasks, the step waits until they run on their new
+//! nodes.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -18,9 +19,11 @@ use crate::execute::lease::LeaseLost;
 use crate::execute::run::{ChangeRun, Turn};
 use crate::execute::watch::{Watch, WatchEnd};
 
-/// The most services without a running successor whose stored tasks are read at once.
+/// The maximum number of services whose task histories are read, per reading, to explain why a replacement task is not
+/// running.
 const EXPLAINED: usize = 8;
-/// The part of the stuck limit after which an operator is asked about the tasks that left a node.
+/// The divisor of the stuck limit for node steps, so that the operator is asked sooner about replacement tasks that do
+/// not start.
 const EARLY: u32 = 4;
 
 /// The names of the services that have tasks on the node and are not in the plan.
@@ -100,7 +103,8 @@ impl SpecEditor for NodeStep {
 
     fn begin_watch(&self, run: &ChangeRun, watch: &mut Watch<'_>, _: Option<BTreeSet<String>>) -> Names {
         if run.options.mode.asks {
-            // The node does what it should; an operator who waits to stop it is told early that only a successor fails.
+            // The node itself is fine. Tell an operator who is waiting to shut it down early that only a replacement
+            // task is failing.
             watch.patience /= EARLY;
         }
         Names::new()
@@ -138,7 +142,7 @@ impl SpecEditor for NodeStep {
             }
             Convergence::Pending(wait) => watch.waits_for(run, wait, now),
             Convergence::Superseded { what } => Some(WatchEnd::Superseded(NodeRevision::overtaken(what))),
-            // The engine never undoes a change of a node.
+            // Docker never rolls back a change to a node.
             Convergence::Failed { cause, .. }
             | Convergence::RolledBackByEngine(cause)
             | Convergence::PausedWithoutFault(cause) => Some(WatchEnd::Failed(cause)),
@@ -146,7 +150,7 @@ impl SpecEditor for NodeStep {
     }
 }
 
-/// One reading of a node with everything that its drain waits for.
+/// A snapshot of a node, its tasks, and the tasks that replace them on other nodes.
 struct Reading {
     revision: NodeRevision,
     nodes: BTreeMap<NodeId, Node>,
@@ -156,7 +160,7 @@ struct Reading {
 }
 
 impl Reading {
-    /// Reads a node once; `None` if it no longer exists.
+    /// Reads the node and the tasks that the step affects. Returns `None` if the node no longer exists.
     async fn take(
         docker: &Docker,
         step: &NodeStep,
@@ -181,7 +185,7 @@ impl Reading {
         if read.look(step, turn, names).moves_tasks() && !read.services.is_empty() {
             let ids: Vec<ServiceId> = read.services.keys().cloned().collect();
             read.moved = docker.tasks(TaskFilter::RunningOf(&ids)).await?;
-            // A successor that may not start yet, or that failed, is in no list of running tasks.
+            // The list of running tasks omits a replacement that has failed or may not start yet.
             let mut missing = read.look(step, turn, names).missing_services();
             missing.truncate(EXPLAINED);
             if !missing.is_empty() {
@@ -200,8 +204,8 @@ impl Reading {
     }
 }
 
-/// Learns the names of the services of tasks that the plan did not foresee, such as the next one of a crash loop. Each is asked
-/// for once.
+/// Looks up the service names for tasks that the plan did not foresee, such as the next task of a crash loop. Each name
+/// is requested only once.
 async fn learn_names(
     docker: &Docker,
     names: &mut Names,
@@ -213,7 +217,7 @@ async fn learn_names(
     let unknown: Vec<ServiceId> = unknown.into_iter().cloned().collect();
     if !unknown.is_empty() {
         let found = docker.services(Some(&unknown)).await?;
-        // What no longer exists is called by its id.
+        // Use the id as the name of a service that no longer exists.
         names.extend(unknown.iter().map(|id| (id.clone(), id.to_string())));
         names.extend(found.into_iter().map(|service| (service.id, service.name)));
     }

@@ -1,5 +1,7 @@
-//! The driver of the steps of a deploy that edit no spec. Their writes have no version, so the step's state announces them, and a
-//! takeover looks whether they were made.
+//! The driver for deploy steps that edit no spec, such as creating a network or removing a service.
+//!
+//! These writes have no version index. The step's state in the ticket announces the write, and a takeover checks
+//! whether it happened.
 
 use async_trait::async_trait;
 use pinnace_core::change::{ChangeEventKind, StepPhase};
@@ -39,7 +41,7 @@ impl Driver for ObjectStep {
         };
         let mut watch = Watch::begin(run, turn);
         if turn.step.creates_service() && turn.step.settles() {
-            // The engine watches only the tasks of an update.
+            // Docker applies the monitor period only to updates, not to a new service.
             watch.settle = watch.settle.max(service.policy.monitor);
         }
         let start = UneditedService { service, memory: ServiceMemory::new(None), gates: Gates::of(turn.step) };
@@ -47,7 +49,8 @@ impl Driver for ObjectStep {
     }
 }
 
-/// Writes until the swarm has the result; returns the end of the step if it does not get it.
+/// Performs the step's write, retrying until the swarm shows the result. Returns `None` on success, or else the reason
+/// why the step ends.
 async fn write(step: &ObjectStep, run: &mut ChangeRun, turn: Turn<'_>) -> Result<Option<WatchEnd>, LeaseLost> {
     let (docker, name) = (run.cluster.docker.clone(), &turn.step.name);
     for attempt in 0..TRIES {
@@ -73,7 +76,7 @@ async fn write(step: &ObjectStep, run: &mut ChangeRun, turn: Turn<'_>) -> Result
         match docker.write_object(name, step).await {
             Ok(()) => return Ok(None),
             Err(fault) if fault.is_port_taken() && attempt < PORT_TRIES => {}
-            // An earlier attempt may have come late.
+            // A rejection may only mean that an earlier attempt took effect late.
             Err(fault) if fault.is_final() && !(is_announced && docker.shows(name, step).await == Ok(true)) => {
                 return Ok(Some(WatchEnd::Failed(fault.as_refusal())));
             }
@@ -84,7 +87,7 @@ async fn write(step: &ObjectStep, run: &mut ChangeRun, turn: Turn<'_>) -> Result
     Err(LeaseLost::Stuck(format!("Docker has not confirmed or rejected the change to {name}")))
 }
 
-/// The watch over a service that was created, or keeps its spec.
+/// Watches the tasks of a service that was just created, or whose spec the deploy does not change.
 struct UneditedService {
     service: Service,
     memory: ServiceMemory,
@@ -112,11 +115,11 @@ impl Observer for UneditedService {
         if is_started {
             self.memory.excuse_crashes(run, watch, &seen, aim).await;
         } else {
-            // Its health says which of its failures count.
+            // For an unchanged service, its health decides which failures count.
             self.memory.known = seen.tasks.iter().map(|task| task.id.clone()).collect();
         }
         let excused = self.memory.excused.crash.clone();
-        // Without what it needs, it may also wait for its health check.
+        // A service that lacks a dependency may hang in its health check instead of crashing.
         let is_held_up =
             self.memory.excused.awaited.is_some() || (seen.now > watch.began + USUAL_START && !watch.has_arrived());
         watch.gives_way = is_held_up && step.creates_service() && step.settles() && !step.expects.precedes_job;

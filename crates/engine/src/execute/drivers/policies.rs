@@ -1,7 +1,8 @@
-//! The restoring of update policies that stood in for a service's own during a rollback or a canary.
+//! Restores a service's own update policy after a rollback or a canary has replaced it temporarily.
 //!
-//! The ticket names a policy from before it is posted until it is restored, and a change does not end before that. Restoring needs no
-//! announcement of its own: it is made at the version that was read, and a second one finds nothing to do.
+//! The ticket lists a temporary policy from before it is posted until the original is restored, and the change cannot
+//! end before then. Restoring needs no announcement: the write is made at the version that was read, and a second
+//! attempt finds nothing to do.
 
 use pinnace_core::change::{OpenQuestion, OperatorCommand, Question};
 use pinnace_core::plan::{ImageStep, StepState};
@@ -15,7 +16,8 @@ use crate::execute::lease::LeaseLost;
 use crate::execute::run::ChangeRun;
 
 impl ChangeRun {
-    /// Adds the policy of an update for the next write of the ticket; returns whether it is new.
+    /// Records an update's temporary policy so that the next ticket write lists it. Returns true if the policy was not
+    /// listed yet.
     pub(in crate::execute) fn add_policy(&mut self, update: &PacedUpdate) -> bool {
         let Some(policy) = update.policy.as_ref().filter(|policy| !self.policies.contains(policy)) else {
             return false;
@@ -24,14 +26,14 @@ impl ChangeRun {
         true
     }
 
-    /// Returns the steps whose services may have a temporary policy.
+    /// Returns the steps whose services may currently have a temporary update policy.
     fn paced_steps(&self) -> Vec<(usize, ImageStep)> {
         let steps = self.record.plan.image_updates();
         let steps = steps.filter(|placed| self.policies.iter().any(|policy| policy.service == placed.image.service));
         steps.map(|placed| (placed.at, placed.image.clone())).collect()
     }
 
-    /// Restores the policies of the services that have arrived.
+    /// Restores the original update policy of each service whose step is done or rolled back.
     pub(super) async fn restore_settled_policies(&mut self) -> Result<(), LeaseLost> {
         for (at, step) in self.paced_steps() {
             if self.doubt.is_none() && matches!(self.state_of(at), StepState::Done | StepState::RolledBack) {
@@ -41,11 +43,13 @@ impl ChangeRun {
         Ok(())
     }
 
-    /// Restores all policies before a change ends. If that would do harm, the change is left for an operator to decide.
+    /// Restores all original update policies before a change ends. If that would be harmful, detaches the change so
+    /// that an operator can decide.
     pub(in crate::execute) async fn restore_policies_or_detach(&mut self) -> Result<(), LeaseLost> {
         let mut obstacle = None;
         for (at, step) in self.paced_steps() {
-            // Only its release lets the tasks behind a canary follow; those of another tool's deploy must.
+            // The tasks behind a canary may follow only once the canary is released. If another tool has deployed
+            // since, its tasks must not be held back.
             let state = self.state_of(at);
             let name = self.record.plan.steps[at].name.clone();
             let has_hold = self.policies.iter().any(|policy| policy.service == step.service && policy.is_hold());
@@ -74,14 +78,14 @@ impl ChangeRun {
         }
         match obstacle {
             Some(open) => self.halt(open, OperatorCommand::Detach),
-            // Nothing restores one that is of no step.
+            // A policy that belongs to no step can never be restored.
             None => self.policies.clear(),
         }
         Ok(())
     }
 
-    /// Says what the write that restores a policy would cost besides. Any write continues a paused rollout, and overwrites the
-    /// previous spec.
+    /// Describes the harm that restoring a service's update policy would do, or returns `None` if it is safe. Any write
+    /// resumes a paused rollout and overwrites the previous spec.
     async fn harm_of_restoring(&mut self, at: usize, step: &ImageStep) -> Result<Option<&'static str>, LeaseLost> {
         let Some(now) = spec_edit::read(step, self, &mut 0).await?.filter(ServiceRevision::is_paced) else {
             return Ok(None);
@@ -104,13 +108,14 @@ impl ChangeRun {
         Ok(is_last_copy.then_some("would drop Docker's copy of the previous revision"))
     }
 
-    /// Posts until a service has its own policy, in its previous spec too, and then takes it out of the ticket.
+    /// Restores a service's original update policy, then removes the temporary policy from the ticket. If safe, posts
+    /// again so that Docker's previous spec has the original policy too.
     async fn restore_policy(&mut self, step: &ImageStep) -> Result<(), LeaseLost> {
         let hold = self.policies.iter().find(|policy| policy.service == step.service && policy.is_hold()).cloned();
         let mut may_return = false;
         let mut tries = 0;
         while let Some(now) = spec_edit::read(step, self, &mut tries).await? {
-            // Another write would continue a rollout that the first one has resumed.
+            // A second write would continue a rollout that the first write has resumed.
             let is_quiet =
                 matches!(now.service.update.as_ref().map(|update| &update.state), None | Some(UpdateState::Completed))
                     || (hold.is_some() && !now.service.is_rollout_paused());
@@ -118,7 +123,8 @@ impl ChangeRun {
                 paced.service == step.service && matches!(self.state_of(*at), StepState::Done | StepState::RolledBack)
             });
             may_return = now.was_paced(&self.policies);
-            // After another tool's deploy that runs, the previous spec is only a canary that nobody released.
+            // If another tool's deploy is running fine, the previous spec is only an unreleased canary and can be
+            // overwritten.
             let is_needless =
                 may_return && is_quiet && (has_arrived || (hold.is_some() && self.runs_whole(&now.service).await));
             if !now.is_paced() && !is_needless {
@@ -147,7 +153,7 @@ impl ChangeRun {
         .await
     }
 
-    /// Returns whether all tasks of a service run its spec, and none has failed with it.
+    /// True if all current tasks of a service are running its current spec, and no task has failed with that spec.
     async fn runs_whole(&self, service: &Service) -> bool {
         let Ok(tasks) = self.cluster.docker.tasks_of(&service.id).await else { return false };
         tasks.iter().all(|task| {

@@ -1,4 +1,4 @@
-//! The driver of a step that sets the number of replicas.
+//! The driver for steps that change a service's number of replicas.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -22,7 +22,7 @@ use crate::execute::lease::LeaseLost;
 use crate::execute::run::{ChangeRun, Turn};
 use crate::execute::watch::{Watch, WatchEnd};
 
-/// What the watch over a change of replicas remembers.
+/// The state that is kept between readings while a scaling step is watched.
 pub(crate) struct ScaleMemory {
     service: ServiceMemory,
     gates: Gates,
@@ -41,7 +41,7 @@ impl SpecEditor for ScaleStep {
 
     fn moved(&self, now: &ServiceRevision, name: &str, is_before: bool) -> Option<String> {
         if is_before {
-            // The image is not among the edits, and not in the hash of the rest either.
+            // Check the image separately: it is in neither the edits nor the hash of the other fields.
             return service::other_image(now, name, &self.image.image);
         }
         Some(format!("service {name} no longer has {}", counted_replicas(self.replicas(Direction::Forward).from)))
@@ -51,7 +51,7 @@ impl SpecEditor for ScaleStep {
         replicas_set(&now.service)
     }
 
-    /// Makes the plan's checks again, because another tool may have started a rollout since.
+    /// Repeats the plan's checks, because another tool may have started a rollout since the plan was made.
     async fn forbids(
         &self,
         run: &mut ChangeRun,
@@ -87,7 +87,7 @@ impl SpecEditor for ScaleStep {
     fn begin_watch(&self, _: &ChangeRun, watch: &mut Watch<'_>, known: Option<BTreeSet<String>>) -> ScaleMemory {
         let Replicas { from, to } = self.replicas(watch.turn.direction);
         if to < from {
-            // Tasks only end: there is nothing that has to stay up.
+            // Scaling down starts no tasks, so nothing has to stay up.
             watch.settle = Duration::ZERO;
         }
         ScaleMemory { service: ServiceMemory::new(known), gates: Gates::of(watch.turn.step), slots: None }
@@ -99,7 +99,7 @@ impl SpecEditor for ScaleStep {
             Ok(seen) => seen,
             Err(end) => return end,
         };
-        // The engine reports no rollout for another number of replicas: it began with the last write of the service.
+        // Docker reports no rollout for scaling, so use the time of the service's last write as the start.
         let since = memory.service.since(seen.revision.service.updated.or(seen.rollout_start()));
         let slots = memory.slots.get_or_insert_with(|| slots_before(&seen.tasks, &memory.service.known, since));
         let scaling = ReplicaChange { from, to, slots };
@@ -131,7 +131,8 @@ impl SpecEditor for ScaleStep {
     }
 }
 
-/// Returns the slots that had a task before the update: by its time if another process posted it, else by the known tasks.
+/// Returns the slots that had a task before the update. If another process posted the update, `since` identifies the
+/// older tasks; otherwise `known` does.
 fn slots_before(tasks: &[Task], known: &BTreeSet<String>, since: Option<Time>) -> BTreeSet<u64> {
     let mut slots = BTreeSet::new();
     for task in tasks {
@@ -139,7 +140,7 @@ fn slots_before(tasks: &[Task], known: &BTreeSet<String>, since: Option<Time>) -
             Some(since) => task.created.is_some_and(|created| created < since),
             None => known.contains(&task.id),
         };
-        // What an earlier, larger number of replicas left behind occupies no slot.
+        // Tasks left over from an earlier, higher replica count occupy no slot.
         let ended_later = since.is_some() && task.since >= since;
         if is_old && (task.desired <= TaskState::Running || (task.desired != TaskState::Remove && ended_later)) {
             slots.extend(task.slot);

@@ -1,4 +1,7 @@
-//! What the drivers of images and of replicas share: a service as the object of an edit, and the watch over its tasks.
+//! Shared code for the drivers that watch a service's tasks.
+//!
+//! A driver takes a [`Reading`], passes it through [`ServiceMemory::take_in`], has core judge the result, and hands the
+//! verdict to [`ServiceMemory::follow`]. `service/excuses.rs` sets aside the crashes that a deploy tolerates.
 
 mod excuses;
 
@@ -27,39 +30,40 @@ use crate::execute::pull_failures::explain_pull;
 use crate::execute::run::{ChangeRun, Told, Turn};
 use crate::execute::watch::{Watch, WatchEnd};
 
-/// The most times that a rollout is continued which the engine paused for no fault of the image.
+/// How many times to resume a rollout that Docker paused although the image was not at fault.
 const CONTINUED: u32 = 3;
 
-/// Prepares a POST with the list of present tasks, without which new tasks could not be told from older ones.
+/// Prepares a POST by listing the service's current tasks, so that new tasks can later be told from old ones.
 pub(crate) async fn prepare(docker: &Docker, id: &ServiceId, auth: UpdateCredentials) -> Result<Preparation, Problem> {
     let tasks = patiently("the service's tasks", || docker.tasks_of(id)).await?;
     Ok(Preparation::new(auth, tasks.into_iter().map(|task| task.id).collect()))
 }
 
-/// Describes the image of a service, if it is not the one that the plan saw.
+/// Returns a message if the service's image differs from the `planned` image.
 pub(crate) fn other_image(now: &ServiceRevision, name: &str, planned: &str) -> Option<String> {
     let image = now.service.image();
     (image != planned).then(|| format!("service {name} runs {image} now, not {planned}"))
 }
 
-/// One reading of a service with its tasks and the nodes.
+/// A snapshot of a service, its tasks and the swarm's nodes.
 pub(crate) struct Reading {
     pub revision: ServiceRevision,
     pub tasks: Vec<Task>,
     nodes: BTreeMap<NodeId, Node>,
-    /// The service's template, if the step edits it.
+    /// The service's task template. Present only if the step edits the template or only watches the service.
     template: Option<Arc<TemplateParts>>,
-    /// Its time, by the boot clock.
+    /// The boot-clock time of the reading.
     pub now: Duration,
     at: Time,
 }
 
 impl Reading {
-    /// Reads a service once. `Err` holds the end of the watch, or nothing if the next reading may succeed.
+    /// Reads a service with its tasks and the nodes. `Err(Some(_))` ends the watch, and `Err(None)` means that the
+    /// caller should try again.
     pub(crate) async fn take(run: &mut ChangeRun, watch: &Watch<'_>, id: &ServiceId) -> Result<Self, Option<WatchEnd>> {
         let docker = &run.cluster.docker;
         let (revision, mut tasks, nodes) = tokio::join!(docker.get_for_update(id), docker.tasks_of(id), docker.nodes());
-        // The list may be older than the engine's verdict, and then lacks the failed task that explains it.
+        // The task list may predate Docker's pause or rollback, and so lack the failed task that explains it.
         if revision.as_ref().is_ok_and(|now| now.service.is_rollout_paused() || now.service.is_rolled_back_by_engine())
         {
             tasks = docker.tasks_of(id).await;
@@ -91,7 +95,7 @@ impl Reading {
         Ok(read)
     }
 
-    /// Returns it in the form that is judged. The failures of the `known` tasks do not count.
+    /// Converts the reading into the input for core's rollout checks. Failures of the `known` tasks are ignored.
     pub(super) fn observation<'a>(
         &'a self,
         watch: &Watch<'_>,
@@ -117,16 +121,16 @@ impl Reading {
         }
     }
 
-    /// Returns when the engine began the service's last rollout, or the last run of a job.
+    /// Returns when Docker started the service's latest rollout or, for a job, its latest run.
     pub(crate) fn rollout_start(&self) -> Option<Time> {
         let service = &self.revision.service;
         if service.mode.is_job() { service.job_started } else { service.update.as_ref()?.started }
     }
 
-    /// Reports edits by other tools to other parts of the service, once per step.
+    /// Adds a note, once per step, if another tool has edited fields of the service that the step does not touch.
     fn note_others(&self, run: &mut ChangeRun, watch: &Watch<'_>) {
         let Turn { at, step, direction } = watch.turn;
-        // The hash of the rest has the parts that a revision replaces.
+        // The hash of the other fields includes parts that a revision replaces, so it would show a false difference.
         if self.template.is_some()
             || step.object().is_some()
             || step.via().is_some()
@@ -143,32 +147,33 @@ impl Reading {
     }
 }
 
-/// What a step wants of a service's tasks.
+/// The image and replica count that a step expects a service's tasks to reach.
 #[derive(Clone, Copy)]
 pub(crate) struct Aim<'a> {
     pub image: &'a str,
     pub scaling: Option<ReplicaChange<'a>>,
-    /// From [`ServiceMemory::since`].
+    /// Tasks created from this time on belong to the update. `None` if this process posted the update; see
+    /// [`ServiceMemory::since`].
     pub since: Option<Time>,
 }
 
-/// What the watch over a service remembers.
+/// The state that is kept between readings while a service is watched.
 #[derive(Default)]
 pub(crate) struct ServiceMemory {
     /// The ids of the tasks from before the update.
     pub known: BTreeSet<String>,
-    /// Set if this process posted the update.
+    /// True if this process posted the update, rather than a previous owner of the change.
     posted: bool,
-    /// The first failure seen; kept because the engine stores only five tasks a slot.
+    /// The first task failure seen. It is remembered here because Docker keeps only five tasks per slot.
     first: Option<Problem>,
     pub(super) excused: excuses::Excused,
-    /// Its node, if that could not get the image.
+    /// The node of the first failed task, if that task failed to pull the image.
     without_image: Option<AssignedNode>,
-    /// How often a rollout was continued that the engine had paused for no fault of the image, without a further task completing.
+    /// How many times a rollout that Docker paused needlessly has been resumed since a task last completed.
     continued: u32,
-    /// The most tasks that counted as up because they had completed.
+    /// The highest number of completed tasks that have counted as up in one reading.
     completed: usize,
-    /// How often its job has started, if that is more often than asked.
+    /// The job's extra runs, if Docker has started the job more often than requested.
     surplus: Option<Surplus>,
 }
 
@@ -177,13 +182,17 @@ impl ServiceMemory {
         Self { posted: known.is_some(), known: known.unwrap_or_default(), ..Self::default() }
     }
 
-    /// Returns from when tasks belong to an update that another process posted at about this time: the engine records its start
-    /// shortly before or after it creates the first task.
+    /// Returns the time from which tasks belong to an update that another process posted at about `posted`. Returns
+    /// `None` if this process posted the update.
+    ///
+    /// The result includes some slack, because Docker records the start shortly before or after it creates the first
+    /// task.
     pub(crate) fn since(&self, posted: Option<Time>) -> Option<Time> {
         if self.posted { None } else { Some(posted?.before(SLACK)) }
     }
 
-    /// Remembers the tasks that are up and the first failure, and returns the reading in the form that is judged.
+    /// Records which tasks are up and the first failure, and converts the reading into the input for core's rollout
+    /// checks.
     pub(crate) fn take_in<'a>(
         &'a mut self,
         watch: &mut Watch<'_>,
@@ -195,7 +204,7 @@ impl ServiceMemory {
         let look = ServiceObservation { steady: seen.now.saturating_sub(watch.up.since), ..look };
         watch.policy_wait = look.policy_wait();
         self.surplus = look.timeline().surplus().or(self.surplus);
-        // The engine pauses once for each batch of a one-shot.
+        // Docker pauses once for each batch of a one-off service, so progress resets the count.
         let completed = seen
             .tasks
             .iter()
@@ -216,7 +225,7 @@ impl ServiceMemory {
         look
     }
 
-    /// Acts on the verdict about a reading; returns the result if the watch ends.
+    /// Acts on the verdict for one reading. Returns the step's result, or `None` to keep watching.
     pub(crate) async fn follow(
         &mut self,
         run: &mut ChangeRun,
@@ -234,7 +243,7 @@ impl ServiceMemory {
             && matches!(verdict, Convergence::Converged | Convergence::Pending(Wait::MonitorPeriod))
             && run.progress.is_only_watched(&run.record.plan)
         {
-            // The line about what was checked names this time.
+            // The summary of checks reports this as the time that the tasks stayed up.
             watch.settle = Duration::from_secs(seen.now.saturating_sub(watch.up.since).as_secs());
             watch.note(run, "stopped watching early: the tasks may still crash".to_owned());
             return Some(WatchEnd::Converged);
@@ -262,8 +271,8 @@ impl ServiceMemory {
         }
     }
 
-    /// Continues a rollout that the engine paused for no fault of the image, as `docker service update` without options does;
-    /// returns the result if that has not helped several times.
+    /// Resumes a rollout that Docker paused although the image was not at fault, as a bare `docker service update`
+    /// would. Returns a failure if resuming has not helped several times.
     async fn continue_rollout(
         &mut self,
         run: &mut ChangeRun,
@@ -275,8 +284,8 @@ impl ServiceMemory {
             let why = format!("Docker paused the rollout {} times; {why}", CONTINUED + 1);
             return Some(WatchEnd::Failed(Problem { why, hint }));
         }
-        // Like a fencing write, this one needs no announcement: it changes nothing, whenever it is carried out. A lost lease is
-        // found by the next step.
+        // Like a fence, this write needs no announcement, because it changes nothing whenever it takes effect. The next
+        // step detects a lost lease.
         if run.keeper.fresh().await.is_ok() && run.cluster.docker.post_as_read(&seen.revision).await.is_ok() {
             self.continued += 1;
             watch.note(run, format!("continued the rollout, which Docker had paused earlier: {why}"));
@@ -284,7 +293,8 @@ impl ServiceMemory {
         None
     }
 
-    /// Words a failure, beginning with the first one seen: the engine may have forgotten that since.
+    /// Builds the failure message, starting with the first failure seen, because Docker may have discarded that task
+    /// since.
     fn failure(&self, cause: Problem, sequel: Option<&str>) -> Problem {
         let first = self.first.clone().unwrap_or_else(|| cause.clone());
         let mut parts = vec![first.why, cause.why];
@@ -307,7 +317,8 @@ impl ServiceMemory {
     }
 }
 
-/// Reports the tasks of a service: those that should run first, then the newest. `is_target` says which the step leads to.
+/// Reports a service's tasks, with those that should be running first, and then the newest first. `is_target` selects
+/// the tasks that result from the step.
 pub(crate) fn show(
     run: &mut ChangeRun,
     watch: &Watch<'_>,

@@ -1,4 +1,5 @@
-//! The driver of the step that asks a site. It writes nothing.
+//! The driver for the step that checks a site given with `--verify`. It only sends HTTP requests, and updates no
+//! service.
 
 use async_trait::async_trait;
 use pinnace_core::change::{ChangeEventKind, StepPhase, Wait};
@@ -41,7 +42,8 @@ impl Driver for SiteDriver {
     }
 }
 
-/// Returns when the change last wrote labels that may change the route to a site. A new service may take over that of one which works.
+/// Returns when the change last wrote labels that may affect the routing to a site. Creating a service also counts,
+/// because a new service may take over the route of a working site.
 fn relabelled(run: &ChangeRun, site: &Step) -> Option<Time> {
     let changes_route = |step: &Step| {
         let mut changes = step.rewrite().into_iter().flat_map(|rewrite| &rewrite.changes);
@@ -50,7 +52,7 @@ fn relabelled(run: &ChangeRun, site: &Step) -> Option<Time> {
     };
     let steps =
         run.record.plan.active().filter(|(at, step)| changes_route(step) && run.state_of(*at) == StepState::Done);
-    // The phase after the update begins once the write is made. After a takeover, none is known.
+    // The first phase after the update starts when the write is made. After a takeover, no phase times are known.
     let written = |at: usize| {
         run.progress.steps[at].phases.iter().find(|(phase, _)| *phase > StepPhase::Update).map(|(_, at)| *at)
     };
@@ -90,7 +92,7 @@ impl Observer for SiteCheck {
             }
             SiteStanding::Failed(problem) => WatchEnd::Failed(problem),
         };
-        // The rollback is about to stop the tasks that may say why.
+        // Read the logs first, because the rollback is about to stop the tasks that may explain the failure.
         Box::pin(run.watch_services(Patience::None)).await;
         Some(end)
     }

@@ -1,5 +1,5 @@
-//! The gate that runs the command in the label `pinnace.backup`. It runs before any step, because a job of the same update may
-//! migrate the data.
+//! The gate that runs the command in the `pinnace.backup` label. The backup runs before the first step of the change,
+//! because a job in the same change may migrate the data.
 
 use std::time::Duration;
 

@@ -1,7 +1,8 @@
-//! The hold after a step's first tasks, and its release. The hold itself is a part of the step's POST.
+//! The gate that holds a rollout after its first tasks (the *canary*), and later releases the rest. The hold itself is
+//! an update policy that is sent with the step's POST.
 //!
-//! The ticket says that a hold stands once it is in the spec, and that it is released before the POST that releases it. So a hold that
-//! is in the ticket and not in the spec was replaced by another tool.
+//! The ticket records a hold only after the spec has it, and records the release before the releasing POST is sent. So
+//! if the ticket has a hold and the spec does not, another tool has replaced the spec.
 
 use std::time::Duration;
 
@@ -21,15 +22,15 @@ use crate::execute::lease::LeaseLost;
 use crate::execute::run::{ChangeRun, Turn};
 use crate::execute::watch::Watch;
 
-/// The interval between two comparisons.
+/// How often the canary is compared with the old tasks during a hold.
 const COMPARED: Duration = Duration::from_secs(10);
 
 pub(super) struct CanaryGate {
     canary: Canary,
-    /// Since when the canary has settled.
+    /// The boot-clock time at which the canary tasks settled, or `None` until they have.
     since: Option<Duration>,
     compared: Option<Duration>,
-    /// The most new tasks that the operator knows of.
+    /// The highest number of new tasks that has been reported to the operator.
     told: u64,
 }
 
@@ -47,7 +48,8 @@ impl Gate for CanaryGate {
         }
     }
 
-    /// Marks a hold that another tool has replaced; otherwise puts its question again, which the order of the takeover answers.
+    /// Marks the step as superseded if another tool has ended its hold. Otherwise asks again whether to release the
+    /// hold, which the takeover's order answers.
     async fn take_over(&self, run: &mut ChangeRun, turn: Turn<'_>, ticket: &ChangeTicket) -> Ruled<()> {
         let Some(image) = turn.step.image() else { return Ok(()) };
         if ticket.held_unit() != Some(turn.at) {
@@ -73,7 +75,8 @@ impl CanaryGate {
         Self { canary, since: None, compared: None, told: canary.tasks }
     }
 
-    /// Keeps a hold until it is released or given up. Tasks that still start, or that fail, are left to the usual watch.
+    /// Keeps the canary on hold until it is released or given up. Tasks that are still starting or that fail are left
+    /// to the usual watch.
     async fn keep(
         &mut self,
         run: &mut ChangeRun,
@@ -149,7 +152,8 @@ async fn set_hold(run: &mut ChangeRun, unit: usize, state: HoldState) -> Result<
     Ok(Ruling::Hold)
 }
 
-/// Posts the policy by which the other tasks follow. The next reading shows whether that worked.
+/// Ends a hold by posting the update policy that lets the remaining tasks follow. The next reading shows whether that
+/// worked.
 async fn release(run: &mut ChangeRun, now: &ServiceRevision) -> Result<Ruling, LeaseLost> {
     let why = match now.released() {
         Err(why) => why,

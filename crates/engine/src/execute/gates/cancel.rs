@@ -1,4 +1,4 @@
-//! The gate of a rollback under a task of pgEdge's control plane: that task has to end first.
+//! The gate that cancels a running task of pgEdge's control plane before a rollback, and waits for the task to end.
 
 use std::time::Duration;
 

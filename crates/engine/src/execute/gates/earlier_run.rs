@@ -1,4 +1,5 @@
-//! A deploy writes to no job while it runs: the engine would stop it halfway. Only Docker's retries of a failed run are replaced.
+//! The gate that keeps a deploy from updating a job while it runs, because Docker would stop the job halfway. Docker's
+//! retries of a failed run are not waited for.
 
 use std::time::Duration;
 

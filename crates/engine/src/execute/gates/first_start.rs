@@ -1,4 +1,5 @@
-//! A service that is still starting when another one fails the deploy may be migrating. It finishes that start before it goes back.
+//! The gate that lets a service finish starting before it is rolled back. When another service fails the deploy, a
+//! service that is still starting may be in the middle of a migration.
 
 use std::time::Duration;
 
@@ -21,12 +22,12 @@ impl Gate for FirstStartGate {
             && run.record.plan.deploys_file()
             && !run.progress.ordered_back
             && run.state_of(turn.at) == StepState::Updating;
-        // Without a health check, nothing shows that a start is over.
+        // Without a health check, nothing shows when the service has finished starting.
         let Some(step) = turn.step.image().filter(|step| goes_along && has_time && step.health_check != Some(false))
         else {
             return Ok(Ruling::Pass);
         };
-        // A read that fails must not hold up the way back.
+        // A failed read must not delay the rollback.
         let docker = &run.cluster.docker;
         let Ok((read, tasks)) = tokio::try_join!(docker.get_for_update(&step.service), docker.tasks_of(&step.service))
         else {

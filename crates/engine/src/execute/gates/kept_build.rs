@@ -1,4 +1,5 @@
-//! A local build gets a tag of pinnace before a service gets it, and so does the build that it replaces.
+//! The gate that tags a locally built image before a service is updated to it, so that the image stays available for a
+//! rollback. The build that it replaces is tagged too.
 
 use std::time::Duration;
 
@@ -22,7 +23,7 @@ impl Gate for KeptBuildGate {
         let docker = run.cluster.docker.clone();
         let earlier = step.image().map(|image| image.replaced_id().unwrap_or(&image.from.image));
         if let Some(earlier) = earlier.filter(|earlier| Digest::parse(earlier).is_some()) {
-            // The plan has said if it is gone.
+            // If the earlier build is gone, the plan has already said so.
             let _ = docker.keep_build(&step.name, earlier).await;
         }
         match docker.keep_build(&step.name, image).await {

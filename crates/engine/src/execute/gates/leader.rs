@@ -1,4 +1,5 @@
-//! The gate of a member of a stopped Patroni cluster: it starts only once the member that led last leads again.
+//! The gate for starting a stopped Patroni cluster. A member starts only after the cluster's last primary has become
+//! the primary again.
 
 use std::time::Duration;
 

@@ -1,6 +1,25 @@
-//! The gates, which decide whether a step may begin and whether it is done. Drivers ask them through [`Gates`].
+//! The gates, which decide whether a step may start and whether it is done. Start at [`Gate`]; drivers call the gates
+//! through [`Gates`].
 //!
-//! A gate is made anew for the time before a step and for each watch. What has to outlast that, or its process, is in the ticket.
+//! A gate is consulted before a step, and at each reading after a service has been updated. It passes, waits, fails the
+//! step, or asks the operator. Gates are created anew for the time before a step and for each watch, so any state that
+//! must last longer, or survive the process, belongs in the ticket.
+//!
+//! The plan lists these gates for the steps that need them:
+//!
+//! - `pull.rs` pulls images in advance, and `backup.rs` runs a backup command.
+//! - `probe.rs` probes the new tasks, and `canary.rs` holds a rollout after its first tasks.
+//! - `patroni/` protects a Patroni cluster, and `leader.rs` waits for the last leader of a stopped one.
+//! - `replication.rs` checks Spock replication, and `cancel.rs` ends a task of pgEdge's control plane.
+//! - `ready.rs` and `step_down.rs` run the commands in a cluster member's labels.
+//!
+//! Every step also has these gates:
+//!
+//! - `earlier_run.rs` waits for a running job, and `first_start.rs` for a service that is still starting.
+//! - `kept_build.rs` tags a local build so that it is kept.
+//! - `two_servers.rs` guards against two database servers on one data directory.
+//!
+//! `peers.rs` has shared code for the gates of clusters.
 
 mod backup;
 mod canary;
@@ -33,44 +52,48 @@ use super::run::{ChangeRun, Turn};
 use crate::docker::ServiceRevision;
 use crate::execute::watch::{Watch, WatchEnd};
 
-/// The pause before a gate that waits is asked again.
+/// The pause before a waiting gate is consulted again.
 const AGAIN: Duration = Duration::from_secs(1);
 
 enum Ruling {
     Pass,
     Wait(GateWait),
     Fail(Problem),
-    /// Halts the change with this text. An operator who continues has accepted the concern; without one, the gate is asked again.
+    /// Stops the change and shows this text. An operator who continues accepts the concern. If there is no concern, the
+    /// gate is consulted again.
     Ask(Option<Concern>, String),
-    /// Keeps the step where it is, and never counts as stuck.
+    /// Keeps the step waiting, without ever counting as stuck.
     Hold,
-    /// Another tool has replaced what the gate set up.
+    /// Another tool has replaced what the gate set up, such as a canary hold.
     Superseded(Problem),
-    /// Returns to the loop, for which an event of the gate has changed what comes next.
+    /// Returns control to the main loop, because the gate has changed which step comes next.
     Yield,
 }
 
 type Ruled<T = Ruling> = Result<T, LeaseLost>;
 
-/// A gate implements the moments that concern it, and passes at the others.
+/// A check on a step. Each hook passes by default, so a gate implements only the hooks that it needs.
 #[async_trait]
 trait Gate: Send + Sync {
-    /// Asked once, before an owner begins any step; returns whether it may.
+    /// Called before the owner starts any new step of the change, for work such as pulling images. Returns true if the
+    /// change may proceed.
     async fn prepare(&self, _: &mut ChangeRun, _: Turn<'_>) -> Ruled<bool> {
         Ok(true)
     }
 
-    /// Asked before the step's first write in either direction, and again while it waits. `waited` is the time since the first call.
+    /// Called before the step's first write, whether applying or rolling back, and repeatedly while the gate waits.
+    /// `waited` is the time since the first call.
     async fn before(&mut self, _: &mut ChangeRun, _: Turn<'_>, _waited: Duration) -> Ruled {
         Ok(Ruling::Pass)
     }
 
-    /// Asked at each reading of the step's service, whatever the verdict is so far. A step on a node has no such moment.
+    /// Called at each reading of the step's service, whatever the verdict so far. Never called for a step on a node.
     async fn after(&mut self, _: &mut ChangeRun, _: &mut Watch<'_>, _: &mut Sight<'_>) -> Ruled {
         Ok(Ruling::Pass)
     }
 
-    /// Picks up what the previous owner left in `ticket`, before the order of a takeover is obeyed.
+    /// Called during a takeover to handle the state that the previous owner left in the ticket, before the takeover's
+    /// order is applied.
     async fn take_over(&self, _: &mut ChangeRun, _: Turn<'_>, _ticket: &ChangeTicket) -> Ruled<()> {
         Ok(())
     }
@@ -91,33 +114,33 @@ fn gate(planned: &PlannedGate) -> Box<dyn Gate> {
     }
 }
 
-/// One reading of a step's service, on its way through the gates.
+/// One reading of a step's service, which each gate can inspect and add to in turn.
 pub(super) struct Sight<'a> {
     pub revision: &'a ServiceRevision,
     pub look: ServiceObservation<'a>,
-    /// That of the tasks, or the wait of an earlier gate.
+    /// The verdict on the service's tasks, unless an earlier gate has replaced it with its own wait.
     pub verdict: Convergence,
     pub proof: Proof,
 }
 
-/// What gates have found out about the new tasks, for later gates and for the line that says what was checked.
+/// What the gates have verified about the new tasks. Later gates and the step's summary of checks use this.
 #[derive(Default)]
 pub(super) struct Proof {
-    /// The answers of the new tasks, and those of some old ones.
+    /// The probe results of the new tasks, followed by those of a few old tasks for comparison.
     answers: [Vec<ProbeAnswer>; 2],
-    /// Set if a gate passed although it could not judge them: only an operator releases a canary then.
+    /// True if a gate passed without being able to judge the new tasks. Only an operator can then release a canary.
     is_undecided: bool,
     pub is_probed: bool,
-    /// Set if the command in `pinnace.ready` passes.
+    /// True if the command in the `pinnace.ready` label succeeded.
     pub is_ready: bool,
 }
 
-/// The gates of one step.
+/// All gates of one step, in the order in which they are consulted.
 pub(super) struct Gates(Vec<Box<dyn Gate>>);
 
 impl Gates {
     pub(super) fn of(step: &Step) -> Self {
-        // Every step has these, so no plan lists them.
+        // Every step has these gates, so plans do not list them.
         let mut gates: Vec<Box<dyn Gate>> = vec![
             Box::new(earlier_run::EarlierRunGate),
             Box::new(first_start::FirstStartGate),
@@ -128,7 +151,7 @@ impl Gates {
         Self(gates)
     }
 
-    /// Waits until a step may begin; returns its end if it may not.
+    /// Waits until all gates allow the step to start. Returns `None` if they do, or else the reason why the step ends.
     pub(super) async fn before(run: &mut ChangeRun, turn: Turn<'_>) -> Result<Option<WatchEnd>, LeaseLost> {
         if let Some(end) = run.time_out(turn, None) {
             return Ok(Some(end));
@@ -157,7 +180,8 @@ impl Gates {
         Ok(None)
     }
 
-    /// Lets the gates judge a reading. `Err` holds the end of the watch, or nothing if it reads again whatever the verdict.
+    /// Passes a reading through all gates, which may change its verdict. `Err(Some(_))` ends the watch, and `Err(None)`
+    /// means to ignore the verdict and read again.
     pub(super) async fn after(
         &mut self,
         run: &mut ChangeRun,
@@ -168,7 +192,7 @@ impl Gates {
             match gate.after(run, watch, sight).await {
                 Err(lost) => return Err(Some(WatchEnd::Lost(lost))),
                 Ok(Ruling::Hold) => return Err(None),
-                // No wait hides a failure.
+                // A gate's wait must not hide a failure.
                 Ok(Ruling::Wait(wait)) if matches!(sight.verdict, Convergence::Converged | Convergence::Pending(_)) => {
                     sight.verdict = Convergence::Pending(Wait::Gate(wait));
                 }
@@ -182,7 +206,7 @@ impl Gates {
         Ok(())
     }
 
-    /// Prepares all steps that have not begun; returns whether they may.
+    /// Runs the `prepare` hooks for all steps that have not started. Returns true if the change may proceed.
     pub(super) async fn prepare(run: &mut ChangeRun) -> Result<bool, LeaseLost> {
         for (at, step) in run.steps_in(|state| state == StepState::Untouched) {
             for gate in Self::of(&step).0 {
@@ -204,12 +228,12 @@ impl Gates {
     }
 }
 
-/// Carries out a ruling; returns the end of the step if it does not go on.
+/// Carries out a gate's ruling. Returns the step's result, or `None` if the step continues.
 fn end_of(run: &mut ChangeRun, turn: Turn<'_>, ruling: Ruling) -> Option<WatchEnd> {
     match ruling {
         Ruling::Pass | Ruling::Wait(_) | Ruling::Hold => None,
         Ruling::Ask(Some(concern), _) if run.progress.answered.contains(&concern) => None,
-        // No question holds up the way back.
+        // A question must never delay a rollback.
         Ruling::Ask(concern, text) if turn.direction == Direction::Back => {
             run.progress.answered.extend(concern);
             run.note(turn.at, text);

@@ -1,4 +1,4 @@
-//! What the gates of any cluster know of the steps that stop its other members.
+//! Shared code for the gates of clusters: tracks the steps that stop a cluster's other members.
 
 use std::time::Duration;
 
@@ -12,10 +12,11 @@ use super::Ruling;
 use crate::execute::lease::LeaseLost;
 use crate::execute::run::{ChangeRun, Turn};
 
-/// The time for which a cluster may be out of order before the change has touched it: an election, or one round of Patroni's loop.
+/// How long to wait for a cluster that is degraded before the change has touched it. This covers an election, or one
+/// round of Patroni's loop.
 pub(super) const FIRST_PATIENCE: Duration = Duration::from_secs(12);
 
-/// The steps that stop the other members, by their indexes.
+/// The steps that stop a cluster's other members, as pairs of step index and member service.
 pub(super) struct Peers(pub Vec<(usize, ServiceId)>);
 
 pub(super) fn goes_back(run: &ChangeRun, turn: Turn<'_>) -> bool {
@@ -23,7 +24,7 @@ pub(super) fn goes_back(run: &ChangeRun, turn: Turn<'_>) -> bool {
 }
 
 impl Peers {
-    /// `stopped` lists the other members that a step stops.
+    /// Collects the plan's steps that stop another member. `stopped` returns the other members that a given step stops.
     pub(super) fn find(run: &ChangeRun, stopped: impl Fn(&Step) -> Vec<ServiceId>) -> Self {
         Self(
             run.record.plan.active().flat_map(|(at, step)| stopped(step).into_iter().map(move |id| (at, id))).collect(),
@@ -66,7 +67,7 @@ impl Peers {
     }
 }
 
-/// Marks the step of a member that was done as failed.
+/// Fails a cluster member's step that had already finished, and quotes the member's log.
 pub(super) async fn fail_later(run: &mut ChangeRun, at: usize, problem: Problem) -> Result<(), LeaseLost> {
     run.fail(at, problem);
     run.mark(at, StepState::Failed, run.doubt).await?;
@@ -74,7 +75,8 @@ pub(super) async fn fail_later(run: &mut ChangeRun, at: usize, problem: Problem)
     Ok(())
 }
 
-/// A rollback is not over because a member may not stop now: its step stays to be taken.
+/// In a rollback plan, turns a gate's failure into a question. The step then stays pending, so the rollback does not
+/// end just because a member cannot be stopped yet.
 pub(super) fn asking_in_rollback(run: &ChangeRun, turn: Turn<'_>, ruling: Ruling) -> Ruling {
     match ruling {
         Ruling::Fail(Problem { why, hint })

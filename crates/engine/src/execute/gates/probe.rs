@@ -1,4 +1,5 @@
-//! The probe: tasks that have converged count only once each of them passes it.
+//! The gate that probes a service's new tasks. A converged step counts as done only once every new task passes the
+//! probe.
 
 use std::time::Duration;
 
@@ -17,36 +18,37 @@ use crate::execute::lease::LeaseLost;
 use crate::execute::run::ChangeRun;
 use crate::execute::watch::Watch;
 
-/// The interval between two probes while they fail, and while they pass or decide nothing in a hold.
+/// The interval between probes while they fail. `HELD` is the interval during a canary hold, while they pass or are
+/// inconclusive.
 const FAILING: Duration = Duration::from_secs(1);
 const HELD: Duration = Duration::from_secs(10);
 
 const EXPOSED: &str = "a new task fails its probe but already receives requests; a health check would prevent that";
 
-/// The most old tasks that are asked for comparison.
+/// The maximum number of old tasks to probe for comparison.
 const CONTROLS: usize = 2;
 
 pub(super) struct ProbeGate {
     probe: Probe,
     last: Round,
-    /// What the operator was last told of.
+    /// The last probe problem that was reported to the operator.
     told: Option<GateWait>,
 }
 
-/// One probe of all new tasks.
+/// The result of probing all new tasks once.
 #[derive(Default)]
 struct Round {
     tasks: Vec<String>,
     at: Duration,
     answers: [Vec<ProbeAnswer>; 2],
     wait: Option<GateWait>,
-    /// Since when these tasks have not passed.
+    /// The boot-clock time at which the current tasks started to fail the probe.
     failing_since: Duration,
-    /// Set if they have ever passed.
+    /// True if the current tasks have passed the probe in this round or an earlier one.
     has_passed: bool,
-    /// Set if the engine was still watching them.
+    /// True if this round ran during Docker's monitor period.
     is_early: bool,
-    /// In how many rounds in a row they gave the same wrong answer.
+    /// The number of consecutive rounds in which the current tasks gave the same result.
     repeats: u32,
 }
 
@@ -60,7 +62,7 @@ impl Gate for ProbeGate {
         let now = run.now();
         let fails = self.last.wait.is_some();
         let interval = if fails && run.progress.asking.is_none() { FAILING } else { HELD };
-        // A failure need not wait for the end of the monitor period. After a long one, the tasks are asked again.
+        // Probe during the monitor period so that a failure is found early. After a long monitor period, probe again.
         let is_due =
             now >= self.last.at + interval && (hold.stands() || fails || (self.last.is_early && !is_monitored));
         if applies && (is_due || self.last.tasks != watch.up.value) {
@@ -93,7 +95,7 @@ impl Gate for ProbeGate {
             }
             not_asked => not_asked.to_string(),
         };
-        // In a hold, the operator decides what the probe cannot.
+        // During a canary hold, an inconclusive probe is left to the operator.
         if !(hold == HoldState::Ordered || (hold.stands() && is_late)) {
             return Ok(Ruling::Wait(wait));
         }

@@ -1,4 +1,5 @@
-//! The pull of a change's images on all nodes that may get a task, before its first task stops.
+//! The gate that pulls a change's images in advance, before any task is stopped. A helper job runs on each node that
+//! may get a task.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -28,11 +29,10 @@ const AT_ONCE: usize = 16;
 
 pub(super) struct PullGate;
 
-/// The pull of one image on one node.
 struct NodePull {
     image: String,
     node: Node,
-    /// The steps that need it.
+    /// The indexes of the steps that need this image on this node.
     steps: Vec<usize>,
     is_required: bool,
     state: PullState,
@@ -54,7 +54,7 @@ enum PullEnd {
 
 #[async_trait]
 impl Gate for PullGate {
-    /// The first step pulls for all, so that the nodes work at the same time.
+    /// Pulls the images of all steps when called for the first step, so that the nodes work in parallel.
     async fn prepare(&self, run: &mut ChangeRun, turn: Turn<'_>) -> Result<bool, LeaseLost> {
         let mut steps = run.steps_in(|state| state == StepState::Untouched);
         steps.retain(|(_, step)| step.pull().is_some());
@@ -190,7 +190,7 @@ impl NodePull {
                 return Some(explain_pull(&run.cluster, &self.image, &node, None, problem).await);
             }
             Some(Task { state: Ready | Starting | Running | Complete | Failed, .. }) => self.state = PullState::Pulled,
-            // Its node was drained or down for a moment, and the task is not replaced.
+            // The node was briefly drained or down, and Docker does not replace the task.
             Some(Task { state: Shutdown, .. }) => self.state = PullState::LeftOut,
             _ if nodes.iter().any(|node| node.id == self.node.id && !node.takes_tasks()) => {
                 self.state = PullState::LeftOut;
@@ -205,7 +205,7 @@ impl NodePull {
     }
 }
 
-/// Returns each pull that the steps need, once.
+/// Returns one pull for each distinct pair of image and node that the steps need.
 fn by_node(steps: &[(usize, Step)], nodes: &[Node]) -> Vec<NodePull> {
     let mut pulls: Vec<NodePull> = Vec::new();
     for (at, step) in steps {

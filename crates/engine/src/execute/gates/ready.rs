@@ -1,4 +1,5 @@
-//! The gate of a member with the label `pinnace.ready`: all others pass its command before it stops, and it does so afterwards.
+//! The gate for a cluster member with the `pinnace.ready` label. The label's command must succeed in all other members
+//! before this member stops, and in this member after its restart.
 
 use std::time::Duration;
 
@@ -25,16 +26,16 @@ type Answers = Vec<(ServiceId, CommandAnswer)>;
 
 pub(super) struct ReadyGate {
     rule: LabelledMember,
-    /// Before the step: the members that lack at the last reading, and since when it is the same ones.
+    /// The members that were not ready at the last check before the step, and the time at which that list last changed.
     lacking: (Vec<ServiceId>, Duration),
-    /// After the step: since when its task has converged, and the last answer with its time.
+    /// The boot-clock time at which the member's new task converged.
     converged: Option<Duration>,
     last: Option<(Duration, CommandAnswer)>,
-    /// Set once nothing can be proven of the member.
+    /// True once the readiness check is skipped, because the label is gone or the result would prove nothing.
     is_waived: bool,
 }
 
-/// Runs the command in a label for some members; `None` if the label is gone.
+/// Runs the command from a label in each of the `asked` members. Returns `None` if the label no longer exists.
 pub(super) async fn ask(
     run: &mut ChangeRun,
     command: (&LabelledMember, &str),
@@ -49,7 +50,7 @@ pub(super) async fn ask(
 #[async_trait]
 impl Gate for ReadyGate {
     async fn before(&mut self, run: &mut ChangeRun, turn: Turn<'_>, waited: Duration) -> Ruled {
-        // What is activated or started again stops nothing.
+        // Reactivating a node or starting a service again stops no member.
         if turn.direction == Direction::Back && turn.step.image().is_none() {
             return Ok(Ruling::Pass);
         }
@@ -57,7 +58,8 @@ impl Gate for ReadyGate {
         Ok(asking_in_rollback(run, turn, ruling))
     }
 
-    /// The member is asked until the step has settled. A failure makes the step wait, which begins that time anew.
+    /// Runs the readiness command until the step has settled. A failing command makes the step wait, which restarts the
+    /// settle time.
     async fn after(&mut self, run: &mut ChangeRun, watch: &mut Watch<'_>, sight: &mut Sight<'_>) -> Ruled {
         let turn = watch.turn;
         if turn.step.image().is_none()
@@ -124,14 +126,14 @@ impl ReadyGate {
         }
         let (peers, first_patience) = (self.peers(run), FIRST_PATIENCE.min(run.options.stuck));
         let mut now = peers.situation(run, turn);
-        // A member that was restarted on a broken cluster may never have passed.
+        // A member that was restarted in a degraded cluster may never have been ready.
         now.passed.retain(|id| {
             peers.step_of(id).is_some_and(|at| !run.progress.answered.contains(&Concern::BrokenCluster(at)))
         });
         now.has_lasted = waited >= self.lacking.1 + first_patience;
         let is_late =
             waited >= run.options.stuck.max(first_patience * 2) || (now.has_lasted && !peers.are_touched(run, turn));
-        // The member that has just failed goes back whatever the others do.
+        // A member that has just failed is rolled back regardless of the other members.
         let has_failed = run.state_of(turn.at) == StepState::Failed;
         let lack = match self.rule.clearance(&answers, &now) {
             Clearance::Whole => return Ok(Ruling::Pass),
@@ -167,7 +169,8 @@ impl ReadyGate {
         Ruling::Pass
     }
 
-    /// Returns whether the cluster was broken before this step, and still lacks members without which none can pass.
+    /// True if the cluster was already degraded before this step, no other member is ready, and some have yet to be
+    /// restarted. This member cannot become ready on its own then.
     async fn is_cluster_down(&self, run: &mut ChangeRun, turn: Turn<'_>) -> Result<bool, LeaseLost> {
         let restarted = self.peers(run).situation(run, turn).passed;
         let others: Vec<ServiceId> = self.rule.others().map(|member| member.id.clone()).collect();

@@ -1,4 +1,5 @@
-//! The gate of an instance of pgEdge: the db nodes have to replicate as far as they did before, ahead of its restart and after it.
+//! The gate for a pgEdge instance. Before and after the instance restarts, Spock replication between the db nodes must
+//! work as well as it did before the change.
 
 use std::time::Duration;
 
@@ -20,9 +21,9 @@ use crate::execute::watch::Watch;
 
 pub(super) struct ReplicationGate {
     rule: ReplicationRule,
-    /// The time of the last look, and what it found.
+    /// The time and result of the last replication check.
     seen: Option<(Duration, Seen)>,
-    /// Since when the instance is waited for, and since when nothing lacks.
+    /// When the wait for replication began. `whole_since` is when replication last became healthy.
     since: Option<Duration>,
     whole_since: Option<Duration>,
     is_over: bool,
@@ -32,10 +33,10 @@ pub(super) struct ReplicationGate {
 enum Seen {
     /// The control plane is still restarting instances for this step's request.
     Busy,
-    /// Nothing lacks that worked before. The text says what is known to work.
+    /// All replication that worked before still works. The string describes what was verified.
     Whole(String),
     Lacks(String),
-    /// Why the control plane does not tell.
+    /// The control plane could not be queried, for the given reason.
     Unknown(String),
 }
 
@@ -63,8 +64,11 @@ impl ReplicationGate {
         self.seen.insert((run.now(), seen)).1.clone()
     }
 
-    /// Fails the steps that gave other instances of the same db node a new build: only a primary shows that it cannot replicate.
-    /// Returns whether there were any.
+    /// Fails the finished steps that gave other instances of the same db node a new image. Returns true if there were
+    /// any.
+    ///
+    /// Those steps passed only because a broken build does not show its replication problem until it runs as the
+    /// primary.
     async fn fail_db_node(run: &mut ChangeRun, turn: Turn<'_>, problem: &Problem) -> Ruled<bool> {
         let mut done = run.steps_in(|state| state == StepState::Done);
         done.retain(|(_, step)| step.member == turn.step.member && step.tries_build());
@@ -86,7 +90,7 @@ impl Gate for ReplicationGate {
     async fn before(&mut self, run: &mut ChangeRun, turn: Turn<'_>, waited: Duration) -> Ruled {
         let concern = Concern::BrokenCluster(turn.at);
         let touched = run.steps_in(|state| state != StepState::Untouched);
-        // Before the first restart, the plan has just seen it.
+        // Before the first restart no check is needed, because the planner has just checked replication.
         let is_due = touched.iter().any(|(at, step)| *at != turn.at && step.awaits_replication());
         if turn.direction == Direction::Back || !is_due || run.progress.answered.contains(&concern) {
             return Ok(Ruling::Pass);

@@ -1,4 +1,4 @@
-//! The gate that runs the command in the label `pinnace.step-down` before a member stops.
+//! The gate that runs the command in the `pinnace.step-down` label before a cluster member stops.
 
 use std::time::Duration;
 
@@ -21,7 +21,7 @@ pub(super) struct StepDownGate(pub LabelledMember);
 impl Gate for StepDownGate {
     async fn before(&mut self, run: &mut ChangeRun, turn: Turn<'_>, _: Duration) -> Ruled {
         let rule = &self.0;
-        // A node that is made active again stops nothing, and neither does a service that is started again.
+        // Reactivating a node or starting a service again stops no member.
         if turn.direction == Direction::Back && turn.step.image().is_none() {
             return Ok(Ruling::Pass);
         }

@@ -1,4 +1,5 @@
-//! The engine starts a new task while an old one still stops. For a database, that is two servers on one data directory.
+//! The gate that guards against two database servers on one data directory. This can happen because Docker starts a new
+//! task while the old task is still stopping.
 
 use std::time::Duration;
 
@@ -22,7 +23,7 @@ pub(super) struct TwoServersGate {
 
 #[async_trait]
 impl Gate for TwoServersGate {
-    /// Holds the start of a stopped database back until its old task has ended.
+    /// Delays scaling a database up from zero until its old task has ended.
     async fn before(&mut self, run: &mut ChangeRun, turn: Turn<'_>, waited: Duration) -> Ruled {
         let StepKind::Scale(step) = &turn.step.kind else { return Ok(Ruling::Pass) };
         let Replicas { from: 0, to: 1.. } = step.replicas(turn.direction) else { return Ok(Ruling::Pass) };
@@ -43,7 +44,8 @@ impl Gate for TwoServersGate {
         Ok(Ruling::Fail(Problem::new(format!("not started: still {wait}"), hint)))
     }
 
-    /// Reports an update that has started the second server, and keeps it from being done while both run.
+    /// Warns if an update started the new database server while the old one still ran, and keeps the step from
+    /// finishing while both run.
     async fn after(&mut self, run: &mut ChangeRun, watch: &mut Watch<'_>, sight: &mut Sight<'_>) -> Ruled {
         let (None, Some(host)) = (sight.look.scaling, sight.look.second_server()) else { return Ok(Ruling::Pass) };
         if !std::mem::replace(&mut self.has_told, true) {

@@ -1,5 +1,8 @@
-//! The driver of steps that pgEdge's control plane carries out. pinnace posts the request, and watches; once a step fails, it
-//! cancels the task. The way back is direct, because it must work when the API does not.
+//! The driver for steps that pgEdge's control plane carries out. Start at [`forward`].
+//!
+//! pinnace sends the request (`request.rs`) and watches the services as it does after its own updates (`task.rs`). If a
+//! step fails, pinnace cancels the control plane's task. A rollback updates the Docker service directly, because it
+//! must work when the control plane does not.
 
 mod request;
 mod task;
@@ -24,7 +27,7 @@ use crate::execute::lease::LeaseLost;
 use crate::execute::run::{ChangeRun, Turn};
 use crate::execute::watch::{WatchEnd, converge};
 
-/// The interval between two questions to the control plane.
+/// The interval for polling the control plane.
 const LOOK: Duration = Duration::from_secs(1);
 
 #[async_trait]
@@ -42,7 +45,7 @@ impl Driver for DelegatedStep {
     }
 }
 
-/// Returns the steps that share a request.
+/// Returns the steps that one control plane request carries out, with their indexes in the plan.
 fn steps_of(request: &Delegation, run: &ChangeRun) -> Vec<(usize, Step)> {
     let mut steps = run.steps_in(|_| true);
     steps.retain(|(_, step)| step.via() == Some(request));
@@ -95,7 +98,7 @@ async fn forward(request: &Delegation, run: &mut ChangeRun) -> Result<(), LeaseL
     }
 }
 
-/// Marks steps whose services have not been touched.
+/// Fails the steps at the given indexes and marks them as rolled back, because their services were never touched.
 async fn refuse(run: &mut ChangeRun, places: &[usize], problem: &Problem) -> Result<(), LeaseLost> {
     for at in places {
         run.fail(*at, problem.clone());
@@ -104,7 +107,8 @@ async fn refuse(run: &mut ChangeRun, places: &[usize], problem: &Problem) -> Res
     Ok(())
 }
 
-/// Ends a request of which a step has failed. A db node has one image in the spec, so its other instances fail with it.
+/// If a step of the request has failed, cancels the control plane's task and fails the steps still in progress. The
+/// other instances of the same db node fail too, because the spec has one image per db node.
 async fn abandon_after_failure(request: &Delegation, run: &mut ChangeRun) -> Result<(), LeaseLost> {
     let steps = steps_of(request, run);
     let has_failed = |at: usize| matches!(run.state_of(at), StepState::Failed | StepState::Superseded);
@@ -132,7 +136,8 @@ async fn abandon_after_failure(request: &Delegation, run: &mut ChangeRun) -> Res
     Ok(())
 }
 
-/// Cancels the task of a request if that is open, and waits until it has ended: it would take a rollback for its own success.
+/// Cancels the request's control plane task if it is still running, and waits for it to end. A running task would
+/// mistake the rollback for its own success.
 async fn cancel(request: &Delegation, run: &mut ChangeRun, at: usize) -> Result<(), LeaseLost> {
     let (database, began) = (&request.database, run.now());
     loop {
@@ -166,7 +171,7 @@ async fn cancel(request: &Delegation, run: &mut ChangeRun, at: usize) -> Result<
     }
 }
 
-/// Gives a service its image again, whichever one the control plane has given it.
+/// Rolls a service back to its original image through Docker, whichever image the control plane has given it.
 async fn back(delegated: &DelegatedStep, run: &mut ChangeRun, turn: Turn<'_>) -> Result<(), LeaseLost> {
     let DelegatedStep { request, image } = delegated;
     if run.state_of(turn.at) == StepState::Failed && !run.progress.ordered_back {

@@ -1,5 +1,7 @@
-//! Gets a request into the control plane's spec. It has no precondition and cannot be fenced: doubt is settled by reading the spec
-//! back, and the same request again is harmless.
+//! Sends an update request to the control plane until the database's spec reflects it.
+//!
+//! The request has no precondition and cannot be fenced. If the response is lost, reading the spec back shows whether
+//! the request arrived. Repeating a request is harmless.
 
 use pinnace_core::change::{ChangeEventKind, StepPhase};
 use pinnace_core::plan::{Direction, StepState};
@@ -11,25 +13,26 @@ use crate::databases::{ControlPlane, NotAccepted};
 use crate::execute::lease::LeaseLost;
 use crate::execute::run::ChangeRun;
 
-/// How often a request is sent whose answer got lost.
+/// The maximum number of times to send a request whose response is lost.
 const POSTS: u32 = 3;
 
 pub(super) enum RequestEnd {
-    /// The task that carries it out.
+    /// The request was accepted. Holds the client and the id of the control plane's task.
     Accepted(Box<ControlPlane>, String),
-    /// The steps get this state, for this reason.
+    /// The request cannot proceed. Holds the state to give its steps, and the reason.
     Ended(StepState, Problem),
-    /// An order arrived.
+    /// An order from the operator ended the wait for the control plane.
     Interrupted,
 }
 
-/// Gets the request into the spec, unless it is there.
+/// Sends the request to the control plane, unless the database's spec already reflects it. `places` holds the indexes
+/// of the request's steps.
 pub(super) async fn post(request: &Delegation, run: &mut ChangeRun, places: &[usize]) -> Result<RequestEnd, LeaseLost> {
     let (first, database, clock) = (places[0], &request.database, run.cluster.docker.clock());
     let refused =
         |why: String| RequestEnd::Ended(StepState::RolledBack, Problem::new(why, "plan again").causing("not started"));
     let (began, mut posts) = (clock.boottime(), 0);
-    // The newest update before the first POST, which cannot be this request's task.
+    // The newest update task before the first POST, which therefore cannot be this request's task.
     let mut earlier = None;
     loop {
         let read = async {
@@ -54,7 +57,7 @@ pub(super) async fn post(request: &Delegation, run: &mut ChangeRun, places: &[us
         run.trouble("");
         let (layout, is_same) = (spec.layout(), spec.has_rest(&request.rest));
         let is_announced = run.state_of(first) == StepState::Updating;
-        // A request that leaves the layout as it is shows only by its task.
+        // If a request does not change the layout, only its task shows that it was sent.
         let is_sent = posts > 0 || task.as_ref().is_some_and(|(_, is_open)| *is_open);
         let task = task.map(|(id, _)| id);
         let has_landed = layout.means_as(&request.after) && (is_sent || !layout.means_as(&request.before));
@@ -76,7 +79,7 @@ pub(super) async fn post(request: &Delegation, run: &mut ChangeRun, places: &[us
         }
         if !is_announced {
             run.mark_all(places, StepState::Updating).await?;
-            // The spec is compared again, so that nothing but that read comes before the request.
+            // Compare the spec again, so that nothing happens between that read and the request.
             continue;
         }
         run.emit(ChangeEventKind::Phase { unit: first, phase: StepPhase::Update, direction: Direction::Forward });
@@ -94,8 +97,8 @@ pub(super) async fn post(request: &Delegation, run: &mut ChangeRun, places: &[us
     }
 }
 
-/// Waits a moment; returns whether an order ends the wait for the control plane.
+/// Sleeps for one polling interval, then returns true if an order or a rollback ends the wait for the control plane.
 async fn is_interrupted(run: &mut ChangeRun) -> Result<bool, LeaseLost> {
-    // The order to stop does not, like on a way back: the task is under way.
+    // As in a rollback, an order to stop does not end the wait, because the task is under way.
     Ok(run.is_called_off_after(LOOK, Direction::Back).await? || run.progress.going_back)
 }

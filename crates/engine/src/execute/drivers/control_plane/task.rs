@@ -1,5 +1,5 @@
-//! The watch over the services of a request while the control plane's task goes on. From the moment at which a service has its new
-//! image, it is judged like one that pinnace has updated itself.
+//! Watches the services of a request while the control plane's task runs. Once a service has its new image, it is
+//! judged like a service that pinnace updated itself.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -28,16 +28,17 @@ use crate::execute::lease::LeaseLost;
 use crate::execute::run::{ChangeRun, Turn};
 use crate::execute::watch::{Observer, Posted, Watch, WatchEnd, converge};
 
-/// A task of the control plane, as far as its log was read.
+/// A control plane task, with the state learned from its log so far.
 struct Task<'a> {
     api: ControlPlane,
     request: &'a Delegation,
     id: String,
-    /// The steps of its request, each with the id of its instance, else the name of its service.
+    /// Maps the index of each step to its instance id, or to its service name if there is no instance id.
     instances: BTreeMap<usize, String>,
-    /// The step that its log was last about.
+    /// The index of the step that the task's log mentioned last.
     current: usize,
-    /// The last entry that was read, when that was tried, and when it succeeded.
+    /// The id of the last log entry read. `looked` is the time of the last attempt to read the log, and `heard` of the
+    /// last success.
     after: Option<String>,
     looked: Option<Duration>,
     heard: Duration,
@@ -48,7 +49,7 @@ struct Task<'a> {
 enum TaskState {
     Open,
     Completed,
-    /// Why, and the step that this is about.
+    /// The task failed. Holds the index of the affected step, and the reason.
     Failed(usize, Problem),
     /// A step has failed, so the others are no longer watched.
     Abandoned,
@@ -82,7 +83,7 @@ impl Task<'_> {
         for (message, masked) in messages.iter().zip(masked_lines(&messages, &[], &[])) {
             self.current = self.step_in(message).unwrap_or(self.current);
             run.emit(ChangeEventKind::Logged { unit: self.current, text: clean(&masked) });
-            // Each instance has that line.
+            // The log has this line for every instance, so report it only for the primary.
             let leads = run.record.plan.steps[self.current].member_rule().is_some_and(|rule| rule.switches_over);
             if leads && message.starts_with("updating resource swarm.switchover::") {
                 run.note(self.current, "the control plane is performing a switchover");
@@ -106,21 +107,22 @@ impl Task<'_> {
     }
 }
 
-/// The watch over one service of a request.
+/// Watches one of the services that a control plane request updates.
 struct ServiceWatch<'a> {
     task: Arc<Mutex<Task<'a>>>,
     request: &'a Delegation,
-    /// Its step, with the image that the control plane has chosen.
+    /// The service's step, updated with the image that the control plane actually chose.
     image: ImageStep,
-    /// The tasks from before the request, if this process posted it.
+    /// The ids of the Docker tasks from before the request. `None` if another process sent the request.
     known: Option<BTreeSet<String>>,
-    /// Set once the service is judged.
+    /// The state of the usual image watch. `None` until the control plane has updated the service.
     memory: Option<ImageMemory>,
     has_converged: bool,
 }
 
 impl ServiceWatch<'_> {
-    /// Returns whether the control plane has done its part for the service, or why that is not what was asked for.
+    /// True once the control plane has finished with the service's spec. Fails if the resulting image is not the
+    /// planned one.
     fn has_arrived(
         &mut self,
         run: &mut ChangeRun,
@@ -133,7 +135,7 @@ impl ServiceWatch<'_> {
             if is_open || is_planned {
                 return Ok(!is_open);
             }
-            // The spec names the tag, and the service has that with its digest.
+            // The spec lists the tag, and the service already has that tag with its digest.
             if self.request.after.pin(service).is_some() && self.request.allows(service) {
                 self.image.to = self.image.from.clone();
                 return Ok(true);
@@ -166,7 +168,7 @@ impl ServiceWatch<'_> {
         Ok(true)
     }
 
-    /// Returns the command that pins the planned image, so that the control plane has no choice.
+    /// Returns a hint with the command that pins the planned image, so that the control plane cannot choose another.
     fn name_planned_image(&self, run: &ChangeRun, service: &Service) -> Hint {
         let (plan, image) = (&run.record.plan, &self.image.to.image);
         let steps = plan.steps.iter().filter(|step| step.image().is_some_and(|own| own.to.image == *image));
@@ -225,7 +227,7 @@ impl Observer for ServiceWatch<'_> {
         if !self.has_converged {
             task.state = TaskState::Abandoned;
         }
-        // No step is done before its task: that may still fail.
+        // No step is done before the control plane's task ends, because the task may still fail.
         (task.state != TaskState::Open).then_some(end)
     }
 
@@ -237,7 +239,8 @@ impl Observer for ServiceWatch<'_> {
     }
 }
 
-/// Watches the steps of a request until its task has ended and all have converged, or until one fails.
+/// Watches the steps of a request until the control plane's task has ended and all steps have converged, or until a
+/// step fails.
 pub(super) async fn watch(
     run: &mut ChangeRun,
     request: &Delegation,
@@ -248,7 +251,7 @@ pub(super) async fn watch(
     let mut instances = BTreeMap::new();
     for (at, step) in &mut steps {
         let Some(image) = step.image_mut() else { continue };
-        // The control plane decides what is written, so the watch compares the image itself.
+        // The control plane decides what is written, so compare only the image and not the planned edits.
         image.edits.clear();
         let now = spec_edit::read(&*image, run, &mut 0).await?;
         let id = now.as_ref().and_then(|now| now.service.label(INSTANCE)).unwrap_or(&step.name);

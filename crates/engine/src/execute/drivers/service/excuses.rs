@@ -1,4 +1,5 @@
-//! Sets aside the crashes that a deploy waits out, before a reading is judged. The rule is [`Crash::excuse`].
+//! Sets aside the crashes that a deploy tolerates, for example while a dependency is still starting. This runs before
+//! each reading is judged, and [`Crash::excuse`] decides which crashes are excused.
 
 use std::time::Duration;
 
@@ -13,13 +14,13 @@ use crate::execute::watch::Watch;
 
 #[derive(Default)]
 pub(crate) struct Excused {
-    /// The newest crash that was excused.
+    /// The most recent crash that the deploy tolerated.
     pub crash: Option<Problem>,
-    /// The step for want of which the last one was.
+    /// The index of the step that the last excused crash was waiting for.
     pub awaited: Option<usize>,
-    /// When the stuck time began, by the boot clock, if that is after the watch did.
+    /// The boot-clock time from which the stuck limit counts. `None` means the start of the watch.
     since: Option<Duration>,
-    /// Set once a crash had no excuse.
+    /// True once a crash could not be excused. Later crashes are then not excused either.
     is_over: bool,
 }
 
@@ -35,7 +36,8 @@ impl ServiceMemory {
         let (at, step) = (watch.turn.at, watch.turn.step);
         let has_running_job =
             record.plan.active().any(|(at, step)| step.is_job() && run.state_of(at) == StepState::Updating);
-        // A job's time begins with its first failure, and that of a server with the end of a job beside it.
+        // For a job, the time counts from its first failure. For a long-running service, it counts from the end of any
+        // concurrent job.
         let is_before_its_time = if step.is_job() { self.excused.crash.is_none() } else { has_running_job };
         if is_before_its_time {
             self.excused.since = Some(seen.now);
@@ -76,14 +78,15 @@ impl ServiceMemory {
             self.known.insert(task.id.clone());
         }
         if self.excused.crash.is_some() && step.settles() {
-            // Whatever the settle time is, the next task has to get further than those did.
+            // Whatever the settle time, the next task must outlive the crashed ones.
             let repair = seen.observation(watch, aim, &self.known).timeline().repair_watch();
             watch.settle = watch.settle.max(repair.length(SETTLED));
         }
     }
 }
 
-/// Writes the spec of a job as it was read, which runs it once at most, however late the write arrives.
+/// Reruns a job by posting its unchanged spec, and returns true if Docker accepted the write. The version index ensures
+/// at most one run, however late the write arrives.
 async fn start_again(run: &ChangeRun, seen: &Reading) -> bool {
     tokio::time::sleep(SLACK).await;
     run.keeper.fresh().await.is_ok() && run.cluster.docker.post_as_read(&seen.revision).await.is_ok()

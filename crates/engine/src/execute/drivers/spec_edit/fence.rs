@@ -1,9 +1,12 @@
-//! The settling of a POST whose result is not known, ours or that of a previous owner.
+//! Resolves a POST whose result is unknown, whether this process or a previous owner sent it.
 //!
-//! The fence posts the spec exactly as it was read, at the index that was read, until the index has moved past that of the POST,
-//! which can then never be carried out. This restarts no task, except during a rollout: a paused one would resume, so it is left
-//! as it is, and a running one is waited for, unless it is held: then no task moves. A job would run again, so it is left as it is too. Like any write,
-//! the fence overwrites the previous spec.
+//! A *fence* posts the spec exactly as it was read, until the version index has advanced past the index of the
+//! unconfirmed POST. That POST can then never take effect. Like any write, a fence overwrites Docker's previous spec.
+//! It normally restarts no task, but some cases need care:
+//!
+//! - A paused rollout would resume, so the service is not fenced.
+//! - A running rollout is waited for, unless it is held at a canary, where no task moves.
+//! - A job would run again, so it is not fenced.
 
 use std::time::Duration;
 
@@ -21,10 +24,10 @@ use crate::execute::edited_object::Revision;
 use crate::execute::lease::LeaseLost;
 use crate::execute::run::{ChangeRun, Turn};
 
-/// The maximum number of fencing writes.
+/// How many times to try advancing the version index before giving up.
 const TRIES: u32 = 100;
 
-/// Fences the POST that was announced for version `index`, and returns whether it was carried out.
+/// Ensures that the POST announced for version `index` can no longer take effect. Returns true if it already did.
 pub(super) async fn fence<K: SpecEditor>(
     kind: &K,
     run: &mut ChangeRun,
@@ -39,7 +42,7 @@ pub(super) async fn fence<K: SpecEditor>(
             return Ok(false);
         }
         if let Some(why) = not_to_be_fenced(&run.cluster.docker, revision.object()).await {
-            // The deploy that takes over reads the service again, and treats the step as unproven.
+            // The deploy that takes over reads the service again, and treats the step as unverified.
             if run.options.is_rerun && run.obeyed.contains(&pinnace_core::change::OperatorCommand::KeepAsIs) {
                 return Ok(true);
             }
@@ -70,14 +73,15 @@ pub(super) async fn fence<K: SpecEditor>(
         }
         tokio::time::sleep(if tries > 1 || moves { RETRY } else { Duration::ZERO }).await;
     }
-    // A removal that was carried out left no node to read.
+    // The object is gone, which for a removal means that the write took effect.
     Ok(kind.removal().is_some() && turn.direction == Direction::Forward)
 }
 
-/// Returns the state of a step whose POST is not in the spec; `None` if it is.
+/// Returns the state of a step whose POST is not reflected in the spec, or `None` if the spec has the target values.
 ///
-/// Either the POST was never carried out and cannot be any more, so the step is as before. Or it was carried out, the update
-/// failed, and the engine rolled back: the update status shows this, as any other post would have cleared it.
+/// If the spec has the original values, there are two explanations. The POST never took effect and no longer can, so
+/// the step is untouched. Or the update failed and Docker rolled it back. The update status shows the second case,
+/// because any other POST would have cleared the status.
 fn state_without_it(revision: &impl Revision, turn: Turn<'_>) -> Option<StepState> {
     let engine_went_back = revision.object().engine_went_back();
     match revision.fields(turn) {
@@ -90,7 +94,8 @@ fn state_without_it(revision: &impl Revision, turn: Turn<'_>) -> Option<StepStat
     }
 }
 
-/// Returns whether a fence would overwrite the previous spec while no running task has the revision that a step restores from it.
+/// True if a fence would destroy the last copy of the revision that the step restores: the revision is in Docker's
+/// previous spec, and no running task has it.
 async fn drops_last_copy(run: &ChangeRun, turn: Turn<'_>) -> bool {
     let Some(step) = turn.step.image() else { return false };
     let Some(copy) = step.parts.as_ref().and_then(|parts| parts.needed(turn.direction)) else { return false };
@@ -109,7 +114,8 @@ fn rollout(object: EditedObject<'_>) -> Option<&UpdateState> {
     service.update.as_ref().map(|update| &update.state)
 }
 
-/// Returns the reason why an object must not be fenced; `None` if it may be, as a node always may.
+/// Returns why an unchanged write to the service would be harmful, or `None` if it is safe. Fencing a node is always
+/// safe.
 async fn not_to_be_fenced(docker: &Docker, object: EditedObject<'_>) -> Option<&'static str> {
     let EditedObject::Service(service) = object else { return None };
     if service.mode.is_job() {

@@ -1,5 +1,13 @@
-//! The driver of every step that edits the spec of a service or a node: check the object, announce the POST, post at the checked
-//! index, read again, and repeat until the result is known; then watch it take effect.
+//! The protocol shared by all steps that edit the spec of a service or node. Each kind of step implements
+//! [`SpecEditor`]. Start at [`begin`].
+//!
+//! 1. Read the service or node, and check that the step still applies.
+//! 2. Announce the POST in the ticket.
+//! 3. Post the update at the version index that was read.
+//! 4. Read again, and repeat until the result is known.
+//! 5. Watch the update take effect.
+//!
+//! `fence.rs` resolves a POST whose result stays unknown.
 
 mod fence;
 
@@ -22,48 +30,50 @@ use crate::execute::lease::LeaseLost;
 use crate::execute::run::{ChangeRun, Turn};
 use crate::execute::watch::{Observer, Posted, Watch, WatchEnd};
 
-/// The same while the engine says that a port is taken.
+/// How many times to try a write while Docker reports that a published port is in use.
 pub(crate) const PORT_TRIES: u32 = 5;
-/// The time after which a hanging update is reported: the engine answers reads within a second even then.
+/// How long an update may hang before the operator is told. Docker answers reads within a second even while writes
+/// hang.
 const SLOW: Duration = Duration::from_secs(5);
 
-/// What a kind of step adds to the protocol.
+/// The hooks that a kind of step implements to use the shared protocol for editing a spec.
 #[async_trait]
 pub(crate) trait SpecEditor: Sync {
     type Revision: Revision;
-    /// What its watch remembers between two readings.
+    /// The state that is kept between readings while the step is watched.
     type Memory: Send + Sync;
 
     fn id(&self) -> &<Self::Revision as Revision>::Id;
 
-    /// Describes why the plan is stale, if the kind knows more than that the spec was edited. `is_before` is set if the edited
-    /// fields have the values that the plan saw.
+    /// Explains why the plan is stale, if this kind of step can be more specific than "the spec was edited".
+    /// `is_before` is true if the edited fields still have the values that the plan saw.
     fn moved(&self, now: &Self::Revision, name: &str, is_before: bool) -> Option<String>;
 
     /// Describes the value that another tool gave to the edited fields.
     fn overtaken(&self, now: &Self::Revision, direction: Direction) -> String;
 
-    /// Returns why there is no way back, if the step removes its object.
+    /// If the step removes its target, returns the reason why it cannot be rolled back. Otherwise returns `None`.
     fn removal(&self) -> Option<Problem> {
         None
     }
 
-    /// Returns why the step must not begin; asked once, before the object is read.
+    /// Returns a problem if the step must not start. Called once, before the service or node is read.
     async fn verify(&self, _: &mut ChangeRun, _: Turn<'_>) -> Result<Option<Problem>, LeaseLost> {
         Ok(None)
     }
 
-    /// Returns why the edits must not be posted now; asked before each POST.
+    /// Returns a problem if the edits must not be posted at this moment. Called before each POST.
     async fn forbids(&self, _: &mut ChangeRun, _: Turn<'_>, _: &Self::Revision) -> Result<Option<Problem>, LeaseLost> {
         Ok(None)
     }
 
-    /// Prepares the first POST.
+    /// Gathers what the POST needs, such as registry credentials. Called once, before the first attempt.
     async fn prepare(&self, _: &ChangeRun, _: Turn<'_>, _: &Self::Revision) -> Result<Preparation, Problem> {
         Ok(Preparation::new(UpdateCredentials::Stored, BTreeSet::new()))
     }
 
-    /// Builds the update for the version that was read, if it is more than the step's edits.
+    /// Builds the update for the version that was just read. Returns `None` if posting the step's plain edits is
+    /// enough.
     fn compose(
         &self,
         _: &ChangeRun,
@@ -74,22 +84,24 @@ pub(crate) trait SpecEditor: Sync {
         Ok(None)
     }
 
-    /// Starts the watch. `known` holds the tasks from before the update, if this process posted it.
+    /// Creates the state for watching the step. `known` holds the ids of the tasks from before the update, or `None` if
+    /// this process did not post the update.
     fn begin_watch(&self, run: &ChangeRun, watch: &mut Watch<'_>, known: Option<BTreeSet<String>>) -> Self::Memory;
 
-    /// Reads and judges the object once; returns the result if the watch ends.
+    /// Takes one reading of the service or node and judges it. Returns the step's result, or `None` to keep watching.
     async fn observe(&self, run: &mut ChangeRun, watch: &mut Watch<'_>, memory: &mut Self::Memory) -> Option<WatchEnd>;
 
-    /// Adds to a failure what can be found out about its cause.
+    /// Adds details about the cause to a step's failure.
     async fn explain(&self, _: &ChangeRun, _: Turn<'_>, _: &Self::Memory, problem: Problem) -> Problem {
         problem
     }
 }
 
 enum UpdateResult {
-    /// The spec has the wanted values; with the tasks from before the update, if we posted it.
+    /// The spec has the target values. Holds the ids of the tasks from before the update, if this process posted the
+    /// update.
     Applied(Option<BTreeSet<String>>),
-    /// Nothing was changed.
+    /// The step ended without changing the spec.
     NotPosted(WatchEnd),
 }
 
@@ -135,7 +147,8 @@ async fn moved<K: SpecEditor>(kind: &K, docker: &Docker, step: &Step) -> Result<
     Ok(if now.has_planned_rest(step) { SpecEditor::moved(kind, &now, name, true) } else { Some(edited) })
 }
 
-/// Begins the watch over a step whose edits are in the spec. `known` holds the tasks from before, if this process posted it.
+/// Starts watching a step whose edits are in the spec. `known` holds the ids of the tasks from before the update, if
+/// this process posted the update.
 pub(crate) fn watched<'a>(
     kind: &'a impl SpecEditor,
     run: &mut ChangeRun,
@@ -167,7 +180,7 @@ impl<K: SpecEditor> Observer for EditObserver<'_, K> {
     }
 }
 
-/// Gets the edits of a step into the spec; returns it if it has to be watched.
+/// Applies a step's edits to the spec. Returns the step to watch, or `None` if it ended without changing anything.
 async fn begin<'a, K: SpecEditor>(
     kind: &'a K,
     run: &mut ChangeRun,
@@ -181,7 +194,7 @@ async fn begin<'a, K: SpecEditor>(
         bring(kind, run, turn).await?
     };
     if matches!(posted, UpdateResult::NotPosted(WatchEnd::Failed(_))) && run.settle_doubt().await? {
-        // An earlier POST, by us or a previous owner, was accepted after all.
+        // An earlier POST, by this process or a previous owner, was accepted after all.
         posted = UpdateResult::Applied(None);
     }
     match posted {
@@ -193,7 +206,7 @@ async fn begin<'a, K: SpecEditor>(
     }
 }
 
-/// Marks a step that ended before it changed anything.
+/// Writes the result of a step that ended before it changed anything. An interrupted step keeps its state.
 pub(crate) async fn not_posted(run: &mut ChangeRun, turn: Turn<'_>, end: WatchEnd) -> Result<(), LeaseLost> {
     let is_first_try = turn.direction == Direction::Forward && !run.progress.steps[turn.at].has_returned();
     let (problem, state) = match end {
@@ -207,7 +220,8 @@ pub(crate) async fn not_posted(run: &mut ChangeRun, turn: Turn<'_>, end: WatchEn
     run.mark(turn.at, state, None).await
 }
 
-/// Posts until the spec has the wanted values. A version index admits one update, so repeating a POST is harmless.
+/// Posts the update until the spec has the target values. Repeating a POST is harmless, because Docker accepts only one
+/// update per version index.
 async fn bring<K: SpecEditor>(kind: &K, run: &mut ChangeRun, turn: Turn<'_>) -> Result<UpdateResult, LeaseLost> {
     let Turn { at, step, direction } = turn;
     let is_forward = direction == Direction::Forward;
@@ -228,7 +242,8 @@ async fn bring<K: SpecEditor>(kind: &K, run: &mut ChangeRun, turn: Turn<'_>) -> 
             EditedFieldsState::Diverged => return superseded(kind.overtaken(&revision, direction)),
             EditedFieldsState::Origin => {}
         }
-        // Once our update is in the spec, edits by others to other parts are accepted, and kept on rollback too.
+        // Other tools' edits to other fields matter only before our update. Afterwards they are accepted, and kept on
+        // rollback too.
         if is_forward && !revision.has_planned_rest(step) {
             return superseded("another tool edited other parts of the spec after the plan was made".to_owned());
         }
@@ -241,13 +256,13 @@ async fn bring<K: SpecEditor>(kind: &K, run: &mut ChangeRun, turn: Turn<'_>) -> 
             if let Some(end) = Gates::before(run, turn).await? {
                 return Ok(UpdateResult::NotPosted(end));
             }
-            // What was read is too old after a wait.
+            // After a gate has waited, the spec must be read again.
             if run.now() > asked + RETRY {
                 continue;
             }
         }
         if tries >= TRIES {
-            // The POST may still be carried out: the ticket keeps naming it, and a later owner fences it first.
+            // The POST may still take effect. It stays announced in the ticket, and a later owner fences it first.
             return Err(LeaseLost::Stuck("Docker has not confirmed or rejected the update".into()));
         }
         if let Some(problem) = kind.forbids(run, turn, &revision).await? {
@@ -272,7 +287,7 @@ async fn bring<K: SpecEditor>(kind: &K, run: &mut ChangeRun, turn: Turn<'_>) -> 
                 let hint = "Docker refused the update, so nothing was changed; fix the cause, then plan again";
                 return Ok(UpdateResult::refused(Problem::new(fault.to_string(), hint)));
             }
-            // The POST may still be carried out: the step does not end until the result is known.
+            // The POST may still take effect, so the step cannot end until the result is known.
             run.doubt = Some(intent);
         }
         ready = Some(prepared);
@@ -283,7 +298,8 @@ async fn bring<K: SpecEditor>(kind: &K, run: &mut ChangeRun, turn: Turn<'_>) -> 
     Ok(UpdateResult::Applied(ready.map(|ready| ready.known)))
 }
 
-/// Prepares an attempt to post, from the one before if there was one. The next write of the ticket names its temporary policy.
+/// Prepares one attempt to post, reusing `before` from the previous attempt after a short pause. Any temporary update
+/// policy is queued for the next ticket write.
 async fn prepare<K: SpecEditor>(
     kind: &K,
     run: &mut ChangeRun,
@@ -302,7 +318,7 @@ async fn prepare<K: SpecEditor>(
     Ok(prepared)
 }
 
-/// Posts an update, after checking that the lease is fresh: no other step may come between the two.
+/// Confirms the lease and then posts the update, with nothing in between. Tells the operator if the request hangs.
 async fn post(
     run: &mut ChangeRun,
     turn: Turn<'_>,
@@ -343,11 +359,11 @@ async fn recheck<K: SpecEditor>(kind: &K, run: &mut ChangeRun, turn: Turn<'_>) -
         Some(now) => (StepState::Superseded, K::Revision::overtaken(kind.overtaken(&now, turn.direction))),
     };
     run.fail(turn.at, Problem { why: format!("after the update, {}", problem.why), ..problem });
-    // The ticket keeps naming the POST in doubt.
+    // Keep any unconfirmed POST announced in the ticket.
     run.mark(turn.at, state, run.doubt).await
 }
 
-/// Reads a step's object, with retries; `None` if it no longer exists.
+/// Reads a step's service or node, retrying on errors. Returns `None` if it no longer exists.
 pub(crate) async fn read<K: SpecEditor>(
     kind: &K,
     run: &mut ChangeRun,

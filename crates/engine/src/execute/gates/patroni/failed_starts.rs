@@ -1,4 +1,5 @@
-//! Ends the wait for a member whose PostgreSQL cannot start. Patroni keeps trying, so the task stays up and may even be healthy.
+//! Ends the wait for a member whose PostgreSQL cannot start. Only the log shows this: Patroni keeps retrying, so the
+//! task stays up and may even be healthy.
 
 use std::time::Duration;
 
@@ -8,7 +9,8 @@ use pinnace_core::text::problem::Problem;
 
 use crate::execute::run::ChangeRun;
 
-/// The time before the first reading of the log, which spares most healthy members that, and between later readings.
+/// The delay before the log is first read, by which time most healthy members have passed. `NEXT_READ` is the interval
+/// afterwards.
 const FIRST_READ: Duration = Duration::from_secs(10);
 const NEXT_READ: Duration = Duration::from_secs(2);
 
@@ -18,7 +20,8 @@ pub(super) struct FailedStarts {
 }
 
 impl FailedStarts {
-    /// Returns the failure of the step, once the log of its new task shows one. A slow start is a single attempt, and never fails here.
+    /// Returns a problem if the new task's log shows repeated failures to start PostgreSQL. A slow start is a single
+    /// attempt, so it never fails this check.
     pub(super) async fn check(&mut self, run: &ChangeRun, at: usize, task: &Task) -> Option<Problem> {
         if run.now() < *self.next_read.get_or_insert(run.now() + FIRST_READ) {
             return None;

@@ -1,5 +1,12 @@
-//! The gate of a member of a Patroni cluster: it clears the way before a step stops the member, and afterwards waits until it
-//! replicates. The rules are in the core; here they are asked again and again, until they allow the step or their time is up.
+//! The gate for a member of a Patroni cluster. Start at `PatroniGate::clear_way`.
+//!
+//! Before a step stops a member, the gate checks that the cluster can spare it, and switches over if the member is the
+//! primary. Afterwards the gate waits until the member replicates again. The rules are in core; this module applies
+//! them repeatedly, until they allow the step or time runs out.
+//!
+//! - `new_primary.rs` watches the new primary after a switchover.
+//! - `recovery.rs` waits for a restarted member to replicate.
+//! - `failed_starts.rs` detects a member whose PostgreSQL cannot start.
 
 mod failed_starts;
 mod new_primary;
@@ -30,23 +37,24 @@ use crate::execute::lease::LeaseLost;
 use crate::execute::run::{ChangeRun, Turn};
 use crate::execute::watch::Watch;
 
-/// The time for which a switchover of an earlier owner may still take effect.
+/// How long a switchover that a previous owner requested may still take effect.
 const IN_FLIGHT: Duration = Duration::from_secs(15);
-/// The time in which a replica that is not delayed replays what it has received.
+/// How long a replica may take to replay the WAL that it has received. A slower replica is treated as a delayed
+/// replica.
 const REPLAY: Duration = Duration::from_secs(5);
 
 pub(super) struct PatroniGate {
     rule: MemberRule,
-    /// How many switchovers were asked for, and the last refusal.
+    /// The number of switchovers requested so far.
     attempts: usize,
     refusal: Option<Switchover>,
     new_primary: NewPrimary,
-    /// What the member had received and not replayed when it was about to stop, and when that was.
+    /// The WAL position that the member had received when it was about to stop, and the time of that reading.
     unreplayed: Option<(u64, Duration)>,
     recovery: Recovery,
 }
 
-/// Returns the client for some members, once the ticket names its jobs.
+/// Returns a Patroni client for the given members, after announcing its helper jobs in the ticket.
 pub(super) async fn client<'a>(
     run: &'a mut ChangeRun,
     at: usize,
@@ -67,14 +75,14 @@ impl Gate for PatroniGate {
     }
 
     async fn after(&mut self, run: &mut ChangeRun, watch: &mut Watch<'_>, sight: &mut Sight<'_>) -> Ruled {
-        // A stack file may stop a member and edit it at once.
+        // A stack file may edit a member and scale it to zero at the same time.
         if watch.turn.step.rewrite().is_some() && sight.look.service.mode == ServiceMode::Replicated(0) {
             return Ok(Ruling::Pass);
         }
         self.await_recovery(run, watch, sight).await
     }
 
-    /// Gives a switchover that was announced the time to take effect.
+    /// If the previous owner announced a switchover, waits until it has had time to take effect.
     async fn take_over(&self, run: &mut ChangeRun, _: Turn<'_>, _: &ChangeTicket) -> Ruled<()> {
         if !run.keeper.stored().has_switchover() {
             return Ok(());
@@ -92,7 +100,8 @@ impl PatroniGate {
         Self { rule, attempts: 0, refusal: None, new_primary, unreplayed: None, recovery }
     }
 
-    /// Looks at the member's cluster; `Err` holds why no rule can be applied although members run.
+    /// Queries the state of the member's cluster. The inner error explains why the cluster cannot be judged, for
+    /// example because Patroni is unreachable.
     async fn survey(
         &self,
         run: &mut ChangeRun,
@@ -120,7 +129,8 @@ impl PatroniGate {
         Peers::find(run, |step: &Step| step.members().map(|rule| rule.service.clone()).filter(is_other).collect())
     }
 
-    /// Holds a member back, when a stop is undone, until one that stopped after it leads. An active node stops nothing.
+    /// When the stop of a cluster is rolled back, delays this member until a member that stopped after it is the
+    /// primary again. Reactivating a node always passes.
     async fn start_again(&self, run: &mut ChangeRun, turn: Turn<'_>, waited: Duration) -> Result<Ruling, LeaseLost> {
         if turn.step.replicas().is_none() || self.peers(run).situation(run, turn).passed.is_empty() {
             return Ok(Ruling::Pass);
@@ -136,7 +146,7 @@ impl PatroniGate {
         })
     }
 
-    /// Asks for a switchover, which the ticket names meanwhile.
+    /// Requests a switchover. The ticket announces the switchover for as long as the request runs.
     async fn switch_over(
         &self,
         run: &mut ChangeRun,
@@ -152,8 +162,8 @@ impl PatroniGate {
         Ok(answer)
     }
 
-    /// Finds out before a replica stops whether it is delayed: it would not stream again before it has replayed what it has.
-    /// Returns whether that is still open.
+    /// Checks whether a replica is a delayed replica before it stops, because such a replica does not stream again
+    /// until it has replayed its WAL. Returns true while the answer is still unknown.
     fn may_be_delayed(&mut self, run: &mut ChangeRun, cluster: &PatroniCluster) -> bool {
         let member =
             cluster.member(&self.rule.service).filter(|member| member.streams == Some(true) && !member.is_delayed);
@@ -180,7 +190,7 @@ impl PatroniGate {
             if is_touched || now.has_switched { run.options.stuck } else { FIRST_PATIENCE.min(run.options.stuck) };
         let is_late = waited >= patience;
         let is_alone = self.rule.cluster.len() == 1;
-        // A member that has just failed with the new image goes back whatever the others do.
+        // A member that has just failed with the new image is rolled back regardless of the other members.
         let is_beyond_harm = run.state_of(turn.at) == StepState::Failed && (is_alone || !run.progress.ordered_back);
         let mut seen = self.survey(run, turn.at).await?.map(|(cluster, _)| cluster);
         if let Ok(cluster) = &mut seen {
@@ -192,7 +202,7 @@ impl PatroniGate {
         // An earlier owner of the change may have made the planned switchover.
         let has_led = now.has_switched || (self.rule.switches_over && turn.direction == Direction::Forward);
         let is_rejoining = has_led && seen.as_ref().is_ok_and(|cluster| cluster.is_rejoining(&self.rule.service, &now));
-        // pgEdge's control plane keeps the order and switches over, but does not ask whether the cluster is whole.
+        // pgEdge's control plane orders the restarts and switches over, but does not check that the cluster is healthy.
         let is_delegated = turn.step.via().is_some() && turn.direction == Direction::Forward;
         let problem = match seen {
             Err(_) if is_beyond_harm => return Ok(Ruling::Pass),
@@ -203,9 +213,9 @@ impl PatroniGate {
             Err(why) if self.rule.was_reached || now.has_switched => {
                 Problem::new(format!("Patroni cannot be reached: {why}"), "plan again")
             }
-            // The plan has just said so.
+            // The plan has just warned that Patroni cannot be reached.
             Err(_) if self.rule.is_blind && !is_touched => return Ok(Ruling::Pass),
-            // The only member has no order to keep, and the plan has said that writes stop.
+            // With a single member there is no order to keep, and the plan has warned that writes will stop.
             Err(_) if is_alone => {
                 run.progress.answered.insert(Concern::WithoutPatroni(turn.at));
                 return Ok(Ruling::Pass);
@@ -272,7 +282,7 @@ impl PatroniGate {
                 }
                 Way::Blocked(Code::PatroniPaused, problem) => return Ok(Ruling::Fail(problem.causing("not started"))),
                 Way::Blocked(code, Problem { why, hint }) if is_late => {
-                    // If a member that passed its gate has broken since, that one fails instead.
+                    // If a member that passed its gate has broken since, fail that member's step instead.
                     let can_tell = code != Code::DcsDown && cluster.primary().is_some();
                     if turn.direction == Direction::Forward && !now.is_drain && can_tell {
                         for (at, service) in peers.0 {
@@ -303,7 +313,7 @@ impl PatroniGate {
             412 | 503 => {
                 "plan again later: Patroni keeps the old address of a replaced member for up to 10 minutes".into()
             }
-            // There, Patroni refuses `patronictl`.
+            // In a pgEdge database, Patroni refuses `patronictl`.
             _ if self.rule.db_node().is_some() && goes_back(run, turn) => {
                 Command::rollback(&run.record.plan.group.to_string()) + " tries again"
             }

@@ -1,5 +1,5 @@
-//! Between the switchover and the step of the old primary: the new one is watched, and a build that fails there is taken out while
-//! one member still has the good one.
+//! Watches the new primary after a switchover, before the old primary is updated. If the new image fails as the
+//! primary, it is rolled back while one member still has the working image.
 
 use std::time::Duration;
 
@@ -17,14 +17,14 @@ use crate::execute::gates::peers::fail_later;
 use crate::execute::lease::LeaseLost;
 use crate::execute::run::{ChangeRun, Turn};
 
-/// How long the way back by a switchover is tried. It needs a moment in which the failing server runs; afterwards the rollback of
-/// that member makes Patroni elect another one.
+/// How long to try switching back to the old primary. A switchover needs a moment in which the failing server runs.
+/// After this time, rolling back the failing member makes Patroni elect another primary.
 const SWITCH_BACK: Duration = Duration::from_secs(20);
 
 #[derive(Default)]
 pub(super) struct NewPrimary {
     state: State,
-    /// The time that the watch took, which is no time that the gate waited in vain.
+    /// The time spent watching the new primary, which does not count towards the gate's time limit.
     pub watched: Duration,
 }
 
@@ -46,7 +46,8 @@ impl NewPrimary {
         self.state = State::Watched(Promotion::new(service.clone(), now));
     }
 
-    /// Notes a leader that crashes while it is looked at. Between two crashes it seems to work.
+    /// Records the leader as failing if it crashes while being observed. A single reading is not enough, because the
+    /// leader seems to work between crashes.
     pub(super) fn look_for_crash(&mut self, run: &mut ChangeRun, cluster: &PatroniCluster) {
         let Some(leader) = cluster.leader().and_then(|leader| leader.service.as_ref()) else { return };
         if !matches!(&self.state, State::Watched(promotion) if promotion.service == *leader) {
@@ -61,7 +62,8 @@ impl NewPrimary {
 }
 
 impl PatroniGate {
-    /// Returns a ruling while the step has to wait for the new primary, and if that fails.
+    /// Watches a newly promoted primary. Returns a ruling while the step must wait or if the new primary fails, and
+    /// `None` if the step may continue.
     pub(super) async fn watch_new_primary(
         &mut self,
         run: &mut ChangeRun,
@@ -72,7 +74,7 @@ impl PatroniGate {
         if now.goes_back || !turn.step.tries_build() {
             return Ok(None);
         }
-        // Patroni may have moved the role by itself, or for an earlier owner of the change.
+        // Patroni may have changed the primary by itself, or at the request of a previous owner of the change.
         let leader = cluster.leader().and_then(|leader| leader.service.as_ref()).filter(|id| **id != self.rule.service);
         if let (State::None, Some(leader)) = (&self.new_primary.state, leader)
             && (now.has_switched || now.passed.contains(leader))
@@ -120,7 +122,8 @@ impl PatroniGate {
         }))
     }
 
-    /// Fails the step of a member that does not work as the primary, and those that gave others the same build. Returns the failure.
+    /// Fails the step of a member that does not work as the primary, and the steps that gave other members the same
+    /// image. Returns the problem to report.
     pub(super) async fn take_build_out(
         &self,
         run: &mut ChangeRun,

@@ -1,4 +1,4 @@
-//! After the step of a member: the wait until it replicates again.
+//! Waits for a restarted Patroni member to replicate again.
 
 use std::time::Duration;
 
@@ -20,28 +20,31 @@ use crate::execute::lease::LeaseLost;
 use crate::execute::run::ChangeRun;
 use crate::execute::watch::Watch;
 
-/// The time after which a replica that receives all and does not gain on the primary is taken for a delayed one.
+/// How long a replica may receive all WAL without reducing its lag, before it is treated as a delayed replica.
 const NO_GAIN: Duration = Duration::from_secs(15);
-/// In how many readings the holder of the lock has to be without a server that takes writes. After a switchover it is for a moment.
+/// The number of readings in which the leader must accept no writes before it counts as failing. A brief gap is normal
+/// after a switchover.
 const FAILING: u32 = 3;
 
-/// How far a restarted member has come.
+/// The progress of a restarted member towards replicating again.
 #[derive(Default)]
 pub(super) struct Recovery {
-    /// Since when it makes no progress: it has the limit once to start, and once more to catch up.
+    /// When the member last made progress. The stuck limit applies once to starting, and again to catching up.
     since: Option<Duration>,
-    /// The primary's position at the last look.
+    /// The primary's WAL position at the last check.
     mark: Option<u64>,
-    /// The least that it was behind. Only to lessen that is progress: a replica that replays slower than the primary writes moves too.
+    /// The member's lowest replication lag so far. Only a lower lag counts as progress, because a replica can advance
+    /// while still falling behind the primary.
     least_lag: Option<u64>,
-    /// The time of the last look, and what was missing then.
+    /// The boot-clock time of the last check. `lack` holds what that check found wrong.
     looked: Option<Duration>,
     lack: Problem,
-    /// The readings in which the leader failed.
+    /// The number of readings in which the cluster's leader was failing.
     failing_leader: u32,
     failed_starts: FailedStarts,
     is_over: bool,
-    /// Set if Patroni has said that the member works. The wait is also over if Patroni cannot be asked.
+    /// True if Patroni has confirmed that the member works. The wait can also end without confirmation, if Patroni
+    /// cannot be reached.
     has_passed: bool,
 }
 
@@ -68,8 +71,8 @@ impl PatroniGate {
         }
         let now = run.now();
         let (lack, ruling) = match &sight.verdict {
-            // The member is not asked while the engine watches its running task. On the way back there is nothing better to
-            // return to, so a slow start is waited for like that of any service.
+            // Do not query the member while Docker monitors its running task. In a rollback there is no better version
+            // to return to, so a slow start is waited for as with any service.
             Convergence::Pending(wait)
                 if !wait.is_stuck() && (!watch.up.value.is_empty() || goes_back(run, watch.turn)) =>
             {
@@ -99,7 +102,7 @@ impl PatroniGate {
         Ok(Ruling::Fail(lack.causing(&format!("not ready after {}", span(run.options.stuck)))))
     }
 
-    /// Looks at a restarted member once. Returns the end of the wait, or remembers what it lacks.
+    /// Checks a restarted member once. Returns a ruling if the wait is over; otherwise records what is still wrong.
     async fn look(&mut self, run: &mut ChangeRun, watch: &mut Watch<'_>) -> Result<Option<Ruling>, LeaseLost> {
         let is_waived = self.rule.is_blind || run.progress.answered.contains(&Concern::WithoutPatroni(watch.turn.at));
         match self.survey(run, watch.turn.at).await? {
@@ -117,7 +120,7 @@ impl PatroniGate {
                     MemberCheck::Passed(proof) => {
                         self.recovery.has_passed = true;
                         watch.settle = Duration::ZERO;
-                        // A terminal shows the failure only after this.
+                        // A terminal shows the original failure only after this note, so mention the rollback.
                         let is_back = watch.turn.direction == Direction::Back;
                         let proof = if is_back { "was rolled back, and works again" } else { proof };
                         let route = match source {
@@ -157,7 +160,8 @@ impl PatroniGate {
         }
     }
 
-    /// Ends the wait of a member that cannot replicate because the leader fails, if this change has to do with that leader.
+    /// Ends the wait for a member that cannot replicate because the leader is failing. Applies only if this change
+    /// updated that leader or is about to roll it back.
     async fn behind_failing_leader(
         &mut self,
         run: &mut ChangeRun,
