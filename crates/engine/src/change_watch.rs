@@ -1,6 +1,9 @@
-//! Reads the swarm for the watch at the end of a change, until each service shows what the change has done to it.
+//! Runs the change watch, which checks at the end of a change whether the change has harmed any service.
 //!
-//! The judgement is in core's `diagnosis::change_watch`.
+//! Before its ticket ends, every change compares the touched services, their clients and the rest of the group with how
+//! they were before. [`ChangeWatcher`] polls the swarm and the logs until each service has a `ServiceEffect`. This
+//! module only reads. Core's `diagnosis::change_watch` judges the services, and `execute/effects.rs` fails the steps
+//! that did harm.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -19,34 +22,37 @@ use crate::cluster::Cluster;
 use crate::docker::DockerError;
 use crate::observe::snapshot;
 
-/// The time limit for one reading of all logs.
+/// The timeout for one pass over all logs. The first read of the swarm is also retried for this long.
 const READING: Duration = Duration::from_secs(30);
-/// A change, which may be a rollback, waits no longer for logs before it begins.
+/// The timeout for reading logs before a change begins. It is short because the change may be an urgent rollback.
 const BRIEF_READING: Duration = Duration::from_secs(2);
 
 pub struct ChangeWatcher {
     cluster: Cluster,
     world: World,
     watch: ChangeWatch,
-    /// Set while the services and tasks in the world have only just been read.
+    /// True if the services and tasks in `world` were just read, so that the next poll need not read them again.
     is_fresh: bool,
 }
 
 impl ChangeWatcher {
-    /// The pause between two looks.
+    /// The pause between two polls of the swarm.
     pub const PAUSE: Duration = Duration::from_secs(2);
 
-    /// Reads the logs while the tasks of a change settle, so that the first look needs only their newest lines.
+    /// Reads the logs while the tasks of a change are still settling, so that the first poll needs only the newest
+    /// lines. Returns `None` if the swarm cannot be read.
     pub(crate) async fn read_ahead(cluster: Cluster, change: WatchedChange) -> Option<World> {
         let mut watcher = Self::begin(&cluster, change, None).await.ok()?;
         watcher.read_logs().boxed().await;
         Some(watcher.world)
     }
 
-    /// `earlier` is the result of [`Self::read_ahead`].
+    /// Reads the swarm and starts watching a change. `earlier` is the result of [`Self::read_ahead`], if that was
+    /// called.
     ///
     /// # Errors
-    /// If the swarm cannot be read, even after the time that an election takes.
+    ///
+    /// Fails if the swarm cannot be read, even after retrying for as long as a leader election takes.
     pub async fn begin(cluster: &Cluster, change: WatchedChange, earlier: Option<World>) -> Result<Self, DockerError> {
         let clock = cluster.docker.clock();
         let give_up = clock.boottime() + if change.patience == Patience::None { Duration::ZERO } else { READING };
@@ -66,16 +72,18 @@ impl ChangeWatcher {
         Ok(Self { cluster: cluster.clone(), world, watch, is_fresh: true })
     }
 
-    /// Returns the results of a watch that could not begin.
+    /// Returns the results for a watch that failed to start: each replaced service gets a warning that its logs were
+    /// not checked.
     pub fn not_begun(change: &WatchedChange, fault: &DockerError) -> BTreeMap<String, ServiceEffect> {
         let warning = format!("the logs were not checked for errors: {}", fault.why());
         let effect = ServiceEffect { warnings: vec![warning], ..ServiceEffect::default() };
         change.replaced().map(|name| (name.clone(), effect.clone())).collect()
     }
 
-    /// Reads what is new, and says what the watch waits for. `None` once all services are judged.
+    /// Polls the swarm and the logs once. Returns a description of what the watch is still waiting for, or `None` once
+    /// all services have a verdict.
     pub async fn look(&mut self) -> Option<String> {
-        // If the manager does not answer for a moment, the next look catches up.
+        // An error is ignored: if the manager is briefly unavailable, the next poll catches up.
         if !std::mem::take(&mut self.is_fresh) {
             let _ = renew(&self.cluster, &mut self.world).await;
         }
@@ -92,12 +100,12 @@ impl ChangeWatcher {
         self.watch.judge(&self.world, self.cluster.docker.clock().now())
     }
 
-    /// Returns what has been seen so far, by the names of the services.
+    /// Ends the watch, and returns the effects observed so far, by service name.
     pub fn end(self) -> BTreeMap<String, ServiceEffect> {
         self.watch.end(&self.world, self.cluster.docker.clock().now())
     }
 
-    /// Looks until all services are judged, and tells each new wait.
+    /// Polls until all services have a verdict. Calls `tell` whenever the reason for waiting changes.
     pub async fn run(mut self, mut tell: impl FnMut(&str)) -> BTreeMap<String, ServiceEffect> {
         let mut told = String::new();
         while let Some(wait) = self.look().await {
@@ -125,7 +133,8 @@ async fn renew(cluster: &Cluster, world: &mut World) -> Result<(), DockerError> 
 }
 
 impl Cluster {
-    /// Reads the logs of the services of a group that were deployed lately, before they are taken to work.
+    /// Reads the logs of a group's recently deployed services, so that a revision that logs errors is not assumed to
+    /// work.
     pub async fn learn_logs_of_deploys(&self, group: &GroupKey, world: &mut World) {
         let deployed = lately_deployed(world, world.members(group));
         let ids: Vec<ServiceId> = deployed.into_iter().map(|service| service.id.clone()).collect();

@@ -1,4 +1,7 @@
-//! Reads the logs of a stack's tasks for its activity chart, within a fixed budget however much they have logged.
+//! Reads the logs of a stack's tasks for the activity chart.
+//!
+//! The chart reads the logs separately from the diagnosis, and no verdict depends on what the chart reads. The amount
+//! is limited to a fixed budget, however much the tasks have logged.
 
 use std::time::Duration;
 
@@ -10,15 +13,17 @@ use tokio::time::Instant;
 use crate::cluster::Cluster;
 use crate::logs::counting::{Allowance, Counted, TaskLog};
 
-/// What one reading takes of all tasks together.
+/// The most that one chart may read from the logs of all tasks together.
 const BUDGET: Allowance = Allowance { lines: 40_000, bytes: 8 << 20 };
-/// The lines that are asked of each task at first. They cover the whole chart for most tasks, and otherwise show how long the lines are.
+/// The number of lines requested from each task in the first round. For most tasks this covers the whole chart. For the
+/// rest, it shows how long their lines are.
 const FIRST_LINES: u32 = 200;
-/// The longest wait for each of the two rounds, after which a slow node's part of the chart stays unread.
+/// The timeout for each of the two rounds of reading. If a node is slower, its part of the chart is shown as unread.
 const PATIENCE: Duration = Duration::from_secs(4);
 
 impl Cluster {
-    /// Reads the last lines of each task. The tasks with more lines then share what is left of the budget.
+    /// Reads the logs for a chart in two rounds. The first reads the last lines of each task. In the second, the tasks
+    /// that have more lines share the rest of the budget.
     pub(crate) async fn read_chart_logs(&self, query: &ChartQuery) -> ChartReading {
         let deadline = Instant::now() + PATIENCE;
         let most = BUDGET.shared_by(2 * query.tasks.len());
@@ -50,7 +55,8 @@ impl Cluster {
         TaskLog { docker: &self.docker, task: &task.task, ended: task.ended, deadline }
     }
 
-    /// Reads further back if the end of a log does not cover the chart. Also returns whether the log is still cut.
+    /// Reads further back in a task's log if its last lines (`end`) do not cover the chart. Returns the task's
+    /// activity, and true if lines are still missing.
     async fn complete(
         &self,
         task: &ChartedTask,
@@ -69,8 +75,9 @@ impl Cluster {
     }
 }
 
-/// Divides lines among logs. Each gets what it needs, or else an equal share. What is left also goes to those that need anything,
-/// because they may have been busier before.
+/// Divides a budget of lines among logs. Each log gets what it needs, or an equal share if there is not enough. Any
+/// remainder is split among the logs with a need above zero, because their tasks may have been busier earlier than
+/// estimated.
 fn shares(mut lines: u32, needs: &[u32]) -> Vec<u32> {
     let mut needy: Vec<usize> = (0..needs.len()).filter(|log| needs[*log] > 0).collect();
     needy.sort_by_key(|log| needs[*log]);

@@ -1,5 +1,7 @@
-//! The handle of a cluster: its Docker Engine, the registries of its images, its journal, and the local log on
-//! this machine. Clones share connections and cached answers.
+//! [`Cluster`], the handle through which the front ends reach a swarm. It bundles a manager's Docker Engine, the image
+//! registries, the journal, and the local log on this machine.
+//!
+//! Other modules add methods to `Cluster`. For example, `fact_lookup.rs` adds those that answer the planner's queries.
 
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -17,30 +19,30 @@ use crate::private_files::safe_name;
 use crate::registry::{ConnectionPolicy, EngineFallbackResolver, RegistryClient, RegistrySettings};
 use crate::version_manifest::VersionManifestLoader;
 
-/// The networks that every engine declares insecure, used when the engine does not answer (moby,
-/// `registry/config.go`).
+/// The networks that every Docker Engine treats as insecure registries (moby, `registry/config.go`). Used when the
+/// engine's own list cannot be read.
 const LOCAL: [&str; 2] = ["127.0.0.0/8", "::1/128"];
 
-/// The handle of a cluster, cheap to clone.
+/// The handle of a swarm. Clones are cheap, and share connections and cached answers.
 #[derive(Clone)]
 pub struct Cluster {
-    /// The engine of one of its managers.
+    /// The connection to one of the swarm's managers.
     pub docker: Docker,
     pub journal: Journal,
-    /// The resolver of image references into facts.
     pub(crate) resolver: Arc<EngineFallbackResolver>,
     pub(crate) versions: VersionManifestLoader,
-    /// How the control plane of its databases is reached, if that is configured.
+    /// How to reach pgEdge's control plane. `None` if no control plane is configured.
     pub(crate) control_plane: Option<ControlPlaneSettings>,
-    /// The sampler of usage that this process has started.
+    /// The helper service that measures resource usage on the nodes, if this process has started it.
     pub(crate) sampler: Arc<tokio::sync::Mutex<Option<Sampler>>>,
-    /// The images of helper jobs as the settings name them, and as they are run.
+    /// Maps each configured helper image to the reference that is run, which includes the digest if the tag could be
+    /// resolved.
     pub(crate) helper_images: Arc<tokio::sync::Mutex<std::collections::HashMap<String, String>>>,
     registries: Arc<LazyRegistry>,
     state: Option<PathBuf>,
 }
 
-/// The registries. Their client is made once the engine was asked which of them it declares insecure.
+/// A registry client that is created on first use, because the engine must first be asked for its insecure registries.
 struct LazyRegistry {
     credentials: CredentialStore,
     settings: RegistrySettings,
@@ -48,7 +50,7 @@ struct LazyRegistry {
 }
 
 impl Cluster {
-    /// Makes the handle of the cluster behind an engine, with the operator's credentials for registries.
+    /// Creates a handle for the swarm that `docker` manages. `credentials` are the operator's registry credentials.
     pub fn new(docker: Docker, credentials: CredentialStore) -> Self {
         let journal = Journal::new(docker.clone());
         let registries = LazyRegistry { credentials, settings: RegistrySettings::default(), client: OnceCell::new() };
@@ -66,20 +68,21 @@ impl Cluster {
         }
     }
 
-    /// Makes the handle of the cluster behind an engine, with a registry client that the caller has made.
+    /// Creates a handle that uses the given registry client, instead of configuring a client from the engine's
+    /// settings.
     pub fn over(docker: Docker, registry: RegistryClient) -> Self {
         let cluster = Self::new(docker, registry.credentials().clone());
         let _ = cluster.registries.client.set(registry);
         cluster
     }
 
-    /// Sets the folder for files on this machine (`$XDG_STATE_HOME/pinnace`).
+    /// Sets the folder for local state, normally `$XDG_STATE_HOME/pinnace`.
     #[must_use]
     pub fn with_state(self, state: Option<PathBuf>) -> Self {
         Self { state, ..self }
     }
 
-    /// Keeps the journal on this machine instead of in the swarm, if there is a folder for it.
+    /// Keeps the journal on this machine instead of in the swarm. Has no effect unless a state folder has been set.
     #[must_use]
     pub fn with_local_journal(self) -> Self {
         let Some(state) = self.state.clone() else { return self };
@@ -96,7 +99,7 @@ impl Cluster {
         Self { versions, ..self }
     }
 
-    /// Sets how registries are reached, as the user configured it; has no effect once a registry client exists.
+    /// Applies the user's registry settings. Has no effect once the registry client has been created.
     #[must_use]
     pub fn with_registries(self, settings: RegistrySettings) -> Self {
         if self.registries.client.initialized() {
@@ -107,8 +110,8 @@ impl Cluster {
         Self { registries: Arc::new(registries), ..self }
     }
 
-    /// Returns the local log of the swarm with this id; `None` if there is no folder for it, or the id is
-    /// empty.
+    /// Returns this machine's event log for the swarm with the given id. `None` if there is no state folder, or the id
+    /// is empty.
     pub fn local_log(&self, swarm: &str) -> Option<LocalLog> {
         let folder = self.state.as_ref().filter(|_| !swarm.is_empty())?;
         Some(LocalLog::new(folder, swarm, self.docker.is_read_only()).used_by(self.docker.process()))
@@ -118,33 +121,35 @@ impl Cluster {
         &self.registries.credentials
     }
 
-    /// Uses these credentials for a registry from now on, in memory and for this process only.
+    /// Uses the given credentials for a registry until this process ends. They are kept in memory only.
     pub async fn login(&self, host: &str, user: String, password: Redacted) {
         self.registry().await.login(host, RegistryCredential::Basic { user, password });
     }
 
-    /// Asks a registry, by its host, whether it answers; without credentials.
+    /// Checks that the registry at `host` is reachable. No credentials are sent.
     pub async fn ping(&self, host: &str) -> Result<(), LookupError> {
         self.registry().await.ping(host).await
     }
 
-    /// Returns the registry client; the first call asks the engine which registries it declares insecure.
+    /// Returns the registry client. The first call creates it, with the engine's insecure registries, mirrors and
+    /// proxies.
     pub(crate) async fn registry(&self) -> &RegistryClient {
         let make = || async {
-            // If the engine does not answer, only the loopback networks count as insecure. TLS is then used for
-            // everything outside of this machine, which is the safe side.
+            // If the engine does not answer, only the loopback networks count as insecure. That is the safe default,
+            // since TLS is then required for every other machine.
             let (swarm, mut insecure, mirrors, proxies) = match self.docker.info().await {
                 Ok(info) => (info.engine.swarm, info.engine.insecure, info.mirrors, Some(info.proxies)),
                 Err(_) => (String::new(), LOCAL.map(str::to_owned).to_vec(), Vec::new(), None),
             };
             insecure.extend(self.registries.settings.plain_http.iter().cloned());
-            // The same private address can be another registry in another swarm.
+            // The file is per swarm, because the same private address can be a different registry in another swarm.
             let folder = if swarm.is_empty() { None } else { self.state.as_ref() };
             let with_tls = folder.map(|folder| folder.join(format!("{}.https-registries", safe_name(&swarm))));
             let cache = self.state.as_ref().map(|folder| folder.join("image-cache"));
             let mut policy =
                 ConnectionPolicy { insecure, with_tls, cache, ..ConnectionPolicy::from_env() }.with_mirrors(&mirrors);
-            // Another machine's proxy may be out of reach from here.
+            // Use the engine's proxies only if the engine is local. A remote engine's proxy may be unreachable from
+            // here.
             if let (Some(proxies), crate::docker::EngineAddress::Unix(_)) = (proxies, &self.docker.endpoint().host) {
                 policy.proxies = policy.proxies.or(proxies);
             }
@@ -157,7 +162,7 @@ impl Cluster {
         self.registries.client.get_or_init(make).await
     }
 
-    /// Returns the events of the cluster that this machine saw; none if there is no folder for its log.
+    /// Returns the swarm's events from this machine's local log. The list is empty if there is no state folder.
     pub async fn logged_events(&self, swarm: &str) -> Result<Vec<ExternalEvent>, LocalLogError> {
         match self.local_log(swarm) {
             Some(log) => Ok(external_events(&log.load().await?.events)),
@@ -165,7 +170,8 @@ impl Cluster {
         }
     }
 
-    /// Logs the events that no other process of this machine has logged yet; does nothing without a folder.
+    /// Appends events to the local log, skipping any that another process on this machine has already logged. Does
+    /// nothing if there is no state folder.
     pub async fn log_events(&self, swarm: &str, events: Vec<ExternalEvent>) -> Result<(), LocalLogError> {
         let Some(log) = self.local_log(swarm).filter(|_| !events.is_empty()) else { return Ok(()) };
         let now = self.docker.clock().now();

@@ -1,5 +1,12 @@
-//! The resolution of queries: the facts that a plan or a check needs, and the loop that plans until no query is
-//! left.
+//! Answers the queries of core, which cannot do any I/O itself.
+//!
+//! A *fact* is an answer from a registry, the credential store or the version manifest. It is unknown, pending, known
+//! or failed, and an unknown fact is never treated as absent. When pure code lacks a fact, or something about the
+//! swarm, it returns a `FactQuery`. This module answers the query, stores the answer in `Facts` or in the `World`, and
+//! calls the pure code again. An answer can lead to further queries, so this repeats until no query is left.
+//!
+//! Start at [`Cluster::draft`], which runs that loop for the planner. `Cluster::answer_once` has one match arm for each
+//! kind of query.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -32,31 +39,31 @@ use crate::docker::DockerError;
 use crate::observe::histories_of;
 use crate::registry::{LayerLimits, RegistryClient};
 
-/// The number of queries that run at the same time.
+/// The maximum number of concurrent queries.
 const AT_ONCE: usize = 8;
-/// The same for the logs of running services, which mostly wait for their nodes.
+/// The maximum number of concurrent log queries. They mostly wait for their nodes, so the limit can be high.
 const LOGS_AT_ONCE: usize = 20;
-/// The longest wait for all of those.
+/// The timeout for one round of reading the logs of all running services in a report.
 const LOGS_TIMEOUT: Duration = Duration::from_secs(8);
-/// The logs of the running tasks are read first, and then those that say when their errors began.
+/// Logs are read in two rounds: first those of the running tasks, then earlier logs that show when the errors began.
 const LOG_ROUNDS: usize = 2;
-/// The longest wait for the logs of one service, where nobody waits for all.
+/// The timeout for one service's logs when they are queried alone, so that no other result waits for them.
 const SLOW_LOGS: Duration = Duration::from_secs(60);
-/// The longest wait for the engine's answer about an image, so that a plan is not held up by it.
+/// The timeout for asking the Docker Engine about an image, so that a slow lookup does not hold up a plan.
 pub(crate) const ENGINE_LOOKUP_TIMEOUT: Duration = Duration::from_secs(5);
-/// The longest wait for an image that is named by its digest. It was resolved before, so the answer changes no plan: a
-/// rollback to it is possible without its registry.
+/// The timeout for looking up an image by digest. It can be short because the answer changes no plan: the image was
+/// resolved before, and a rollback to it works without its registry.
 const DIGEST_LOOKUP_TIMEOUT: Duration = Duration::from_secs(5);
-/// The longest wait for an image that is named by its tag: a slow registry needs seconds for each of several answers.
+/// The timeout for looking up an image by tag. The lookup takes several requests, and a slow registry needs seconds for
+/// each.
 const TAG_LOOKUP_TIMEOUT: Duration = Duration::from_secs(20);
-/// The most rounds of queries before a draft is used as it is; each round answers all queries of the draft
-/// before.
+/// The maximum number of rounds of answering queries. After that, a draft is used even if it still has open queries.
 const ROUNDS: usize = 12;
 
 pub(crate) enum Answer {
-    /// What the swarm said, for the world.
+    /// Information about the swarm, to be applied to the `World`.
     Observed(Vec<Observation>),
-    /// A fact about an image, a login, a secret or the version manifest.
+    /// A fact about an image, registry credentials, a secret or the version manifest, to be stored in `Facts`.
     Learned(FactUpdate),
 }
 
@@ -65,10 +72,11 @@ fn named<'a>(world: &'a World, services: &[ServiceId]) -> Vec<&'a Service> {
 }
 
 impl Cluster {
-    /// Makes a draft, and resolves the planner's queries until none is left.
+    /// Plans a goal. Answers the planner's queries and plans again, until no query is left.
     ///
     /// # Errors
-    /// Fails if the cluster stops answering; a registry that does not answer is a finding.
+    ///
+    /// Fails if the swarm stops answering. An unreachable registry is no error, and becomes a finding in the draft.
     pub async fn draft(
         &self,
         goal: &Goal,
@@ -79,7 +87,7 @@ impl Cluster {
         Ok(self.drafts(std::slice::from_ref(goal), options, world, facts).await?.remove(0))
     }
 
-    /// Makes a draft for each goal like [`Self::draft`], and asks for all of them together.
+    /// Plans several goals, and returns one draft for each. The queries of all goals are answered together.
     pub async fn drafts(
         &self,
         goals: &[Goal],
@@ -95,7 +103,8 @@ impl Cluster {
             if wants.is_empty() {
                 break;
             }
-            // A plan goes back through the journal one record at a time, however long that is.
+            // The planner walks back through the journal one record at a time, however long the journal is. So a round
+            // that asks for a new record does not count towards the limit.
             let known = records.len();
             records.extend(wants.iter().filter(|want| matches!(want, FactQuery::Record(_))).cloned());
             rounds += usize::from(records.len() == known);
@@ -107,7 +116,8 @@ impl Cluster {
         Ok(drafts)
     }
 
-    /// Answers the queries that `wants` returns, round after round, until it returns none.
+    /// Answers the queries that `wants` returns, and calls `wants` again until it returns none or the limit of rounds
+    /// is reached.
     pub async fn learn_rounds(
         &self,
         world: &mut World,
@@ -124,15 +134,16 @@ impl Cluster {
         Ok(())
     }
 
-    /// Reads what the reports of these services need, but for their usage. The logs of crashed tasks come first, since Docker soon
-    /// removes those.
+    /// Reads everything that the reports of these services need, except resource usage. The logs of crashed tasks come
+    /// first, because Docker soon removes those tasks.
     pub async fn learn_reports(&self, services: &[ServiceId], world: &mut World, facts: &mut Facts) {
         self.learn_causes(services, Attention::Wrong, world, facts).await;
         self.learn_running_logs(services, world, LOGS_TIMEOUT).await;
         self.learn_causes(services, Attention::Wrong, world, facts).await;
     }
 
-    /// Reads why these services fail, as far as it is known that they do. What cannot be read stays unknown.
+    /// Reads what is needed to diagnose those services that are known to fail. Anything that cannot be read stays
+    /// unknown.
     pub async fn learn_causes(
         &self,
         services: &[ServiceId],
@@ -145,7 +156,7 @@ impl Cluster {
         let _ = self.learn_rounds(world, facts, wants).await;
     }
 
-    /// Reads what the activity chart of a stack needs. What cannot be read is shown as unread.
+    /// Reads the tasks and logs for a stack's activity chart. The chart marks any part that cannot be read as unread.
     pub async fn learn_chart(&self, stack: &GroupKey, world: &mut World) {
         let mut facts = Facts::default();
         let _ = self.learn(&chart::task_queries(world, stack), world, &mut facts).await;
@@ -153,7 +164,8 @@ impl Cluster {
         let _ = self.learn(&[logs].into(), world, &mut facts).await;
     }
 
-    /// Reads the logs of those of these services that run, and then what their errors call for. Each gets the time `limit`.
+    /// Reads the logs of the running services among `services`, and then any earlier logs needed to date their errors.
+    /// `limit` is the timeout for each of the two rounds.
     pub(crate) async fn learn_running_logs(&self, services: &[ServiceId], world: &mut World, limit: Duration) {
         for _ in 0..LOG_ROUNDS {
             let wants = running_logs::queries(world, &named(world, services));
@@ -161,7 +173,7 @@ impl Cluster {
         }
     }
 
-    /// Answers the queries for running logs. One whose turn has not come within the time `limit` stays unanswered.
+    /// Answers the log queries in `wants`. A query that has not started within `limit` stays unanswered.
     pub(crate) async fn learn_logs(&self, wants: BTreeSet<FactQuery>, world: &mut World, limit: Duration) {
         let deadline = Instant::now() + limit;
         let reads = futures_util::stream::iter(wants).map(|want| async move {
@@ -180,7 +192,7 @@ impl Cluster {
         }
     }
 
-    /// Resolves the queries that the check of a pin document needs.
+    /// Answers the queries that are needed to check a pin document.
     pub async fn learn_document(
         &self,
         group: &GroupKey,
@@ -191,13 +203,12 @@ impl Cluster {
         self.learn_rounds(world, facts, |world, facts| check::queries(group, doc, world, facts)).await
     }
 
-    /// Resolves the queries that the findings about a group's running images need.
+    /// Answers the queries that are needed to check the images that a group is running.
     pub async fn learn_running(&self, group: &GroupKey, world: &World, facts: &mut Facts) {
         self.learn_all(facts, |facts| check::running_image_checks::queries(group, world, facts)).await;
     }
 
-    /// Resolves queries about images and versions, round after round, until the answers lead to no further
-    /// ones.
+    /// Answers queries about images and versions, and calls `wants` again until the answers lead to no further queries.
     pub async fn learn_all(&self, facts: &mut Facts, wants: impl Fn(&Facts) -> BTreeSet<FactQuery>) {
         for _ in 0..ROUNDS {
             let wants = wants(facts);
@@ -208,7 +219,7 @@ impl Cluster {
         }
     }
 
-    /// Reads the files of an image from its layers, and reports the progress to `progress`.
+    /// Lists the files of an image by downloading its layers. Calls `progress` during the download.
     pub async fn files(
         &self,
         image: &ImageRef,
@@ -221,7 +232,7 @@ impl Cluster {
         }
     }
 
-    /// Resolves queries, and adds the answers to `world` and `facts`.
+    /// Answers one round of queries, and stores the answers in `world` and `facts`.
     pub async fn learn(
         &self,
         wants: &BTreeSet<FactQuery>,
@@ -250,7 +261,8 @@ impl Cluster {
         for answer in reads.buffered(AT_ONCE).collect::<Vec<_>>().await {
             take(answer?);
         }
-        // A record belongs to a ticket, so the tickets come first.
+        // A journal record belongs to a ticket, so records are applied after the other answers, which include the
+        // tickets.
         take(self.answer(&records, swarm).await?);
         take(self.answer(&tasks, swarm).await?);
         self.learn_facts(wants.iter().filter(|want| !want.is_for_cluster()).cloned().collect(), facts).await;
@@ -268,15 +280,18 @@ impl Cluster {
         }
     }
 
-    /// Answers one query, or several for records or several for tasks, which one call reads together.
+    /// Answers `wants`, which must be a single query, several `Record` queries or several `Tasks` queries. Those two
+    /// kinds are read in one batch.
     ///
     /// # Errors
-    /// Fails if the cluster does not answer; the failure of a registry is a fact.
+    ///
+    /// Fails if the swarm does not answer. A registry failure is returned as a failed fact.
     pub(crate) async fn answer(&self, wants: &[FactQuery], swarm: &str) -> Result<Answer, DockerError> {
         loop {
             let logins = self.credentials().login_count();
             let answer = self.answer_once(wants, swarm).await;
-            // A refusal from before a login must not arrive after the answer that the login got.
+            // Ask again if the user logged in meanwhile. Otherwise a refusal from before the login could overwrite the
+            // answer obtained with the new credentials.
             if self.credentials().login_count() == logins {
                 return answer;
             }
@@ -301,7 +316,7 @@ impl Cluster {
             FactQuery::EngineEvents => Answer::Observed(Box::pin(self.docker.remembered_events()).await),
             FactQuery::ExternalDeploys(group) => Answer::Observed(self.sightings(group, swarm).await?),
             FactQuery::Releases { group, epoch } => {
-                // No change waits for releases that cannot be read.
+                // Unreadable releases must not block a change, so the failure becomes part of the answer.
                 let unread =
                     |fault: DockerError| GroupReleases { failure: Some(fault.why()), ..GroupReleases::default() };
                 let releases = Arc::new(Box::pin(self.docker.releases(group)).await.unwrap_or_else(unread));
@@ -365,7 +380,7 @@ impl Cluster {
         })
     }
 
-    /// Reads what a task has written, masked, and how it ended.
+    /// Reads how a task ended and its last log lines, with secrets masked.
     pub async fn postmortem(&self, task: &str) -> Postmortem {
         self.docker.postmortem(task, |lines| crate::logs::last_lines(&self.docker, task, lines)).await
     }
@@ -378,7 +393,8 @@ impl Cluster {
         }
     }
 
-    /// Reads the health check of a task. One that comes from the image of a task elsewhere is asked of the registry.
+    /// Reads a task's health check and its last result. If the task runs on another node and its image defines the
+    /// check, the check's command is read from the registry.
     pub async fn checkup(&self, task: &str) -> Checkup {
         let mut found = self.docker.health_of(task).await;
         if let Some(image) = ImageRef::parse(&found.image).ok().filter(|_| found.test.is_empty() && found.last.is_err())
@@ -391,7 +407,7 @@ impl Cluster {
         Checkup::new(&found.test, found.last, &found.variables, &found.command)
     }
 
-    /// Asks the registries about the reference in a text.
+    /// Parses `text` as an image reference, runs `ask` on the registry client, and turns the result into a fact.
     async fn ask_registry<T>(
         &self,
         text: &str,
@@ -404,7 +420,7 @@ impl Cluster {
         self.learned(answer, FactSource::Registry)
     }
 
-    /// Reads the details of an image, given as `repository@digest`.
+    /// `text` has the form `repository@digest`.
     async fn image_info(&self, text: &str) -> Fact<Arc<ImageInfo>> {
         self.ask_registry(text, async |registry, image| registry.image_info(image).await.map(Arc::new)).await
     }
@@ -420,12 +436,13 @@ impl Cluster {
         FactUpdate::Digest(text.to_owned(), digest, allowance)
     }
 
-    /// Lists the packages of an image, given as `repository@digest`.
+    /// `text` has the form `repository@digest`.
     async fn packages(&self, text: &str) -> Fact<Arc<PackageList>> {
         self.ask_registry(text, async |registry, image| registry.packages(image).await.map(Arc::new)).await
     }
 
-    /// Lists the tags of a repository. Of one that no registry serves, those are the images that the connected engine has built.
+    /// Lists the tags of a repository. If no registry serves the repository, lists the tags of images that were built
+    /// on the connected node.
     pub async fn tags(&self, text: &str) -> Fact<Arc<Tags>> {
         let listed = self.ask_registry(text, async |registry, image| registry.tags(image).await.map(Arc::new)).await;
         if listed.failed().is_some_and(|why| *why != LookupError::RateLimited)
@@ -438,7 +455,7 @@ impl Cluster {
         listed
     }
 
-    /// Asks the engine what a reference names, which is what the nodes would get.
+    /// Resolves an image reference through the Docker Engine, which shows the image that the nodes would pull.
     async fn engine(&self, text: &str) -> Fact<ResolvedImage> {
         let answer = match ImageRef::parse(text) {
             Ok(image) => {
@@ -452,12 +469,13 @@ impl Cluster {
         self.learned(answer, FactSource::Engine)
     }
 
-    /// Returns whether the engine gets an image without credentials; a failed fact if it fails for another reason.
+    /// True if the engine can resolve the image without credentials. The fact is failed if the lookup fails for an
+    /// unrelated reason.
     async fn is_public(&self, text: &str) -> Fact<bool> {
         let ask = async { self.distribution(&ImageRef::parse(text).ok()?, None).await.into() };
         let answer = match tokio::time::timeout(ENGINE_LOOKUP_TIMEOUT, ask).await.ok().flatten() {
             Some(Ok(_)) => Ok(true),
-            // Some registries hide what is private.
+            // Some registries answer "not found" for a private image.
             Some(Err(why)) if why.concerns_login() || why == LookupError::NotFound => Ok(false),
             Some(Err(why)) => Err(why),
             None => Err(LookupError::Unreachable("no answer".to_owned())),
@@ -465,7 +483,7 @@ impl Cluster {
         self.learned(answer, FactSource::Engine)
     }
 
-    /// Returns whether the operator has credentials for a registry; a failed fact if they cannot be read.
+    /// True if the operator has credentials for a registry. The fact is failed if the credentials cannot be read.
     async fn login_for(&self, host: &str) -> Fact<bool> {
         let found = self.registry().await.credentials().get(host).await;
         self.learned(found.map(|found| found.is_some()).map_err(LookupError::from), FactSource::Curated)
@@ -482,7 +500,8 @@ impl Cluster {
         self.learned(manifest.map(Arc::new).map_err(LookupError::Other), FactSource::Curated)
     }
 
-    /// Resolves a reference by its registry, else by the engine, within seconds.
+    /// Resolves an image reference to its digest and platforms, with a timeout. Asks the registry first, and falls back
+    /// to the Docker Engine.
     pub async fn image(&self, text: &str) -> Fact<ResolvedImage> {
         let image = match ImageRef::parse(text) {
             Ok(image) => image,
@@ -491,11 +510,11 @@ impl Cluster {
         let is_by_digest = image.digest.is_some();
         let patience = if is_by_digest { DIGEST_LOOKUP_TIMEOUT } else { TAG_LOOKUP_TIMEOUT };
         let cluster = self.clone();
-        // The engine goes on looking a name up whoever waits for it, so the resolver has to see the end: it asks the engine
-        // about one such name at a time.
+        // Spawned so that the lookup outlives the timeout. The engine continues a DNS lookup even if nobody waits for
+        // it, and the resolver must see it end, because it gives the engine only one unresolvable name at a time.
         let resolving = tokio::spawn(async move { cluster.resolve(&image).await });
         let late = || LookupError::Unreachable(format!("no complete answer within {} s", patience.as_secs()));
-        // No rollback waits for a credential helper.
+        // A lookup by digest gets no extra time for credential helpers, so that a slow helper cannot delay a rollback.
         let answer = if is_by_digest {
             tokio::time::timeout(patience, resolving).await
         } else {
@@ -525,12 +544,13 @@ impl Cluster {
     }
 
     async fn by_engine(&self, image: &ImageRef) -> Result<ResolvedImage, LookupError> {
-        // Unreadable credentials are reported by the direct query; this one is made without any.
+        // If the credentials cannot be read, ask without any. The direct registry lookup reports that error.
         let login = self.credentials().get_for(image).await.ok().flatten().map(|secret| secret.header(&image.host));
         self.distribution(image, login.as_ref()).await
     }
 
-    /// Resolves a reference by an engine without credentials, as for a node whose service has none.
+    /// Resolves an image reference through the engine without credentials, as a node does for a service that has no
+    /// registry credentials.
     pub(crate) async fn without_credentials(&self, image: &ImageRef) -> Fact<ResolvedImage> {
         self.learned(self.distribution(image, None).await, FactSource::Engine)
     }
@@ -544,7 +564,7 @@ impl Cluster {
     }
 }
 
-/// Converts the engine's error about a query into a reason.
+/// Converts the Docker Engine's error for an image lookup into a `LookupError`.
 fn why(fault: &DockerError) -> LookupError {
     if fault.is_filtered() {
         return LookupError::Filtered;
@@ -552,7 +572,8 @@ fn why(fault: &DockerError) -> LookupError {
     reason(fault.status(), fault.to_string())
 }
 
-/// Reads a reason from the engine's status and text: it answers 500 for most errors of a registry.
+/// Classifies a failed image lookup by the engine's HTTP status and message. The message is needed because the engine
+/// answers 500 for most registry errors.
 fn reason(status: Option<u16>, text: String) -> LookupError {
     // `received unexpected HTTP status: 503 Service Unavailable` (moby, `distribution/errors.go`).
     let code = text.split_once("unexpected HTTP status: ").and_then(|(_, rest)| rest.get(..3)?.parse().ok());

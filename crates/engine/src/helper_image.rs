@@ -1,4 +1,7 @@
-//! The image of probes and of the sampler. Swarm pulls a tag at each start, so a tag is resolved once for each run of the program.
+//! Resolves the image for helper services, which run probes and sample resource usage.
+//!
+//! Swarm pulls an image that is named by tag at every task start. To avoid that, the tag is resolved to a digest, once
+//! per process.
 
 use std::time::Duration;
 
@@ -7,11 +10,12 @@ use pinnace_core::text::redacted::Redacted;
 
 use crate::cluster::Cluster;
 
-/// Nodes may have the image although no registry can be reached.
+/// The timeout for resolving the helper image's tag. It is short because the nodes may have the image even if no
+/// registry is reachable.
 const LOOKUP_TIMEOUT: Duration = Duration::from_secs(3);
 
 pub(crate) struct HelperImage {
-    /// With its digest, if a registry said that.
+    /// The image reference. It includes the digest if the tag could be resolved.
     pub image: String,
     pub login: Option<Redacted>,
 }

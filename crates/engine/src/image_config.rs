@@ -1,6 +1,6 @@
-//! The image configuration (OCI image-spec, "Image Configuration"), with Docker's health check.
+//! Parses an image configuration (OCI image-spec, "Image Configuration"), including Docker's health check.
 //!
-//! Each value is read separately: a value of an unexpected form is left out and does not affect the others.
+//! Each value is read separately, so a malformed value is left out without affecting the rest.
 
 use pinnace_core::image::registry::{BuildStep, ImageConfig};
 use pinnace_core::reference::product::{directory_setting, is_version_variable, version_numbers};
@@ -11,23 +11,25 @@ use pinnace_core::time::Time;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-/// The maximum length of a stored text, in characters: a build step may hold a whole script.
+/// The maximum length of a stored string, in characters. A build step can contain a whole script.
 const LONGEST: usize = 4096;
-/// The maximum number of entries of any list or map.
+/// The maximum number of entries that are read from any list or map in the configuration.
 const MANY: usize = 1000;
 
-/// An image configuration, with the parts that describe the manifest kept apart.
+/// An image configuration. The platform and the layer digests are separate fields, because they complete the image's
+/// manifest.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct ParsedImageConfig {
-    /// The platform that the image is built for; `None` where the configuration does not name one.
+    /// `None` if the image configuration does not name a platform.
     pub platform: Option<Platform>,
-    /// The digests of the uncompressed layers, the lowest first; `None` for a digest of an unknown kind.
+    /// The digests of the uncompressed layers, base layer first. An entry is `None` if its digest algorithm is unknown.
     pub diff_ids: Vec<Option<Digest>>,
     pub config: ImageConfig,
 }
 
 impl ParsedImageConfig {
-    /// Returns whether it has all version numbers and data directories: the pinnace that stored it may have known fewer.
+    /// True if the values of all version and data directory variables are present. A cached configuration may lack
+    /// some, if the pinnace that stored it recognized fewer variables.
     pub(crate) fn is_complete(&self) -> bool {
         let ImageConfig { env, versions, data_directories, .. } = &self.config;
         let has_version = |name: &String| versions.contains_key(name) || !is_version_variable(name, env);
@@ -36,7 +38,7 @@ impl ParsedImageConfig {
     }
 }
 
-/// Cleans a text from a registry and limits its length.
+/// Sanitizes a string from a registry, and truncates it to [`LONGEST`] characters.
 pub(crate) fn short(text: &str) -> String {
     let cleaned = clean(text);
     match cleaned.char_indices().nth(LONGEST) {
@@ -45,7 +47,7 @@ pub(crate) fn short(text: &str) -> String {
     }
 }
 
-/// Reads a configuration; a body that is not JSON gives an empty one.
+/// Parses an image configuration. Invalid JSON gives an empty configuration.
 pub(crate) fn read(body: &[u8]) -> ParsedImageConfig {
     let all: Value = serde_json::from_slice(body).unwrap_or_default();
     let platform = Platform::new(&text(&all["os"]), &text(&all["architecture"]));
@@ -59,7 +61,8 @@ pub(crate) fn read(body: &[u8]) -> ParsedImageConfig {
     ParsedImageConfig { platform: known.then_some(platform), diff_ids, config }
 }
 
-/// Reads how a container of the image is run. The engine describes its own images in the same form.
+/// Parses the `config` section of an image configuration, which defines how containers are run. Docker's image
+/// inspection uses the same format.
 pub(crate) fn run_settings(run: &Value) -> ImageConfig {
     let health = words(&run["Healthcheck"]["Test"]);
     let entries = words(&run["Env"]);
@@ -93,7 +96,7 @@ fn items(value: &Value) -> impl Iterator<Item = &Value> {
     value.as_array().into_iter().flatten()
 }
 
-/// Reads a list of strings; a single string, as old builders wrote it, becomes a list of one.
+/// Reads a JSON list of strings. Old builders wrote a single string instead, which becomes a list with one element.
 fn words(value: &Value) -> Vec<String> {
     match value {
         Value::String(one) if !one.is_empty() => vec![short(one)],
@@ -121,11 +124,11 @@ fn step(value: &Value) -> BuildStep {
     }
 }
 
-/// Removes the values of variables and build arguments from a build step, as they may be secrets.
+/// Removes the values of environment variables and build arguments from a build step, because they may be secrets.
 ///
-/// The builders write `ENV NAME=value`, `ARG NAME=value`, and before a command its arguments as `|2 A=x B=y /bin/sh
-/// -c …`. Values are not quoted, so the end of a value is unknown: everything after a name is left out up to the
-/// next name.
+/// Builders write `ENV NAME=value` and `ARG NAME=value`, and put build arguments before a command as
+/// `|2 A=x B=y /bin/sh -c …`. Values are not quoted, so there is no telling where a value ends. Everything between one
+/// name and the next is therefore removed.
 fn without_values(by: &str) -> String {
     let by = by.trim();
     let by = by.strip_prefix("/bin/sh -c #(nop)").map_or(by, str::trim);
@@ -153,7 +156,7 @@ fn without_values(by: &str) -> String {
     format!("{run}{} {command}", names.join(" ")).trim_end().to_owned()
 }
 
-/// Replaces a value: `NAME=value` → `NAME=…`; `None` for a word that is not an assignment.
+/// Turns `NAME=value` into `NAME=…`. Returns `None` if the word is not an assignment.
 fn name(word: &str) -> Option<String> {
     let (name, _) = word.split_once('=')?;
     let good = name.chars().all(|c| c.is_ascii_alphanumeric() || c == '_') && !name.is_empty();

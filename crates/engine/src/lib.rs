@@ -1,7 +1,19 @@
-//! Docker engines, registries, credentials and the journal; a cluster, which is one handle over all of them;
-//! and the use cases of that handle: observe, resolve, execute. Depends on the core crate only.
+//! The part of pinnace that talks to Docker engines, registries and the local disk. Of the other pinnace crates, it
+//! depends only on core, which makes the decisions.
 //!
-//! This crate is internal to pinnace. It is published only so that `cargo install pinnace` works, and any release may change it.
+//! Start at [`cluster::Cluster`], the handle of one swarm. Its main uses are:
+//!
+//! - Observing: `observe` reads the swarm, once or continuously. `watch` builds on it to answer queries and record what
+//!   other tools deploy.
+//! - Answering the queries of core: `fact_lookup` calls on `registry`, `credentials`, `signatures`, `version_manifest`,
+//!   `databases`, `logs` and `usage`.
+//! - Applying a plan: `execute` runs the steps and records them in the `journal`. `sites` and `change_watch` check the
+//!   result.
+//!
+//! Underneath, `docker` is the client for the Docker Engine API, and `http` provides connections.
+//!
+//! This crate is internal to pinnace. It is published only so that `cargo install pinnace` works, and any release may
+//! change it.
 
 pub mod change_watch;
 mod chart_logs;
@@ -38,7 +50,7 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 
 pub use http::install_crypto;
 
-/// Locks a mutex, also after a thread panicked with it.
+/// Locks a mutex, even if it is poisoned.
 fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }

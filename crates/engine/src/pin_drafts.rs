@@ -1,4 +1,4 @@
-//! Drafts of pin documents: edits that are not applied yet, kept on disk per swarm and group.
+//! Stores drafts of pin documents on disk, one per swarm and group. A draft holds edits that have not been applied yet.
 
 use std::path::{Path, PathBuf};
 use std::{fs, io};
@@ -9,10 +9,10 @@ use pinnace_core::swarm::GroupKey;
 use pinnace_core::time::Time;
 use tokio::task::spawn_blocking;
 
-/// The largest size of a draft, in bytes; a larger file was not written by this program.
+/// The maximum size of a draft, in bytes. A larger file cannot have been written by pinnace.
 const MOST: u64 = 1 << 20;
 
-/// The drafts of one swarm.
+/// The unapplied pin edits for one swarm, stored as one file per group.
 #[derive(Clone, Debug)]
 pub struct PinDraftStore {
     folder: PathBuf,
@@ -20,15 +20,14 @@ pub struct PinDraftStore {
 }
 
 impl PinDraftStore {
-    /// Makes the handle of the drafts of this swarm in `folder` (`$XDG_STATE_HOME/pinnace`); touches no file.
+    /// Creates the store for a swarm below `folder` (`$XDG_STATE_HOME/pinnace`), without touching the disk.
     ///
-    /// With `read_only`, saving and removing do nothing.
+    /// If `read_only` is true, saving and removing do nothing.
     pub fn new(folder: &Path, swarm: &str, read_only: bool) -> Self {
         Self { folder: folder.join("drafts").join(safe_name(swarm)), read_only }
     }
 
-    /// Saves a group's draft. The old one stays until the new one is complete (a file beside it, then a
-    /// rename).
+    /// Saves a group's draft atomically: the old draft stays in place until the new file is complete.
     pub async fn save(&self, group: &GroupKey, text: String) -> io::Result<()> {
         if self.read_only {
             return Ok(());
@@ -41,7 +40,7 @@ impl PinDraftStore {
         .await
     }
 
-    /// Loads a group's draft and the time it was saved, if there is one.
+    /// Returns a group's draft and the time it was saved, or `None` if the group has no draft.
     pub async fn load(&self, group: &GroupKey) -> io::Result<Option<(String, Option<Time>)>> {
         let path = self.path(group);
         off_thread(move || match plain(fs::OpenOptions::new().read(true), &path) {
@@ -56,7 +55,7 @@ impl PinDraftStore {
         .await
     }
 
-    /// Removes a group's draft, after it was applied or discarded.
+    /// Removes a group's draft. It is no error if the group has none.
     pub async fn remove(&self, group: &GroupKey) -> io::Result<()> {
         if self.read_only {
             return Ok(());

@@ -1,4 +1,4 @@
-//! Private files and folders, and safe file names made from external text.
+//! Files and folders that only their owner may access, and safe file names for untrusted text.
 
 use std::fs::{self, DirBuilder, File, OpenOptions, TryLockError};
 use std::io::{self, Read as _, Write as _};
@@ -12,10 +12,10 @@ use rustix::fs::OFlags;
 use rustix::io::Errno;
 use sha2::{Digest as _, Sha256};
 
-/// The longest wait for a lock that another process holds.
+/// The timeout for acquiring a file lock that another process holds.
 pub(super) const LOCK: Duration = Duration::from_secs(5);
 
-/// Locks a file, shared or exclusively; returns `false` if another process held the lock for that long.
+/// Takes a shared or an exclusive lock on a file. Returns false if another process still holds the lock after [`LOCK`].
 pub(super) fn lock(file: &File, shared: bool) -> io::Result<bool> {
     let since = Instant::now();
     loop {
@@ -28,8 +28,8 @@ pub(super) fn lock(file: &File, shared: bool) -> io::Result<bool> {
     }
 }
 
-/// Creates a folder and its parents, for the owner alone (0700); wider permissions of an existing folder are reset to
-/// that. A symbolic link that another user made is not followed.
+/// Creates a folder and its parents with mode 0700. An existing folder with wider permissions is reset to 0700. Fails
+/// if the path is a symbolic link that belongs to another user.
 pub fn private_folder(path: &Path) -> io::Result<()> {
     DirBuilder::new().recursive(true).mode(0o700).create(path)?;
     let link = fs::symlink_metadata(path)?;
@@ -42,17 +42,18 @@ pub fn private_folder(path: &Path) -> io::Result<()> {
     Ok(())
 }
 
-/// Checks that a private folder can be written and has room for 64 kB more.
+/// Checks that a private folder is writable and has room for another 64 kB, by writing a temporary file.
 ///
 /// # Errors
-/// The system's error, if it cannot or has not.
+///
+/// Returns the system's error if the write fails.
 pub fn check_room(folder: &Path) -> io::Result<()> {
     private_folder(folder)?;
     tempfile::tempfile_in(folder)?.write_all(&vec![1; 1 << 16])
 }
 
-/// Opens a file to read and append. It is created for the owner alone (0600), and wider permissions are reset
-/// to that. Neither a symbolic link nor a pipe is opened.
+/// Opens a file for reading and appending, and creates it with mode 0600 if needed. Wider permissions are reset
+/// to 0600. Refuses symbolic links and pipes.
 pub fn private_file(path: &Path) -> io::Result<File> {
     let file = plain(OpenOptions::new().read(true).append(true).create(true).mode(0o600), path)?;
     if file.metadata()?.mode() & 0o077 != 0 {
@@ -61,12 +62,12 @@ pub fn private_file(path: &Path) -> io::Result<File> {
     Ok(file)
 }
 
-/// Creates a file for the owner alone (0600), which must not exist yet.
+/// Creates a file with mode 0600. Fails if the file already exists.
 pub fn new_private_file(path: &Path) -> io::Result<File> {
     OpenOptions::new().write(true).create_new(true).mode(0o600).open(path)
 }
 
-/// Opens a file that must be one itself: no symbolic link, and no pipe, whose other end may never come.
+/// Opens a regular file. Refuses a symbolic link, and a pipe, which could block forever.
 pub(super) fn plain(options: &mut OpenOptions, path: &Path) -> io::Result<File> {
     let flags = OFlags::NOFOLLOW | OFlags::NONBLOCK;
     let flags = i32::try_from(flags.bits()).map_err(io::Error::other)?;
@@ -77,27 +78,26 @@ pub(super) fn plain(options: &mut OpenOptions, path: &Path) -> io::Result<File> 
     if file.metadata()?.is_file() { Ok(file) } else { Err(io::Error::other("it is not a file")) }
 }
 
-/// Reads a text of at most `most` bytes from a file that this program wrote: neither a symbolic link nor a pipe, which could hold
-/// it up for ever.
+/// Reads a UTF-8 file of at most `most` bytes that pinnace itself wrote. Refuses a symbolic link, and a pipe, which
+/// could block forever.
 pub fn read_own_text(path: &Path, most: u64) -> io::Result<String> {
     let text = read_bytes(plain(OpenOptions::new().read(true), path)?, most)?;
     String::from_utf8(text).map_err(|_| io::Error::new(io::ErrorKind::InvalidData, "it is not UTF-8 text"))
 }
 
-/// Reads a file of at most `most` bytes; a longer one is refused before it is read.
+/// Reads a file to its end. Fails without reading if the file is larger than `most` bytes.
 pub(super) fn read_bytes(file: File, most: u64) -> io::Result<Vec<u8>> {
     let too_long = || io::Error::other(format!("it is larger than {}", size(most)));
     if file.metadata()?.len() > most {
         return Err(too_long());
     }
     let mut bytes = Vec::new();
-    // Devices and pipes have no length.
+    // Limit the read as well, because devices and pipes report no length.
     file.take(most + 1).read_to_end(&mut bytes)?;
     if bytes.len() as u64 > most { Err(too_long()) } else { Ok(bytes) }
 }
 
-/// Writes a file for the owner alone (0600) beside its place and renames it, so that the file has either the
-/// old text or the complete new one.
+/// Replaces a file atomically, so that it has either the old text or the complete new text. The new file has mode 0600.
 pub fn replace(path: &Path, text: &str) -> io::Result<()> {
     let folder = path.parent().filter(|folder| !folder.as_os_str().is_empty()).unwrap_or(Path::new("."));
     // A `NamedTempFile` is created with mode 0600.
@@ -108,10 +108,10 @@ pub fn replace(path: &Path, text: &str) -> io::Result<()> {
     Ok(())
 }
 
-/// Returns a file name for an id: the id if it consists of letters, digits, `-` and `_` (at most 64), else a
-/// hash of it.
+/// Returns a file name for an id. An id of at most 64 letters, digits, `-` and `_` is used as it is, and any other id
+/// is hashed.
 ///
-/// Ids come from an engine; none may point outside of its folder.
+/// Ids come from a Docker Engine, and must not be able to name a path outside the folder.
 pub fn safe_name(id: &str) -> String {
     if !id.is_empty() && id.len() <= 64 && id.bytes().all(|b| b.is_ascii_alphanumeric() || b == b'-' || b == b'_') {
         id.to_owned()

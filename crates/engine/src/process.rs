@@ -1,4 +1,7 @@
-//! What tells one run of the program from another: its clock, its name in the journal, its operator and the ids that it makes.
+//! Everything that distinguishes one run of pinnace from another: the clock, the name in the journal, the operator and
+//! the generated ids.
+//!
+//! All of these come from a [`Process`], so that tests and the demo can replace them with reproducible values.
 
 use std::path::Path;
 use std::sync::Arc;
@@ -11,14 +14,14 @@ use uuid::Uuid;
 
 use crate::clock::Clock;
 
-/// The number of parent processes that are searched for the SSH connection.
+/// The maximum number of ancestor processes that are searched for `SSH_CONNECTION`.
 const ABOVE: usize = 16;
 
-/// One run of the program.
+/// The source of the time, the identity and new ids for one run of pinnace, either real or simulated.
 #[derive(Clone, Debug)]
 pub struct Process {
     clock: Clock,
-    /// `None` for the process of the operating system.
+    /// `None` for a real process.
     simulated: Option<Arc<Simulated>>,
 }
 
@@ -33,8 +36,8 @@ impl Process {
         Self { clock, simulated: None }
     }
 
-    /// Makes a process that takes nothing from the machine: the same number and clock give the same names and ids. Each runs
-    /// on a host of its own, so that none sees that another has ended.
+    /// Creates a process that is independent of the machine: the same number and clock always give the same names and
+    /// ids. Each simulated process has its own host name, so none can detect that another has ended.
     pub fn simulated(clock: Clock, number: u32) -> Self {
         Self { clock, simulated: Some(Arc::new(Simulated { number, ids_made: AtomicU32::new(0) })) }
     }
@@ -43,7 +46,8 @@ impl Process {
         self.clock
     }
 
-    /// Returns the `sudo` that gives a command the user of this process, and so its socket and its logins; `None` without one.
+    /// Returns the `sudo` prefix that runs a command as this process's user, and so with the same Docker socket and
+    /// registry credentials. `None` if pinnace was not started through `sudo`.
     pub fn sudo(&self) -> Option<String> {
         let var = |name: &str| std::env::var(name).ok().filter(|value| !value.is_empty() && !self.is_simulated());
         let caller = var("SUDO_USER")?;
@@ -61,7 +65,7 @@ impl Process {
         self.simulated.as_ref().map_or_else(std::process::id, |simulated| simulated.number)
     }
 
-    /// Returns its name in the journal: `host boot-id pid`.
+    /// Returns the name of this process in the journal, as `host boot-id pid`.
     pub(crate) fn identity(&self) -> String {
         match &self.simulated {
             Some(_) => format!("host-{0} simulated {0}", self.id()),
@@ -69,22 +73,22 @@ impl Process {
         }
     }
 
-    /// Returns whether the process with this [`Self::identity`] has certainly ended.
+    /// True if the process with the given [`Self::identity`] has certainly ended.
     pub(crate) fn sees_end_of(&self, identity: &str) -> bool {
         self.simulated.is_none() && is_gone(identity)
     }
 
-    /// Describes its operator for the journal.
+    /// Describes who runs this process, for the journal. For example: `root (sudo by ana) from 10.0.0.5 on manager1`.
     pub fn operator(&self) -> String {
         if self.simulated.is_some() { "ops on manager".to_owned() } else { operator() }
     }
 
-    /// Creates the id of a new change: a `UUIDv7`, so that ids sort by age.
+    /// Generates the id of a new change. It is a `UUIDv7`, so that ids sort by age.
     pub fn new_change(&self) -> ChangeId {
         self.new_uuid().to_string().into()
     }
 
-    /// Creates a random name for the owner of a ticket.
+    /// Generates a random name under which this process owns a change's ticket.
     pub(crate) fn new_owner(&self) -> String {
         self.new_uuid().simple().to_string()[16..].to_owned()
     }
@@ -98,11 +102,10 @@ impl Process {
     }
 }
 
-/// Returns whether the process of an identity has certainly ended: it ran on this host, since this boot, and
-/// does not exist any more.
+/// True if the process with this identity has certainly ended: it ran on this host since the last boot, and its pid no
+/// longer exists.
 ///
-/// A process of another pid namespace on the same machine would look ended, so the namespace is part of the
-/// boot id's text.
+/// A process in another pid namespace would wrongly appear to have ended, so the boot id includes the namespace.
 fn is_gone(identity: &str) -> bool {
     let mut parts = identity.split(' ');
     let (Some(host_name), Some(boot), Some(pid)) = (parts.next(), parts.next(), parts.next()) else { return false };
@@ -118,7 +121,7 @@ fn host() -> String {
     rustix::system::uname().nodename().to_string_lossy().replace(' ', "_")
 }
 
-/// Returns the id of this boot, with the pid namespace of this process.
+/// Returns the kernel's boot id, followed by the pid namespace of this process.
 fn boot_id() -> String {
     let boot = std::fs::read_to_string("/proc/sys/kernel/random/boot_id").unwrap_or_default();
     let space =
@@ -126,15 +129,16 @@ fn boot_id() -> String {
     format!("{}/{}", boot.trim(), space.trim_start_matches("pid:"))
 }
 
-/// CI systems, each with its variables for the person who started a job and for the commit.
+/// The known CI systems: the name, the environment variables that name who started the job, and the variable that holds
+/// the commit.
 const PIPELINES: [(&str, &[&str], &str); 2] = [
     ("GitHub", &["GITHUB_TRIGGERING_ACTOR", "GITHUB_ACTOR"], "GITHUB_SHA"),
     ("GitLab", &["GITLAB_USER_LOGIN"], "CI_COMMIT_SHA"),
 ];
-/// The most characters of a name that a pipeline gives.
+/// The maximum length of a user name from a CI system, in characters.
 const LONGEST_NAME: usize = 64;
 
-/// Names who started the job of a pipeline, and its commit.
+/// Describes who started the current CI job, such as `ana (GitHub, commit 1a2b3c4)`. `None` outside CI.
 fn pipeline_user(var: impl Fn(&str) -> Option<String>) -> Option<String> {
     PIPELINES.into_iter().find_map(|(system, users, commit)| {
         let user: String = users.iter().find_map(|name| var(name))?.chars().take(LONGEST_NAME).collect();
@@ -143,7 +147,8 @@ fn pipeline_user(var: impl Fn(&str) -> Option<String>) -> Option<String> {
     })
 }
 
-/// Names the user of a pipeline; else the user, the user behind `sudo` and the SSH connection's origin. The host follows.
+/// Describes who runs pinnace, and on which host. In CI, this is the user who started the job. Otherwise it is the
+/// system user, with the caller of `sudo` and the SSH client's address if there are any.
 fn operator() -> String {
     let var = |name: &str| std::env::var(name).ok().filter(|value| !value.is_empty());
     if let Some(user) = pipeline_user(var) {
@@ -155,7 +160,7 @@ fn operator() -> String {
     if let Some(sudo) = var("SUDO_USER") {
         text = format!("{text} (sudo by {sudo})");
     }
-    // `sudo` drops the variable, but the shell that started it still has it.
+    // `sudo` removes `SSH_CONNECTION`, but the shell that started `sudo` still has it.
     let ssh = var("SSH_CONNECTION").or_else(|| inherited(Path::new("/proc"), "SSH_CONNECTION"));
     if let Some(origin) = ssh.as_deref().and_then(|ssh| ssh.split(' ').next()) {
         text = format!("{text} from {origin}");
@@ -163,14 +168,15 @@ fn operator() -> String {
     format!("{text} on {}", host())
 }
 
-/// Returns the name of a user id, from the text of `/etc/passwd`.
+/// Looks up the name for a user id. `users` is the content of `/etc/passwd`.
 fn user(users: &str, uid: u32) -> Option<String> {
     let mut lines = users.lines().map(|line| line.split(':').collect::<Vec<_>>());
     let found = lines.find(|fields| fields.get(2).is_some_and(|id| *id == uid.to_string()))?;
     found.first().map(|name| (*name).to_owned())
 }
 
-/// Returns a variable of the nearest parent process that has it and whose environment is readable.
+/// Returns the value of an environment variable from the nearest ancestor process that has the variable. Processes with
+/// an unreadable environment are skipped.
 fn inherited(processes: &Path, name: &str) -> Option<String> {
     let mut pid = rustix::process::getppid()?.as_raw_nonzero().get();
     for _ in 0..ABOVE {

@@ -1,4 +1,5 @@
-//! Completes the proposal of a release or a hotfix with logins, of which the engine gives nobody a copy.
+//! Adds registry credentials to the proposal for a release or a hotfix. Docker never reveals the credentials that a
+//! service already has, so the operator's own are used.
 
 use pinnace_core::plan::{Proposal, ReleaseChoice, ServiceFate};
 use pinnace_core::reference::ImageRef;
@@ -12,10 +13,12 @@ use pinnace_core::plan::Hotfix;
 use pinnace_core::text::problem::Problem;
 
 impl Cluster {
-    /// Gives the service of a hotfix the operator's login, if the edits ask for that.
+    /// Attaches the operator's registry credentials to the service of a hotfix, if `edits` contains
+    /// `Hotfix::SendLogin`.
     ///
     /// # Errors
-    /// If there is none for its registry, or the registry refuses it.
+    ///
+    /// Fails if the operator has no credentials for the image's registry, or if the registry refuses them.
     pub async fn add_logins(&self, proposal: &mut Proposal, edits: &[Hotfix]) -> Result<(), Problem> {
         if !edits.contains(&Hotfix::SendLogin) {
             return Ok(());
@@ -50,8 +53,8 @@ impl Cluster {
         Ok(())
     }
 
-    /// Proposes the specs of a release. A service that comes back, or returns to another registry, gets the operator's login unless
-    /// its image is known to be public.
+    /// Builds the proposal that restores a release. A service that is created again, or returns to another registry,
+    /// gets the operator's registry credentials unless its image is known to be public.
     pub async fn propose_release(&self, choice: &ReleaseChoice) -> Result<Proposal, NotRestorable> {
         let mut proposal = Box::pin(self.docker.propose_release(choice)).await?;
         for proposed in &mut proposal.services {
@@ -78,7 +81,8 @@ impl Cluster {
                 proposed.has_login = true;
             } else if let Some(why) = answer.as_ref().and_then(|answer| answer.failed())
                 && why.concerns_login()
-                // Without a digest it may have been built on the nodes, and Docker Hub denies what it does not have.
+                // An image without a digest may have been built on the nodes, and Docker Hub answers "denied" for
+                // images that it does not have.
                 && image.digest.is_some()
                 && let Some(release) = &mut proposal.release
             {

@@ -1,4 +1,7 @@
-//! Reads the logs of the running tasks of a service, and those of earlier tasks that say when its errors began.
+//! Reads the logs of a service's running tasks, and those of earlier tasks to find out when its errors began.
+//!
+//! The lines are counted into an `Activity`: requests, errors and other lines per second. The *baseline* is the
+//! activity of the tasks that the current revision replaced. Start at `Cluster::observe_logs`.
 
 use futures_util::FutureExt as _;
 use futures_util::future::join_all;
@@ -14,15 +17,17 @@ use tokio::time::Instant;
 use crate::cluster::Cluster;
 use crate::logs::counting::{Counted, LogEnd, TaskLog};
 
-/// The lines that are asked for at first. They cover the span of most logs, and else show how many do.
+/// The number of lines first requested from a running task. For most logs this covers the counted period. For the rest,
+/// it shows the rate of logging.
 const LINES_FOR_RATE: u32 = 200;
-/// The lines of a sample, of all tasks together.
+/// The number of lines in a quick sample of a service's logs, shared among all its tasks.
 const SAMPLED_LINES: u32 = 200;
-/// What is asked for at first of a replaced task. Its span may be too quiet to prove anything.
+/// The number of lines first requested from a replaced task. It is large because the task's last minutes may have been
+/// too quiet to prove anything.
 const COMPARED_LINES: u32 = 1000;
 
 impl Cluster {
-    /// Answers a query. What was read by the deadline counts, and the rest is unknown.
+    /// Answers a log query. Lines that were read by the deadline are counted, and the rest of the log is unknown.
     pub(crate) async fn observe_logs(&self, query: &LogQuery, deadline: Instant) -> Vec<Observation> {
         let running = join_all(query.tasks.iter().map(|task| self.running_task(task, query, deadline)));
         let (running, earlier) = tokio::join!(running.boxed(), self.earlier_tasks(query, deadline).boxed());
@@ -37,7 +42,7 @@ impl Cluster {
         tasks.into_iter().chain([Observation::Logs(Box::new(reading))]).collect()
     }
 
-    /// Also returns whether its log was cut.
+    /// Counts the log of one running task. Returns the task's activity, and true if wanted lines are missing.
     async fn running_task(
         &self,
         task: &QueriedTask,
@@ -58,7 +63,8 @@ impl Cluster {
         Ok((self.add_quoted(activity, &task.id, parts).await?, is_cut))
     }
 
-    /// Adds parts of a task's log to its activity. Their errors are quoted, which needs the task's spec for the mask.
+    /// Adds parts of a task's log to `activity`, with example lines for the errors. If there are examples, the task's
+    /// spec is read in order to mask secrets in them.
     pub(crate) async fn add_quoted(
         &self,
         mut activity: Activity,
@@ -78,7 +84,8 @@ impl Cluster {
         Ok(activity)
     }
 
-    /// Returns all tasks of the service if they could be listed, and what the earlier ones logged; `None` unless that is asked for.
+    /// Reads the baseline, which is what the service's earlier tasks logged. Also returns all tasks of the service, if
+    /// they could be listed. `None` if the query asks for no baseline.
     async fn earlier_tasks(&self, query: &LogQuery, deadline: Instant) -> Option<(Option<Vec<Task>>, Baseline)> {
         let (asked, newest) = query.baseline.zip(query.tasks.last())?;
         let unknown = Baseline { first_write: asked.first_write, ..Baseline::default() };
@@ -99,14 +106,14 @@ impl Cluster {
     }
 }
 
-/// Nothing of these is quoted, so they need no mask.
+/// Adds only the counts of `parts` to `activity`. No line is quoted, so nothing needs to be masked.
 fn add_counts(activity: &mut Activity, parts: Vec<Counted>) {
     for part in parts {
         activity.add(part.into_activity(LogCounter::counts));
     }
 }
 
-/// The logs of tasks that may have ended.
+/// Reads the logs of a service's earlier tasks, which may have ended.
 #[derive(Clone, Copy)]
 struct EarlierLogs<'a> {
     cluster: &'a Cluster,
@@ -141,7 +148,7 @@ impl<'a> EarlierLogs<'a> {
             reads.push(read(task).boxed());
         }
         let logs: Vec<Result<Activity, Unread>> = join_all(reads).await;
-        // One task that can be read shows what the revision did.
+        // One readable task is enough to show how the revision behaved.
         let log = if logs.iter().any(Result::is_ok) {
             Some(Ok(Activity::sum(logs.iter().flatten())))
         } else {
@@ -150,7 +157,8 @@ impl<'a> EarlierLogs<'a> {
         Baseline { deployed: tasks.own[0].created.unwrap_or_default(), first_write, log, ..Baseline::default() }
     }
 
-    /// Goes back past the revisions that were replaced soon, and did no work.
+    /// Finds an older baseline if the replaced revision did no work. Skips revisions that were idle and were replaced
+    /// soon after their deploy. `None` if no revision was skipped.
     async fn before_idle(self, all: &[Task], tasks: &ComparedTasks<'_>, baseline: &Baseline) -> Option<Baseline> {
         let mut found: Option<Baseline> = None;
         let mut replaced = tasks.replaced.first().map(|task| task.id.clone());
@@ -164,11 +172,13 @@ impl<'a> EarlierLogs<'a> {
         found
     }
 
-    /// Goes back from the previous revision, for as long as each was replaced soon and has brought errors, or has failed to end those
-    /// of such a revision.
+    /// Classifies earlier revisions as having worked or having logged errors, starting with the previous revision. The
+    /// search continues while each revision was replaced soon and either introduced errors or failed to fix inherited
+    /// errors.
     async fn runs(self, all: &[Task], tasks: &ComparedTasks<'_>, baseline: &Baseline) -> Vec<EarlierRun> {
         let mut runs = Vec::new();
-        // Those that have only inherited their errors. They have failed if the search finds the deploy that brought those.
+        // Tasks of revisions that only inherited their errors. They count as failed if the search finds the deploy that
+        // introduced the errors.
         let mut heirs: Vec<String> = Vec::new();
         let mut earlier = tasks.replaced.first().map(|task| task.id.clone()).zip(baseline.read().cloned());
         while let Some((id, end)) = earlier.take() {

@@ -1,4 +1,4 @@
-//! Writes to the operator's files, to which colleagues may have access too.
+//! Rewrites the operator's own files, such as stack files, without changing who has access to them.
 
 use std::fs::{File, OpenOptions};
 use std::io::{self, Write as _};
@@ -7,11 +7,11 @@ use std::path::Path;
 
 use rustix::io::Errno;
 
-/// Replaces the content of a file, and keeps its owner, group, mode, ACL and links. That is atomic where a new file can have all
-/// of these.
+/// Replaces the content of a file, and keeps its owner, group, mode, ACL and links. The write is atomic if a new file
+/// can be given all of these. Otherwise the file is overwritten in place.
 pub fn rewrite(path: &Path, bytes: &[u8]) -> io::Result<()> {
     let path = path.canonicalize()?;
-    // Whoever may not write the file must not replace it through its folder.
+    // Opening the file checks for write permission, which a rename within the folder would bypass.
     let file = OpenOptions::new().write(true).open(&path)?;
     let old = file.metadata()?;
     let mut new = tempfile::NamedTempFile::new_in(path.parent().unwrap_or(Path::new("/")))?;
@@ -22,7 +22,7 @@ pub fn rewrite(path: &Path, bytes: &[u8]) -> io::Result<()> {
         || has_attributes(new.as_file())
         || fchown(new.as_file(), Some(old.uid()), Some(old.gid())).is_err()
     {
-        // The copy has shown that there is room, and now frees it.
+        // The temporary file has shown that the disk has room. Free that room, and overwrite in place.
         drop(new);
         file.write_all_at(bytes, 0)?;
         file.set_len(bytes.len() as u64)?;
@@ -34,7 +34,7 @@ pub fn rewrite(path: &Path, bytes: &[u8]) -> io::Result<()> {
     Ok(())
 }
 
-/// Returns whether a file may have extended attributes, which is how ACLs are stored.
+/// True if a file may have extended attributes, which is how ACLs are stored.
 fn has_attributes(file: &File) -> bool {
     !matches!(rustix::fs::flistxattr(file, &mut [0_u8; 1]), Ok(0) | Err(Errno::NOTSUP))
 }

@@ -1,4 +1,4 @@
-//! What the tasks of a service themselves show: their answers to a probe, and their logs.
+//! Checks the individual tasks of a service: probes them over TCP or HTTP, and compares the logs of new and old tasks.
 
 use std::time::Duration;
 
@@ -12,30 +12,33 @@ use pinnace_core::time::Time;
 use crate::cluster::Cluster;
 use crate::docker::{Container, Job, LogRange, LogTarget, base_url};
 
-/// The time limit of one probe, and of one log.
+/// The timeout for one probe, and for reading one task's log.
 const PROBE_TIMEOUT: Duration = Duration::from_secs(3);
-/// The most tasks of each side whose logs are read, and the most lines of each.
+/// The maximum number of new tasks, and of old tasks, whose logs are read for a comparison.
 const SAMPLED: usize = 3;
 const TAIL: u32 = 1000;
-/// The number of last lines that are shown, and the most characters of each.
+/// The number of a task's last log lines that a comparison shows.
 const LAST: usize = 5;
 const WIDEST: usize = 300;
-/// Asks all tasks at once, with the programs of `BusyBox`. The arguments are the port, the path or `-`, and the addresses.
-/// A name for `Host` follows the path, after a blank.
+/// A shell script that probes all tasks in parallel, using only `BusyBox` programs. Its arguments are the port, the
+/// HTTP path (or `-` for a TCP probe), and the tasks' addresses. The path may be followed by a space and a value for
+/// the `Host` header.
 const SCRIPT: &str = r#"p=$1 u=${2% *} h=; [ "$u" = "$2" ] || h=${2#* }; shift 2; type wget nc sed timeout >/dev/null || exit 127
 for a; do (
 if [ "$u" = - ]; then nc -w 3 "$a" "$p" -e true && r=connects
 else r=$(timeout 3 wget -S -O /dev/null -Y off ${h:+--header "Host: $h"} "http://$a:$p$u" 2>&1 | sed -n 's/^ *HTTP\/[0-9.]* \([0-9]*\).*/\1/p' | sed 1q); fi
 echo "pinnace $a ${r:-silent}") & done; wait"#;
 
-/// Where the address of a task is valid: in its networks; in the host's, that of its node.
+/// Returns the address at which a helper service can reach a task: the task's address in its first network, or its
+/// node's address if it uses the host network.
 fn address<'a>(container: &'a Container, nodes: &'a [Node]) -> Option<&'a str> {
     let of_node = || nodes.iter().find(|node| node.id == container.node).filter(|_| container.has_networks());
     container.addresses.first().map(|(_, address)| address).or_else(|| Some(&of_node()?.address)).map(String::as_str)
 }
 
 impl Cluster {
-    /// Asks all running tasks of a service outside a change; a job gets `image`. Returns the clearest wrong answer, if there is one.
+    /// Probes all running tasks of a service, outside of any change. `image` is used if a helper service is needed.
+    /// Returns the clearest failing answer, or `None` if no task fails.
     pub async fn probe_service(
         &self,
         probe: &Probe,
@@ -56,7 +59,8 @@ impl Cluster {
         Ok(answers.into_iter().filter(|answer| !answer.passes()).min())
     }
 
-    /// Asks these tasks of a service, at their nodes if all answer there, else from `job`. `Err` holds why that is not possible.
+    /// Probes the given tasks of a service. Tries their nodes' ports from this machine first, and runs `job` inside the
+    /// swarm if any task does not answer there. The error explains why the tasks cannot be probed.
     pub(crate) async fn probe(
         &self,
         probe: &Probe,
@@ -72,7 +76,7 @@ impl Cluster {
         let direct: Option<Vec<ProbeAnswer>> = direct.into_iter().collect();
         match direct {
             Some(answers) if !answers.contains(&ProbeAnswer::Silent) => Ok(answers),
-            // A firewall may stand between this machine and a node.
+            // A firewall may block the path from this machine to a node, so try from inside the swarm.
             _ => self.probe_by_job(probe, &containers, &nodes, job).await.or_else(|why| direct.ok_or(why)),
         }
     }
@@ -130,7 +134,8 @@ impl Cluster {
         })
     }
 
-    /// Compares the new tasks of a held step with the old ones, without any side effect; `answers` are those of a probe.
+    /// Compares the new tasks of a held update with the old tasks, without any side effect. `answers` are the probe
+    /// results of the new and of the old tasks. `None` if the service cannot be read.
     pub async fn compare(&self, step: &ComparisonQuery, answers: [Vec<ProbeAnswer>; 2]) -> Option<Comparison> {
         let (docker, now) = (&self.docker, self.docker.clock().now());
         let (revision, tasks) =
@@ -150,7 +155,7 @@ impl Cluster {
         Some(Comparison::of(&sides, step, lines))
     }
 
-    /// Counts the lines of a task since a time, and returns the last ones.
+    /// Counts the lines that a task has logged since `since`. Also returns the last few lines of its log.
     async fn count_log(&self, task: &str, since: Time, now: Time) -> Option<(LogCount, Vec<String>)> {
         let mut log =
             self.docker.logs(LogTarget::Task(task), LogRange { tail: Some(TAIL), ..LogRange::default() }).await.ok()?;

@@ -1,4 +1,8 @@
-//! Measures usage: through the engines that can be asked, and through this process's sampler while that runs.
+//! Measures the resource usage of tasks and nodes.
+//!
+//! There are two sources. An engine that pinnace can reach reports the usage of its own containers. The *sampler* is a
+//! temporary helper service that this process can start, and that prints samples from each node to its log. The result
+//! is an observation that expires.
 
 use std::time::Duration;
 
@@ -13,17 +17,20 @@ use crate::docker::{DockerError, Sample, Sampler, SamplerTask};
 use crate::helper_image::HelperImage;
 use crate::logs::last_lines_within;
 
-/// The engine counts a long line once for each 16 KiB. These hold two samples of a node with 300 containers.
+/// The number of log entries that are read from a sampler task. Docker splits a long line into entries of 16 KiB, and
+/// this number holds two samples of a node with 300 containers.
 const PIECES: u32 = 14;
-/// For how long a verb waits for nodes to pull the image and answer, and how often it looks.
+/// How long a command waits for the nodes to pull the sampler's image and report their usage.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(15);
 const LOOK: Duration = Duration::from_millis(400);
 
 impl Cluster {
-    /// Starts the sampler, unless it runs. It ends by itself after `life`.
+    /// Starts the helper service that samples usage on the nodes, unless it is already running. The sampler stops by
+    /// itself after `life`.
     ///
     /// # Errors
-    /// If the swarm refuses it, or the client is read-only.
+    ///
+    /// Fails if the swarm refuses the service, or if the client is read-only.
     pub async fn start_sampler(&self, image: &str, life: Duration) -> Result<(), DockerError> {
         let mut sampler = self.sampler.lock().await;
         if sampler.is_none() {
@@ -33,7 +40,7 @@ impl Cluster {
         Ok(())
     }
 
-    /// Removes the sampler, if there is one.
+    /// Removes the sampler service, if this process has started one.
     pub async fn stop_sampler(&self) -> Result<(), DockerError> {
         match self.sampler.lock().await.take() {
             Some(sampler) => self.docker.remove_job(&sampler.name).await,
@@ -41,7 +48,8 @@ impl Cluster {
         }
     }
 
-    /// Answers a query. That takes its window even if nothing can be read, so a console may ask again at once.
+    /// Measures resource usage. The call always takes at least `query.window`, even if nothing can be read, so the
+    /// console can call it in a loop without a pause.
     pub async fn usage(&self, query: &UsageQuery) -> UsageReport {
         let mut report = self.usage_by_engines(query).await;
         let Some(sampler) = self.sampler.lock().await.clone() else { return report };
@@ -54,7 +62,8 @@ impl Cluster {
         report
     }
 
-    /// Answers a query once the sampler has answered or failed on each of these nodes, or they have had their time.
+    /// Measures resource usage, and waits until the sampler has reported or failed on each of `nodes`. A node that
+    /// takes too long is reported as a failure.
     pub async fn usage_of_nodes(&self, query: &UsageQuery, nodes: &[NodeId]) -> Result<UsageReport, DockerError> {
         let until = Instant::now() + ANSWER_TIMEOUT;
         let mut report = self.usage_by_engines(query).await;
@@ -92,7 +101,7 @@ impl Cluster {
         report
     }
 
-    /// Adds what the sampler says of the nodes that a report lacks.
+    /// Adds the sampler's measurements for the nodes that `report` does not cover yet.
     async fn add_samples(&self, sampler: &Sampler, report: &mut UsageReport) -> Result<(), DockerError> {
         let mut tasks = self.docker.sampler_tasks(sampler).await?;
         tasks.retain(|node, _| !report.nodes.contains_key(node));
@@ -116,7 +125,8 @@ impl Cluster {
         Ok(())
     }
 
-    /// `None` until it has printed two samples.
+    /// Computes the usage of a node and its containers from the last two samples of a sampler task. `None` until the
+    /// task has printed two samples.
     async fn last_sample(&self, task: &SamplerTask) -> Result<Option<(NodeUsage, Vec<(String, TaskUsage)>)>, String> {
         let id = match task {
             SamplerTask::Starting => return Ok(None),

@@ -1,5 +1,7 @@
-//! The credentials part of Docker's `config.json`, read as the Docker CLI reads it (docker/cli, `cli/config`): an empty
-//! file and `null` count as nothing, and a name that is written exactly comes before the other ways to write it.
+//! Parses the credentials in Docker's `config.json` as the Docker CLI does (docker/cli, `cli/config`).
+//!
+//! An empty file and `null` mean that there are no credentials. A key that matches a registry exactly takes precedence
+//! over other spellings.
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
@@ -11,10 +13,10 @@ use serde_json::Value;
 
 use super::{Redacted, RegistryCredential};
 
-/// Docker's key for Docker Hub among credentials.
+/// The key under which Docker stores the credentials for Docker Hub.
 const HUB: &str = "https://index.docker.io/v1/";
 
-/// The credentials part of `config.json`. Entries are read when they are needed: a broken one must not make the others
+/// The credentials in `config.json`. Entries are parsed on demand, so that a broken entry does not make the others
 /// unusable.
 #[derive(Clone, Default)]
 pub(super) struct DockerCredentialConfig {
@@ -23,17 +25,17 @@ pub(super) struct DockerCredentialConfig {
     store: String,
 }
 
-/// The places of the credentials for one registry, or for a part of it.
+/// Where to look for the credentials of a registry, or of part of a registry.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub(super) struct CredentialLocation {
-    /// The credential helper to ask first.
+    /// The name of the credential helper, which is tried before the entry in `auths`.
     pub helper: Option<String>,
-    /// The key in `auths`.
+    /// The key of the matching entry in the `auths` section of `config.json`.
     pub entry: Option<String>,
 }
 
 impl DockerCredentialConfig {
-    /// Parses the file; the error is the reason, which quotes nothing of the file.
+    /// Parses the content of `config.json`. The error message never quotes the file, which holds secrets.
     pub fn parse(bytes: &[u8]) -> Result<Self, String> {
         if bytes.trim_ascii().is_empty() {
             return Ok(Self::default());
@@ -58,25 +60,29 @@ impl DockerCredentialConfig {
         Ok(Self { auths: map("auths")?, helpers: map("credHelpers")?, store })
     }
 
-    /// Returns the places of the credentials for a repository; `path` is empty for those that serve the whole host.
+    /// Returns where to look for a repository's credentials. Pass an empty `path` for the credentials of the whole
+    /// registry.
     ///
-    /// A helper for the registry comes before the general store, and an empty one switches the store off.
+    /// An entry in `credHelpers` takes precedence over `credsStore`, and an empty entry disables the store for that
+    /// registry.
     pub(super) fn source_for(&self, host: &str, path: &str) -> CredentialLocation {
         let helper = best(self.helpers.keys(), host, path).and_then(|key| self.helpers.get(key));
         let helper = match helper {
             None => self.store.clone(),
             Some(Value::Null) => String::new(),
             Some(Value::String(name)) => name.clone(),
-            // Not a name, so the helper's check reports it.
+            // The value is not a string. Pass it on, so that the check of the helper's name reports it.
             Some(other) => other.to_string(),
         };
-        // Else Docker uses an entry for any part of the host, but for Docker Hub (docker/cli, `file_store.go`).
+        // Without a better match, Docker uses an entry for any path on the host, except on Docker Hub (docker/cli,
+        // `file_store.go`).
         let of_part = || self.auths.keys().find(|key| host != "docker.io" && host_of(key) == host);
         let entry = best(self.auths.keys(), host, path).or_else(of_part).cloned();
         CredentialLocation { helper: Some(helper).filter(|name| !name.is_empty()), entry }
     }
 
-    /// Reads one entry of `auths`. An empty one marks a registry whose credentials are in the store.
+    /// Parses one entry of `auths`. Returns `None` for a missing or empty entry. Docker writes an empty entry when the
+    /// credentials are in the credential store.
     pub fn entry(&self, key: &str) -> Result<Option<RegistryCredential>, String> {
         let entry = match self.auths.get(key) {
             Some(Value::Object(entry)) => entry,
@@ -109,15 +115,15 @@ impl DockerCredentialConfig {
     }
 }
 
-/// Returns the key that fits a repository best.
+/// Returns the key of `auths` or `credHelpers` that best matches a repository.
 fn best<'a>(keys: impl Iterator<Item = &'a String>, host: &str, path: &str) -> Option<&'a String> {
     keys.filter_map(|key| Some((fit(key, host, path)?, key))).min().map(|(_, key)| key)
 }
 
-/// Returns how well a key fits a repository, the smallest best; `None` if it does not.
+/// Ranks how well a key matches a repository. A smaller rank is better, and `None` means no match.
 ///
-/// Docker's own key comes first, then the bare host, then the longest path above the repository, then the host with a
-/// scheme or an API version.
+/// Docker's own key comes first, then the bare host, then the longest parent path of the repository, then the host with
+/// a scheme or an API version.
 fn fit(key: &str, host: &str, path: &str) -> Option<(u8, Reverse<usize>)> {
     if key == key_of(host) {
         return Some((0, Reverse(0)));
@@ -138,13 +144,13 @@ fn fit(key: &str, host: &str, path: &str) -> Option<(u8, Reverse<usize>)> {
     }
 }
 
-/// Returns Docker's key for a host among credentials: the host, except for Docker Hub.
+/// Returns the key under which Docker stores a registry's credentials. This is the host itself, except for Docker Hub.
 pub(super) fn key_of(host: &str) -> &str {
     if host == "docker.io" { HUB } else { host }
 }
 
-/// Returns the host of a key of `auths` or of a registry's name: without scheme and path, with one name for
-/// Docker Hub.
+/// Extracts the host from a key of `auths` or a registry name, by removing the scheme and the path. All names of Docker
+/// Hub become `docker.io`.
 pub(super) fn host_of(key: &str) -> &str {
     let key = without_scheme(key);
     match key.split('/').next().unwrap_or(key) {

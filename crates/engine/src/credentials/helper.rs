@@ -1,7 +1,7 @@
-//! Docker's credential helpers: programs that read a keyring (docker/docker-credential-helpers).
+//! Runs Docker's credential helpers, which are programs that read a keyring (docker/docker-credential-helpers).
 //!
-//! A helper runs in a session of its own, without a terminal: one that asks for a passphrase would otherwise write over
-//! the console and take its keys.
+//! A helper runs in its own session, without a terminal. Otherwise a helper that prompts for a passphrase would write
+//! over the console and steal its keystrokes.
 
 use std::ffi::OsStr;
 use std::io;
@@ -15,11 +15,12 @@ use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use super::{CredentialError, CredentialResult, Redacted, RegistryCredential};
 use pinnace_core::text::sanitize::clean;
 
-/// The time limit of a credential helper: it may start a cloud's client and fetch a token, but never ask a person.
+/// The timeout for a credential helper. It allows for starting a cloud provider's CLI and fetching a token, but not for
+/// prompting a person.
 const LIMIT: Duration = Duration::from_secs(30);
-/// The largest answer of a helper, in bytes.
+/// The maximum number of bytes that are read from a credential helper's output.
 const MOST: u64 = 1 << 20;
-/// The output of a helper that has no credentials for a registry.
+/// The start of a credential helper's output when it has no credentials for a registry.
 const NOTHING: &str = "credentials not found";
 
 #[derive(Default, Deserialize)]
@@ -29,7 +30,7 @@ struct HelperReply {
     secret: String,
 }
 
-/// A running helper. When it is dropped, the helper is killed with its children.
+/// A running credential helper. Dropping this value kills the helper and its children.
 struct HelperProcess {
     child: Box<dyn ChildWrapper>,
     has_ended: bool,
@@ -38,13 +39,14 @@ struct HelperProcess {
 impl Drop for HelperProcess {
     fn drop(&mut self) {
         if !self.has_ended {
-            // An error means that it has ended in the meantime.
+            // An error means that the helper has already exited.
             let _ = self.child.start_kill();
         }
     }
 }
 
-/// Asks `docker-credential-<helper>` for the credentials stored under a key; `path` replaces `PATH`.
+/// Runs `docker-credential-<helper> get` for the credentials stored under `key`. If `path` is given, it replaces
+/// `PATH`.
 pub(super) async fn ask(helper: &str, key: &str, path: Option<&OsStr>) -> CredentialResult {
     let name = format!("docker-credential-{helper}");
     let fail = |why: String, hint: String| CredentialError { cause: clean(&format!("{name}: {why}")), hint };
@@ -63,8 +65,7 @@ pub(super) async fn ask(helper: &str, key: &str, path: Option<&OsStr>) -> Creden
     };
     let (status, output) = done.map_err(|error| fail(error.to_string(), unlock()))?;
     if !status.success() {
-        // A helper that failed writes only an error message to its output. The message is cut, because it may be
-        // anything.
+        // The output of a failed helper is an error message. Truncate the message, because it can contain anything.
         let said = String::from_utf8_lossy(&output);
         let short: String = said.trim().chars().take(200).collect();
         return if short.starts_with(NOTHING) { Ok(None) } else { Err(fail(format!("{status}: {short}"), unlock())) };
@@ -81,7 +82,7 @@ pub(super) async fn ask(helper: &str, key: &str, path: Option<&OsStr>) -> Creden
 fn start(name: &str, path: Option<&OsStr>) -> io::Result<HelperProcess> {
     let mut command = CommandWrap::with_new(name, |command| {
         command.arg("get").stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::null()).kill_on_drop(true);
-        // GnuPG's agent, which runs elsewhere, would ask at the terminal that this names.
+        // GnuPG's agent runs outside the helper's session, and would prompt on the terminal that `GPG_TTY` names.
         command.env_remove("GPG_TTY");
         if let Some(path) = path {
             command.env("PATH", path);
@@ -90,10 +91,10 @@ fn start(name: &str, path: Option<&OsStr>) -> io::Result<HelperProcess> {
     Ok(HelperProcess { child: command.wrap(ProcessSession).spawn()?, has_ended: false })
 }
 
-/// Writes the key to the helper and reads its answer.
+/// Writes the key to the helper's standard input, and returns the helper's exit status and output.
 async fn talk(mut process: HelperProcess, key: &str) -> io::Result<(ExitStatus, Vec<u8>)> {
     if let Some(mut input) = process.child.stdin().take() {
-        // A helper that does not read its input is judged by its answer.
+        // A write error is ignored: a helper may answer without reading its input.
         let _ = input.write_all(key.as_bytes()).await;
     }
     let mut output = Vec::new();

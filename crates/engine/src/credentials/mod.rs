@@ -1,8 +1,10 @@
-//! Credentials for registries: Docker's `config.json`, its credential helpers, and logins kept in memory.
+//! Finds the operator's registry credentials.
 //!
-//! The order of the lookup is that of the Docker CLI (`docs.docker.com/reference/cli/docker/login`), after a
-//! login made in this process: `DOCKER_AUTH_CONFIG`; `credHelpers` for the host; `credsStore`; `auths`. A credential that cannot be read
-//! affects its registry only.
+//! Credentials that were entered in this process come first. After that, the order is the Docker CLI's
+//! (`docs.docker.com/reference/cli/docker/login`): `DOCKER_AUTH_CONFIG`, then `credHelpers`, `credsStore` and `auths`
+//! in `config.json`. An unreadable credential affects only its own registry.
+//!
+//! Start at [`CredentialStore`]. `docker_config.rs` parses `config.json`, and `helper.rs` runs credential helpers.
 
 mod docker_config;
 mod helper;
@@ -29,15 +31,15 @@ use tokio::time::error::Elapsed;
 use crate::lock;
 use crate::text_files::{FileKind, read_text};
 
-/// The age from which a helper is asked again, once a registry has refused its answer or a service is to get it. Many lookups fail
-/// together.
+/// The minimum age at which a credential helper's answer is fetched again, after a registry has refused it or before it
+/// is attached to a service. Many lookups fail together, and should not each run the helper.
 const FRESH: Duration = Duration::from_secs(2);
-/// The time after which a helper that failed is asked again.
+/// The time after which a credential helper that failed is run again.
 const AGAIN: Duration = Duration::from_secs(30);
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum RegistryCredential {
-    /// A user, and a password or an access token.
+    /// A user name with a password or an access token.
     Basic { user: String, password: Redacted },
     /// A refresh token, which is exchanged for a bearer token (OAuth 2, `docker login` with an identity token).
     Identity(Redacted),
@@ -46,8 +48,8 @@ pub enum RegistryCredential {
 }
 
 impl RegistryCredential {
-    /// Returns the value of `X-Registry-Auth` for a registry: JSON as URL-safe base64 with padding, which is
-    /// what the engine decodes. It silently takes the standard alphabet for no credentials.
+    /// Returns the `X-Registry-Auth` value for a registry, which is JSON in URL-safe base64 with padding. With the
+    /// standard base64 alphabet, the engine would silently act as if there were no credentials.
     pub fn header(&self, host: &str) -> Redacted {
         let server = key_of(host);
         let json = match self {
@@ -61,7 +63,7 @@ impl RegistryCredential {
     }
 }
 
-/// The reason why a registry's credentials could not be read, and the next step: sentences without any secret in them.
+/// Why a registry's credentials could not be read, with a hint on what to do. Neither text contains a secret.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{cause}")]
 pub struct CredentialError {
@@ -75,34 +77,35 @@ impl From<CredentialError> for LookupError {
     }
 }
 
-/// A configuration, or the reason why it cannot be read.
+/// A parsed Docker configuration, or the reason why it cannot be read.
 type ConfigResult = Result<DockerCredentialConfig, String>;
-/// What shows that a file was changed: its inode, its length and its time. `None` without the file.
+/// A file's inode, length and change time (seconds and nanoseconds), used to detect changes. `None` if the file does
+/// not exist.
 type FileStamp = Option<(u64, u64, i64, i64)>;
 type CredentialResult = Result<Option<RegistryCredential>, CredentialError>;
 
-/// All credentials available to this process. Clones share the answers of helpers and files.
+/// All registry credentials available to this process. Clones share the cached results of helpers and files.
 #[derive(Clone, Default)]
 pub struct CredentialStore(Arc<CredentialStoreInner>);
 
 #[derive(Default)]
 struct CredentialStoreInner {
     file: Option<PathBuf>,
-    /// What it said when it was last read.
+    /// The parsed `config.json`, with the file's stamp at the time it was read.
     stored: Mutex<Option<(FileStamp, Arc<ConfigResult>)>>,
-    /// What `DOCKER_AUTH_CONFIG` says.
+    /// The parsed `DOCKER_AUTH_CONFIG`. `None` if the variable is not set.
     variable: Option<ConfigResult>,
     logins: Mutex<HashMap<String, RegistryCredential>>,
     login_count: AtomicU64,
-    /// The answers so far, by host and source.
+    /// The cached credential lookups, by registry host and source.
     read: Mutex<HashMap<(String, CredentialLocation), Arc<CachedCredential>>>,
     path: Option<std::ffi::OsString>,
-    /// Each helper that runs holds a share of it.
+    /// Each running credential helper holds a read lock, so a failed `try_write` means that a helper is running.
     helpers: tokio::sync::RwLock<()>,
     last_helper_ended: Mutex<Option<Instant>>,
 }
 
-/// The answer of a helper or an entry; it is set once.
+/// The cached result of one credential lookup. Concurrent lookups share it, so that a helper runs only once.
 #[derive(Default)]
 struct CachedCredential {
     answer: OnceCell<(Instant, CredentialResult)>,
@@ -113,7 +116,8 @@ impl CachedCredential {
         self.answer.get().is_some_and(|(at, _)| at.elapsed() > age)
     }
 
-    /// Returns whether it is an error that may have ended, such as a locked keyring.
+    /// True if the cached result is an error that is old enough to retry. For example, a keyring may have been unlocked
+    /// since.
     fn is_stale(&self) -> bool {
         self.answer.get().is_some_and(|(_, answer)| answer.is_err()) && self.is_older_than(AGAIN)
     }
@@ -126,8 +130,9 @@ impl fmt::Debug for CredentialStore {
 }
 
 impl CredentialStore {
-    /// Uses `config.json` in this folder (`$DOCKER_CONFIG`, or `~/.docker`), which is read again whenever it has changed, and
-    /// the value of `DOCKER_AUTH_CONFIG`. What cannot be read or parsed is no error here; each lookup reports it.
+    /// Creates a store from the `config.json` in `folder` (`$DOCKER_CONFIG` or `~/.docker`) and the value of
+    /// `DOCKER_AUTH_CONFIG`. The file is read again whenever it changes. An unreadable or invalid configuration is
+    /// reported by each lookup, not here.
     pub fn new(folder: Option<&Path>, variable: Option<&str>) -> Self {
         let parse = |text: &str| {
             let config = DockerCredentialConfig::parse(text.as_bytes());
@@ -137,19 +142,20 @@ impl CredentialStore {
         Self(Arc::new(CredentialStoreInner { file, variable, ..CredentialStoreInner::default() }))
     }
 
-    /// Uses `config.json` in this folder alone.
+    /// Creates a store from the `config.json` in `folder`, without `DOCKER_AUTH_CONFIG`.
     pub fn read(folder: &Path) -> Self {
         Self::new(Some(folder), None)
     }
 
-    /// Looks for credential helpers in these folders (as `PATH`) instead of the process's own.
+    /// Searches `path` for credential helpers, instead of the process's `PATH`.
     #[cfg(test)]
     fn with_helpers_in(self, path: &str) -> Self {
         let (file, path) = (self.0.file.clone(), Some(path.into()));
         Self(Arc::new(CredentialStoreInner { file, path, ..CredentialStoreInner::default() }))
     }
 
-    /// Returns what the file says now. If it has changed, helpers are asked again too: `docker login` may have run.
+    /// Returns the current content of `config.json`. If the file has changed, the cached answers of helpers are
+    /// discarded too, because `docker login` may have run.
     fn stored(&self) -> Arc<ConfigResult> {
         let data = self.0.file.as_ref().and_then(|file| file.metadata().ok());
         let stamp = data.map(|data| (data.ino(), data.len(), data.ctime(), data.ctime_nsec()));
@@ -169,7 +175,8 @@ impl CredentialStore {
         config
     }
 
-    /// Asks again for credentials that a registry has refused or missed; returns whether there are others now.
+    /// Looks up an image's credentials again, after the registry refused them or required some. Returns true if the
+    /// credentials have changed.
     pub(crate) async fn read_again(&self, image: &ImageRef) -> bool {
         let Ok(before) = self.get_for(image).await else { return false };
         self.forget_old_answers(&image.host);
@@ -180,7 +187,8 @@ impl CredentialStore {
         lock(&self.0.read).retain(|(own, _), cached| own != host || !cached.is_older_than(FRESH));
     }
 
-    /// Like [`tokio::time::timeout`], but the time begins again when a credential helper has ended. A helper has its own limit.
+    /// Like [`tokio::time::timeout`], but the timeout does not expire while a credential helper runs, and restarts when
+    /// a helper ends. Helpers have their own timeout.
     pub(crate) async fn timeout_beside_helpers<T>(
         &self,
         limit: Duration,
@@ -199,7 +207,7 @@ impl CredentialStore {
         }
     }
 
-    /// Keeps a login in memory for the life of this process; it takes precedence over credentials on disk.
+    /// Keeps credentials in memory for the life of this process. They take precedence over credentials on disk.
     pub fn login(&self, host: &str, secret: RegistryCredential) {
         lock(&self.0.logins).insert(host_of(host).to_owned(), secret);
         self.0.login_count.fetch_add(1, Ordering::SeqCst);
@@ -209,22 +217,22 @@ impl CredentialStore {
         self.0.login_count.load(Ordering::SeqCst)
     }
 
-    /// Returns the credentials for all repositories of a registry's host (`ghcr.io`, `docker.io`, `10.77.0.1:5001`);
-    /// `None` if there are none.
+    /// Returns the credentials for a whole registry, such as `ghcr.io` or `10.77.0.1:5001`, or `None` if there are
+    /// none.
     ///
-    /// The answer of a helper is kept until a registry refuses it.
+    /// A credential helper's answer is cached until a registry refuses it.
     pub async fn get(&self, host: &str) -> CredentialResult {
         self.find(host_of(host), "").await
     }
 
-    /// Returns the credentials for the repository of an image: also those that are stored for a part of the registry
-    /// only (`quay.io/team`).
+    /// Returns the credentials for an image's repository. This includes credentials that are stored for only part of a
+    /// registry, such as `quay.io/team`.
     pub(crate) async fn get_for(&self, image: &ImageRef) -> CredentialResult {
         self.find(&image.host, &image.path).await
     }
 
-    /// Returns the value of `X-Registry-Auth` for a service or a job, if there are credentials. A helper is asked anew, because its
-    /// earlier token may be about to expire.
+    /// Returns the `X-Registry-Auth` value for a service that runs this image, or `None` if there are no credentials. A
+    /// credential helper is run again, because its earlier token may be about to expire.
     pub async fn header(&self, image: &ImageRef) -> Result<Option<Redacted>, CredentialError> {
         self.forget_old_answers(&image.host);
         Ok(self.get_for(image).await?.map(|secret| secret.header(&image.host)))
@@ -242,7 +250,7 @@ impl CredentialStore {
         match self.0.variable.as_ref().map_or(Ok(None), of_variable) {
             Ok(Some(secret)) => Ok(Some(secret)),
             Ok(None) => self.find_stored(host, path).await,
-            // Docker goes on with its file.
+            // Like the Docker CLI, fall back to `config.json` if the variable is invalid.
             Err(cause) => {
                 let hint = "correct or unset DOCKER_AUTH_CONFIG".to_owned();
                 self.find_stored(host, path).await?.map(Some).ok_or(CredentialError { cause, hint })
@@ -382,7 +390,7 @@ mod tests {
                 "r:1",
                 fresh.clone(),
             ),
-            // The exact key before the one with a scheme and a path, in whatever order they stand.
+            // The exact key wins over a key with a scheme and a path, in whatever order they appear.
             (
                 &format!(r#"{{"auths":{{"http://r:1/v1/":{{"auth":"{old}"}},"r:1":{{"auth":"{good}"}}}}}}"#),
                 "r:1",
@@ -397,7 +405,7 @@ mod tests {
                 fresh.clone(),
             ),
             (&format!(r#"{{"auths":{{"r:1/team":{{"auth":"{good}"}}}}}}"#), "r:1", fresh.clone()),
-            // Docker's log-in with a browser leaves such entries.
+            // Docker's browser login leaves such entries.
             (
                 &format!(r#"{{"auths":{{"https://index.docker.io/v1/access-token":{{"auth":"{old}"}}}}}}"#),
                 "docker.io",
@@ -531,7 +539,7 @@ mod tests {
         assert!(credentials.timeout_beside_helpers(limit, std::future::pending::<()>()).await.is_err());
     }
 
-    /// A helper leads a session of its own, which has no terminal.
+    /// A credential helper runs in its own session, which has no terminal.
     #[tokio::test]
     async fn a_helper_has_no_terminal() {
         let (home, credentials) = with_config(r#"{"credsStore": "asks"}"#);

@@ -1,4 +1,4 @@
-//! The connector below a pool: unix sockets, TCP, TLS over TCP, SSH, and pipes within this process.
+//! Opens the connections for a pool: unix sockets, TCP, TLS, SSH, and pipes within this process.
 
 use std::io;
 use std::path::PathBuf;
@@ -27,29 +27,27 @@ use super::tls_setup::TlsConfigProvider;
 use super::deepest;
 use super::proxy::Proxy;
 
-/// The delay after which a host's next address is tried besides the last (RFC 8305, "Happy Eyeballs").
+/// The delay before the next IP address of a host is tried in parallel (RFC 8305, "Happy Eyeballs").
 const STAGGER: Duration = Duration::from_millis(250);
 
-/// A function that opens an in-process connection to the server of a URI and returns its near end, or refuses
-/// it.
+/// A function that opens an in-process connection to the server of a URI, and returns the client's end or an error.
 pub type MemoryOpener<E> = Arc<dyn Fn(&Uri) -> Result<DuplexStream, E> + Send + Sync>;
 
-/// The way a connection is made.
 #[derive(Clone)]
 pub(crate) enum Connector {
-    /// Connections to a unix socket, whatever the URI is.
+    /// Connects to a unix socket, and ignores the URI.
     Unix(Arc<PathBuf>),
-    /// Connections to the URI's host and port.
+    /// Connects to the URI's host and port over TCP.
     Net {
-        /// The TLS settings for the scheme `https`; none to connect without TLS always.
+        /// The TLS settings for `https` URIs. With `None`, TLS is never used.
         tls: Option<Arc<dyn TlsConfigProvider>>,
-        /// The time limit for name lookup and connecting, and again for the handshake; none if the caller
-        /// limits it.
+        /// The timeout for DNS lookup and connecting together, and again for the TLS handshake. `None` if the caller
+        /// applies its own timeout.
         limit: Option<Duration>,
     },
-    /// Channels of an SSH login, whatever the URI is.
+    /// Opens a channel of a shared SSH connection, and ignores the URI.
     Ssh(Arc<SshHost>),
-    /// Connections within this process: tests and the simulator.
+    /// Connects within this process, for tests and the simulator.
     Memory(MemoryOpener<io::Error>),
 }
 
@@ -76,7 +74,8 @@ impl Connector {
 }
 
 impl Proxy {
-    /// Connects to the server of a URI: by a tunnel for TLS, else by requests that name the whole address.
+    /// Connects to the server of a URI through this proxy. HTTPS uses a `CONNECT` tunnel. Plain HTTP sends its requests
+    /// to the proxy, with absolute URLs.
     pub(crate) async fn connect(
         &self,
         uri: &Uri,
@@ -91,7 +90,7 @@ impl Proxy {
             return Ok(Connection { is_proxied: true, ..Connection::new(stream) });
         }
         let place = format!("{}:{}", uri.host().unwrap_or_default(), target.port);
-        // The proxy has to look the name up and to connect.
+        // Allow twice the time, because the proxy has to resolve the name and then connect.
         let tunnel = within(Some(Instant::now() + 2 * limit), self.tunnel(stream, &place)).await;
         let tunnel = tunnel.unwrap_or_else(|| Err("no answer".into()));
         let tunnel = tunnel.map_err(|why| failed(format!("cannot connect to {place}: {why}")))?;
@@ -115,10 +114,9 @@ impl Proxy {
     }
 }
 
-/// The remote end of a network connection.
 struct ConnectTarget<'a> {
     authority: &'a str,
-    /// The host; an IPv6 address is without its brackets.
+    /// The host name or IP address. An IPv6 address has no brackets here.
     host: &'a str,
     port: u16,
     wants_tls: bool,
@@ -136,7 +134,7 @@ impl<'a> ConnectTarget<'a> {
         Ok(Self { authority, host: host.trim_start_matches('[').trim_end_matches(']'), port, wants_tls })
     }
 
-    /// Connects to the first of the host's addresses that answers, within the time limit if there is one.
+    /// Connects to whichever of the host's IP addresses answers first. `limit` covers the DNS lookup too.
     async fn tcp(&self, limit: Option<Duration>) -> Result<TcpStream, ConnectError> {
         let (host, address) = (|| self.host.to_owned(), || self.authority.to_owned());
         let until = limit.map(|limit| Instant::now() + limit);
@@ -159,7 +157,8 @@ impl<'a> ConnectTarget<'a> {
         });
         match within(until, select_ok(tries)).await {
             Some(Ok((stream, _))) => {
-                // Each request is one small write; waiting to fill a packet only costs time.
+                // Disable Nagle's algorithm. Each request is one small write, so waiting to fill a packet only costs
+                // time.
                 let _ = stream.set_nodelay(true);
                 Ok(stream)
             }
@@ -168,7 +167,6 @@ impl<'a> ConnectTarget<'a> {
         }
     }
 
-    /// Establishes a TLS session over a connection, within the time limit if there is one.
     async fn handshake(
         &self,
         tls: &dyn TlsConfigProvider,
@@ -192,7 +190,7 @@ impl<'a> ConnectTarget<'a> {
     }
 }
 
-/// Waits for work until a deadline at most; `None` if it was not done by then.
+/// Awaits `work`, and returns `None` if the deadline passes first. Without a deadline, waits indefinitely.
 async fn within<T>(until: Option<Instant>, work: impl Future<Output = T>) -> Option<T> {
     match until {
         Some(until) => timeout_at(until, work).await.ok(),
@@ -203,12 +201,12 @@ async fn within<T>(until: Option<Instant>, work: impl Future<Output = T>) -> Opt
 trait ByteStream: AsyncRead + AsyncWrite + Send + Unpin {}
 impl<T: AsyncRead + AsyncWrite + Send + Unpin> ByteStream for T {}
 
-/// An open connection of any kind.
+/// An open connection over any transport, in the form that hyper's pool needs.
 pub(crate) struct Connection {
     stream: TokioIo<Box<dyn ByteStream>>,
-    /// Set if the TLS handshake chose HTTP/2.
+    /// True if the TLS handshake negotiated HTTP/2.
     is_http2: bool,
-    /// Set if the other end is a proxy, to which requests name their whole address.
+    /// True if the peer is a proxy, so that requests must use absolute URLs.
     is_proxied: bool,
 }
 

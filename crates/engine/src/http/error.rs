@@ -1,36 +1,34 @@
-//! The errors of connecting, and the search through an error's sources.
+//! Connection errors, and helpers that search an error's chain of sources.
 
 use std::error::Error;
 use std::io;
 use std::time::Duration;
 
-/// The failure to connect; its source is the system's error.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum ConnectError {
-    /// A host name that the resolver does not know or could not look up.
+    /// The DNS lookup failed, or found no address.
     #[error("the name {host} does not resolve")]
     Name { host: String, source: io::Error },
-    /// A host name that the resolver did not look up in time.
+    /// The DNS lookup timed out.
     #[error("the name {host} did not resolve within {} s", after.as_secs())]
     SlowName { host: String, after: Duration },
-    /// A remote end that did not answer in time.
+    /// The TCP connection or the TLS handshake timed out.
     #[error("{address} did not answer within {} s", after.as_secs())]
     Silent { address: String, after: Duration },
-    /// A connection refused by the system or the remote end.
+    /// The operating system or the peer refused the connection.
     #[error("cannot connect to {address}")]
     Refused { address: String, source: io::Error },
-    /// A failed TLS handshake.
     #[error("cannot set up TLS with {address}")]
     Handshake { address: String, source: io::Error },
-    /// A proxy that makes no connection; `proxy` says where it is named.
+    /// The proxy is unusable or could not connect. `proxy` includes where the proxy is configured.
     #[error("the proxy {proxy} {why}")]
     Proxy { proxy: String, why: String },
-    /// TLS settings that cannot be used.
+    /// The TLS settings for the host could not be loaded, or the host is not a valid server name.
     #[error("cannot set up TLS with {address}: {why}")]
     Settings { address: String, why: String },
 }
 
-/// Returns the innermost source of an error: an outer `client error (Connect)` helps nobody.
+/// Returns the innermost source of an error. Outer messages such as `client error (Connect)` do not help the user.
 pub(crate) fn deepest<'a>(error: &'a (dyn Error + 'static)) -> &'a (dyn Error + 'static) {
     with_sources(error).last().unwrap_or(error)
 }

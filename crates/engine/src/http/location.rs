@@ -1,11 +1,10 @@
-//! The target of a redirect.
+//! Resolves the target of an HTTP redirect.
 
 use http::{HeaderValue, Uri};
 use url::Url;
 
-/// Resolves a `Location` header against the request's URL, as a browser does.
-///
-/// `None` if it is no usable URL.
+/// Resolves a `Location` header against the request's URL, as a browser does. Returns `None` unless the result is a
+/// valid HTTP or HTTPS URL.
 pub(crate) fn join(from: &Uri, location: &HeaderValue) -> Option<Uri> {
     let mut to = Url::parse(&from.to_string()).ok()?.join(str::from_utf8(location.as_bytes()).ok()?).ok()?;
     to.set_fragment(None);

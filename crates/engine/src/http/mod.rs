@@ -1,6 +1,12 @@
-//! The HTTP client shared by engines, registries and sites: connections, also over SSH, TLS settings and the connection pool.
+//! The HTTP transport that the clients for Docker engines, registries and websites share. Each client implements its
+//! own timeouts, size limits, redirects and credentials, because their rules differ.
 //!
-//! Limits of time and size, redirects and credentials differ, and each side implements its own.
+//! Start at `pool` in `pool.rs`, which builds a client from a function that opens connections.
+//!
+//! - `connector.rs` opens connections, with `ssh.rs`, `proxy.rs` and `tls_setup.rs`. Its errors are in `error.rs`.
+//! - `request_log.rs` sends a request and logs it.
+//! - `location.rs` resolves the target of a redirect.
+//! - `site.rs` parses the URLs that `--verify` checks.
 
 mod connector;
 mod error;

@@ -1,4 +1,4 @@
-//! The connection pool, and complete responses.
+//! An HTTP client with a connection pool, built on hyper.
 
 use std::sync::Arc;
 use std::task::{Context, Poll};
@@ -13,18 +13,19 @@ use hyper_util::rt::{TokioExecutor, TokioTimer};
 
 use super::Connection;
 
-/// The silence after which an HTTP/2 connection with open requests is pinged, and the wait for the answer. All requests to a
-/// host share it, so a dead one has to be noticed within the time limit of a lookup.
+/// How long an HTTP/2 connection with open requests may be silent before it is pinged, and the timeout for the reply.
+/// All requests to a host share the connection, so a dead connection must be noticed before a lookup times out.
 const PING: Duration = Duration::from_secs(3);
 
-/// The most connections to a host that are kept without a request.
+/// The maximum number of idle connections that are kept for each host.
 const IDLE_CONNECTIONS: usize = 16;
-/// The most bytes that a connection reads at a time, and so the longest head of an answer. It keeps a buffer of that size.
+/// The maximum size of an HTTP/1 connection's read buffer, in bytes. This also limits the size of a response's headers.
 const BUFFER: usize = 64 << 10;
 
-/// A pooled client: HTTP/1.1, or HTTP/2 where the TLS handshake chose it. Clones share its connections.
+/// An HTTP client that uses HTTP/1.1, or HTTP/2 if the TLS handshake negotiates it. Clones share the connection pool.
 ///
-/// The closure hides hyper's types, which the compiler would otherwise walk for each proof that a future is `Send`.
+/// The closure hides hyper's types, which the compiler would otherwise walk each time it proves that a future is
+/// `Send`.
 #[derive(Clone)]
 pub(crate) struct PooledClient(Arc<dyn Fn(Request<Full<Bytes>>) -> ResponseFuture + Send + Sync>);
 
@@ -43,7 +44,7 @@ impl std::fmt::Debug for PooledClient {
 type ConnectFailure = Box<dyn std::error::Error + Send + Sync>;
 type Connecting = BoxFuture<'static, Result<Connection, ConnectFailure>>;
 
-/// The function that makes the connections of a pool.
+/// Adapts a function that opens connections to the `Service` trait, which hyper's pool requires.
 #[derive(Clone)]
 struct BoxedConnector(Arc<dyn Fn(Uri) -> Connecting + Send + Sync>);
 
@@ -61,7 +62,7 @@ impl tower_service::Service<Uri> for BoxedConnector {
     }
 }
 
-/// Makes a pool that keeps a connection without requests for `idle`.
+/// Creates a client that opens connections with `connect`, and closes them once they have been unused for `idle`.
 pub(crate) fn pool(connect: impl Fn(Uri) -> Connecting + Send + Sync + 'static, idle: Duration) -> PooledClient {
     let client = Client::builder(TokioExecutor::new())
         .timer(TokioTimer::new())
@@ -75,7 +76,7 @@ pub(crate) fn pool(connect: impl Fn(Uri) -> Connecting + Send + Sync + 'static, 
     PooledClient(Arc::new(move |request| client.request(request)))
 }
 
-/// A complete response, with whatever status.
+/// A response whose body has been read completely. The status may be an error.
 #[derive(Clone, Debug)]
 pub(crate) struct HttpResponse {
     pub status: StatusCode,

@@ -1,4 +1,4 @@
-//! The choice of an HTTP proxy for an address, by the rules of Go, which Docker follows (`golang.org/x/net/http/httpproxy`).
+//! Chooses the HTTP proxy for a URL. The rules are Go's, which Docker follows (`golang.org/x/net/http/httpproxy`).
 
 use std::net::IpAddr;
 
@@ -7,26 +7,25 @@ use hyper_util::client::proxy::matcher::Matcher;
 
 use super::ConnectError;
 
-/// The proxies for both schemes, and the hosts that are reached without one.
+/// The proxy settings, as in `HTTP_PROXY`, `HTTPS_PROXY` and `NO_PROXY`.
 #[derive(Clone, Default, PartialEq, Eq)]
 pub struct Proxies {
     http: String,
     https: String,
     except: String,
-    /// Set if they are the engine's, and not those of the environment.
+    /// True if the settings come from the Docker daemon, and false if they come from this process's environment.
     of_engine: bool,
 }
 
-/// The proxy for one address.
 pub(crate) struct Proxy {
     pub uri: Uri,
-    /// The value of `Proxy-Authorization`.
+    /// The value of the `Proxy-Authorization` header, if the proxy's URL has credentials.
     pub login: Option<HeaderValue>,
-    /// Its address without the login, and where it is named.
+    /// The proxy's address without credentials, and where it is configured. For example: `proxy:3128 in HTTPS_PROXY`.
     pub name: String,
 }
 
-// An address can have a password.
+// Written by hand because a proxy's URL can contain a password.
 impl std::fmt::Debug for Proxies {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.write_str("Proxies(***)")
@@ -34,26 +33,27 @@ impl std::fmt::Debug for Proxies {
 }
 
 impl Proxies {
-    /// Reads `HTTP_PROXY`, `HTTPS_PROXY` and `NO_PROXY`, or their names in lower case.
+    /// Reads `HTTP_PROXY`, `HTTPS_PROXY` and `NO_PROXY`, or else their lowercase forms.
     pub(crate) fn from_env() -> Self {
         let set = |name: &str| std::env::var(name).ok().filter(|value| !value.trim().is_empty());
         let var = |name: &str| set(name).or_else(|| set(&name.to_lowercase())).unwrap_or_default().trim().to_owned();
         Self { http: var("HTTP_PROXY"), https: var("HTTPS_PROXY"), except: var("NO_PROXY"), of_engine: false }
     }
 
-    /// Returns those that an engine reports. It hides their passwords, so one with a login is of no use.
+    /// Creates the settings from those that a Docker daemon reports. A proxy with credentials is left out, because the
+    /// daemon hides the password.
     pub(crate) fn of_engine(http: String, https: String, except: String) -> Self {
         let usable = |address: String| if address.contains('@') { String::new() } else { address };
         Self { http: usable(http), https: usable(https), except, of_engine: true }
     }
 
-    /// Returns these, or the engine's if these name none.
+    /// Falls back to the engine's proxies if `self` has no proxy. In that case the `NO_PROXY` lists of both apply.
     pub(crate) fn or(self, engine: Self) -> Self {
         let except = format!("{},{}", self.except, engine.except);
         if self.http.is_empty() && self.https.is_empty() { Self { except, ..engine } } else { self }
     }
 
-    /// Returns the proxy for an address; `None` for a direct connection.
+    /// Returns the proxy to use for a URL, or `None` for a direct connection.
     pub(crate) fn to(&self, uri: &Uri) -> Result<Option<Proxy>, ConnectError> {
         let is_tls = uri.scheme_str() == Some("https");
         let (address, variable) = if is_tls { (&self.https, "HTTPS_PROXY") } else { (&self.http, "HTTP_PROXY") };
@@ -61,7 +61,8 @@ impl Proxies {
         if address.is_empty() || host == "localhost" || host.parse().is_ok_and(|host: IpAddr| host.is_loopback()) {
             return Ok(None);
         }
-        // The library knows no ports and no `*.` among the exceptions, and its `*` leaves out addresses.
+        // Normalize the `NO_PROXY` entries. The library's matcher supports neither ports nor `*.`, and its `*` does not
+        // match IP addresses.
         let port = format!(":{}", uri.port_u16().unwrap_or(if is_tls { 443 } else { 80 }));
         let entries = self.except.split(',').map(str::trim).map(|entry| entry.strip_suffix(&port).unwrap_or(entry));
         let entries = entries

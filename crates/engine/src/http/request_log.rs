@@ -1,4 +1,5 @@
-//! The log of requests: method, host, path, result and duration; never a header, a body or the value of a query.
+//! Logs each HTTP request with its method, host, path, result and duration. Headers, bodies and the values of query
+//! parameters are never logged.
 
 use bytes::Bytes;
 use http::{Request, Response, Uri};
@@ -9,7 +10,7 @@ use tokio::time::Instant;
 
 use super::{PooledClient, deepest};
 
-/// A request on its way. It is logged when it is dropped, so also if nobody waits for the answer any more.
+/// A request in flight. The log line is written on drop, so that cancelled requests are logged too.
 struct LoggedRequest {
     request: String,
     since: Instant,
@@ -23,7 +24,8 @@ impl Drop for LoggedRequest {
     }
 }
 
-/// Sends a request and waits for the head of the answer; `host` names the other side in the log, if it is always the same.
+/// Sends and logs a request, and waits for the response headers. If `host` is given, the log shows it in place of the
+/// URI's host.
 pub(crate) async fn send(
     client: &PooledClient,
     host: Option<&str>,
@@ -39,8 +41,8 @@ pub(crate) async fn send(
     answer
 }
 
-/// Returns the host and the path of an address, with the names of its query: their values may sign a download, and a user's
-/// name before the host may have a password.
+/// Formats a URL for the log, with its host, its path and the names of its query parameters. Parameter values and
+/// credentials are left out, because they can hold a download's signature or a password.
 fn place(host: Option<&str>, uri: &Uri) -> String {
     let port = uri.port().map(|port| format!(":{port}")).unwrap_or_default();
     let own = || format!("{}{port}", uri.host().unwrap_or_default());

@@ -1,29 +1,33 @@
-//! The address of a site. Its credentials and its query may be secret, so only a request gets them.
+//! The URL of a site that `--verify` checks. The credentials and the query string may be secret, so they are used only
+//! in requests, and never shown.
 
 use base64::Engine as _;
 use http::{HeaderValue, Uri};
 use percent_encoding::{AsciiSet, CONTROLS, percent_decode_str, utf8_percent_encode};
 use pinnace_core::text::grouped_as_met;
 
-/// The longest address, in bytes.
+/// The maximum length of a site's URL, in bytes.
 const LONGEST: usize = 4000;
-/// What a browser encodes in a path or a query.
+/// The characters that a browser percent-encodes in a path or a query string.
 const ENCODED: &AsciiSet = &CONTROLS.add(b' ').add(b'"').add(b'<').add(b'>').add(b'`');
 
 #[derive(Clone)]
 pub struct Site {
-    /// Without credentials and query.
+    /// The URL without credentials and query string, which is safe to show and to store.
     pub name: String,
-    /// Without credentials.
+    /// The URL to request. It includes the query string, but not the credentials.
     pub(crate) uri: Uri,
     pub(crate) login: Option<HeaderValue>,
-    /// Set if it answered with content before the deploy.
+    /// True if the site returned a non-empty page before the deploy.
     pub(crate) had_page: bool,
 }
 
 impl Site {
+    /// Parses an HTTP or HTTPS URL, which may include credentials.
+    ///
     /// # Errors
-    /// What is wrong with the text, without any part of it.
+    ///
+    /// Describes what is wrong with the URL, without quoting any part of it.
     pub fn read(text: &str) -> Result<Self, String> {
         if text.len() > LONGEST {
             return Err(format!("it has more than {LONGEST} bytes"));
@@ -36,7 +40,8 @@ impl Site {
         let (authority, target) = rest.split_at(rest.find(['/', '?', '#']).unwrap_or(rest.len()));
         let (login, host) = authority.rsplit_once('@').map_or((None, authority), |(login, host)| (Some(login), host));
         let port = host.rsplit(']').next().unwrap_or(host).split_once(':').map(|(_, port)| port);
-        // A `/`, `?` or `#` in a password would make the user a host, and the rest of the password a path.
+        // Detect an unencoded `/`, `?` or `#` in a password. The user name would be parsed as the host, and the rest of
+        // the password as the path.
         let is_cut = login.is_none()
             && port.is_some()
             && target.replace("/@", "").split('=').next().is_some_and(|rest| rest.contains('@'));
@@ -57,7 +62,8 @@ impl Site {
         })
     }
 
-    /// Returns the site that a `Location` header leads to. The login goes along only to the same server, or to its usual port for TLS.
+    /// Returns the site that a `Location` header redirects to. The credentials are kept only for the same server, or
+    /// for HTTPS on the default port of the same host.
     pub(crate) fn redirected(&self, location: &HeaderValue) -> Option<Self> {
         let next = Self::read(&super::location::join(&self.uri, location)?.to_string()).ok()?;
         let is_same_server = next.uri.scheme() == self.uri.scheme() && next.uri.port() == self.uri.port();
@@ -80,7 +86,7 @@ fn basic(login: &str) -> Option<HeaderValue> {
     Some(value)
 }
 
-/// The addresses that have one name, because they differ only in what is secret.
+/// Sites that share a displayed name, because their URLs differ only in the credentials or the query string.
 #[derive(Clone)]
 pub struct NamedSites {
     pub name: String,

@@ -1,7 +1,10 @@
-//! Engines behind SSH, reached as `docker` reaches them: `docker system dial-stdio`, run by the user's own `ssh`.
+//! Connects to a Docker Engine over SSH as the Docker CLI does, by running `docker system dial-stdio` on the host.
 //!
-//! The user's `ssh` brings the user's configuration, agent, jump hosts and known hosts. One login serves all connections:
-//! a control master is opened first, and each connection is a channel of it (`ControlMaster` in `ssh_config(5)`).
+//! The user's own `ssh` program is used, so that their configuration, agent, jump hosts and known hosts apply. pinnace
+//! logs in only once: it starts a control master first, and each connection is a channel of that master
+//! (`ControlMaster` in `ssh_config(5)`).
+//!
+//! Start at [`SshHost::connect`].
 
 use std::io::{self, Read as _, Seek as _};
 use std::path::{Path, PathBuf};
@@ -26,8 +29,9 @@ use tokio::time::timeout;
 use super::error::ConnectError;
 use crate::private_files::private_folder;
 
-/// Options of every `ssh`: a dead network is noticed within 15 s, also where the user's configuration does not ask for it.
-/// The forwardings in that configuration are meant for the user's own sessions: a manager must not get the agent, nor this login the ports.
+/// The options for every `ssh` call. The keepalives detect a dead network within 15 s, whatever the user has
+/// configured. All forwarding is disabled, because the user's configuration is meant for their own sessions: a manager
+/// must not get the agent, and pinnace must not occupy the forwarded ports.
 const OPTIONS: [&str; 11] = [
     "-T",
     "-a",
@@ -41,27 +45,27 @@ const OPTIONS: [&str; 11] = [
     "ServerAliveCountMax=3",
     "-oPermitLocalCommand=no",
 ];
-/// The time for which the login is kept after the last connection, in seconds. The events of an engine are one, so a console
-/// keeps its login; after a verb, the login ends by itself.
+/// How long the SSH control master stays after its last connection closes, in seconds. The console keeps the master
+/// alive through its event stream. After a command, the master exits by itself.
 const KEPT: u32 = 10;
-/// The most channels of one login, of the 10 that `sshd` allows unless it is set (`MaxSessions`).
+/// The maximum number of concurrent channels on one SSH connection. `sshd` allows 10 by default (`MaxSessions`).
 const CHANNELS: usize = 4;
-/// The wait for the end of an `ssh`, and for the words of one that has ended without an answer of the engine.
+/// The timeout for `ssh` to exit, and for reading its error output if it exits before the engine has answered.
 const LAST_WORDS: Duration = Duration::from_secs(2);
-/// What `ssh` says last if a jump host refused it.
+/// The start of the last line that `ssh` prints when a jump host refuses the connection.
 const CLOSED: &str = "Connection closed by";
-/// The length of an error message, in bytes.
+/// The maximum number of bytes that are read from the error output of `ssh`.
 const LONGEST: u64 = 4096;
 
-/// The parts of an `ssh://` address.
+/// A parsed `ssh://[USER@]HOST[:PORT][/SOCKET]` address.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct SshTarget {
-    /// The user; `None` for the one of the SSH configuration.
+    /// `None` leaves the choice of the user to the SSH configuration.
     pub(crate) user: Option<String>,
-    /// The host, or its alias in the SSH configuration.
+    /// A host name, an IP address, or an alias from the SSH configuration.
     pub(crate) host: String,
     pub(crate) port: Option<u16>,
-    /// The path of the engine's socket on the host; `None` for the default of its `docker`.
+    /// The path of the Docker socket on the host. `None` uses the default of the host's Docker CLI.
     pub(crate) socket: Option<String>,
 }
 
@@ -81,14 +85,16 @@ impl std::fmt::Display for SshTarget {
 }
 
 impl SshTarget {
-    /// Parses what follows `ssh://`; `None` if it is not `[USER@]HOST[:PORT][/SOCKET]`.
+    /// Parses the part of an address after `ssh://`. Returns `None` unless it has the form
+    /// `[USER@]HOST[:PORT][/SOCKET]`.
     pub(crate) fn parse(text: &str) -> Option<Self> {
         let (authority, path) = text.find('/').map_or((text, ""), |at| text.split_at(at));
         let (user, host) = match authority.rsplit_once('@') {
             Some((user, host)) => (Some(user.replace("%40", "@")), host),
             None => (None, authority),
         };
-        // The address becomes arguments of a command, here and on the host: nothing that a shell or `ssh` would interpret.
+        // The parts become command arguments, here and on the host. Reject anything that a shell or `ssh` would
+        // interpret.
         let is_plain = |text: &str, more: &str| {
             !text.is_empty()
                 && !text.starts_with('-')
@@ -107,7 +113,7 @@ impl SshTarget {
         is_good.then(|| Self { user, host: host.to_owned(), port, socket: socket.map(str::to_owned) })
     }
 
-    /// Returns the arguments that name the host to `ssh`, after its options.
+    /// Returns the `ssh` arguments for the user, the port and the host. They must come after all other options.
     fn arguments(&self) -> Vec<String> {
         let mut arguments = Vec::new();
         if let Some(user) = &self.user {
@@ -120,30 +126,30 @@ impl SshTarget {
         arguments
     }
 
-    /// Returns the command on the host that connects its engine to stdin and stdout.
+    /// Returns the remote command that connects the host's Docker socket to standard input and output.
     fn dial(&self) -> String {
         let socket = self.socket.as_ref().map(|socket| format!("--host unix://{socket} ")).unwrap_or_default();
         format!("docker {socket}system dial-stdio")
     }
 }
 
-/// A host that is reached over SSH, with the login that its connections share.
+/// An SSH host, with the control master that all connections to the host share.
 #[derive(Debug)]
 pub(crate) struct SshHost {
     target: SshTarget,
-    /// The socket of the control master.
+    /// The path of the SSH control master's socket.
     control: PathBuf,
-    /// Held while the control master is opened.
+    /// Held while logging in, so that only one control master is started.
     login: Mutex<()>,
-    /// The channels that may still be opened.
+    /// Limits the number of concurrent SSH channels.
     channels: Arc<Semaphore>,
 }
 
 impl SshHost {
-    /// Prepares a host; nothing is started yet.
+    /// Does not connect yet. The first connection starts the SSH control master.
     pub(crate) fn new(target: SshTarget) -> Self {
         static HOSTS: AtomicU32 = AtomicU32::new(0);
-        // The path of a socket has at most 107 bytes, which leaves no room for the state folder.
+        // A socket path is limited to 107 bytes, so the socket cannot go into the state folder.
         let name = format!("ssh-{}-{}", std::process::id(), HOSTS.fetch_add(1, Ordering::Relaxed));
         let channels = Arc::new(Semaphore::new(CHANNELS));
         Self { target, control: control_folder().join(name), login: Mutex::new(()), channels }
@@ -153,22 +159,23 @@ impl SshHost {
         &self.target
     }
 
-    /// Logs in before the first connection is made. `ssh` may ask for a passphrase, a password or a new host's key at the
-    /// terminal of this process, which waits.
+    /// Logs in interactively, and blocks until that is done. `ssh` may prompt on the terminal for a passphrase or a
+    /// password, or to confirm a new host key. Call this before the first connection.
     pub(crate) fn log_in_at_terminal(&self) -> io::Result<()> {
         let mut command = self.master("BatchMode=no")?;
         let status = command.status().map_err(|error| missing_program(&error))?;
-        // The terminal shows what `ssh` said.
+        // `ssh` has already printed the reason to the terminal.
         if status.success() { Ok(()) } else { Err(io::Error::other("the SSH login failed")) }
     }
 
-    /// Logs in, if that is not done, without a question to anybody.
+    /// Starts the SSH control master unless it is already running. Never prompts the user.
     async fn log_in(&self) -> io::Result<()> {
         let _alone = self.login.lock().await;
         if UnixStream::connect(&self.control).await.is_ok() {
             return Ok(());
         }
-        // `ssh` returns once it is logged in, and its successor in the background keeps stderr: a pipe would never end.
+        // Collect stderr in a file. `ssh` returns after logging in, but its background process keeps stderr open, so a
+        // pipe would never reach its end.
         let mut words = tempfile::tempfile()?;
         let mut command = Command::from(self.master("BatchMode=yes")?);
         command.stderr(words.try_clone()?).kill_on_drop(true);
@@ -181,30 +188,32 @@ impl SshHost {
         let mut text = Vec::new();
         words.rewind()?;
         words.take(LONGEST).read_to_end(&mut text)?;
-        // A control master says nothing of what its jump host said.
+        // A control master does not pass on the error messages of a jump host.
         let why = said(&text).filter(|why| !why.contains(CLOSED));
         let why = if why.is_none() { self.refusal().await.or(said(&text)) } else { why };
         Err(io::Error::other(why.unwrap_or_else(|| format!("ssh failed with {status}"))))
     }
 
-    /// Logs in once more, without a control master, to learn why that fails; `None` if it does not say, or works now.
+    /// Logs in again without a control master, to get the reason for a failed login. `None` if `ssh` prints no reason,
+    /// or if the login succeeds this time.
     async fn refusal(&self) -> Option<String> {
         let mut command = Command::new("ssh");
         command.args(OPTIONS).args(["-o", "ControlPath=none", "-o", "BatchMode=yes"]).args(self.target.arguments());
         command.arg("true").stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::piped()).kill_on_drop(true);
-        // A jump host does not inherit `BatchMode`, and would ask at the terminal.
+        // Run in a new session: a jump host does not inherit `BatchMode`, and would prompt on the terminal.
         let mut child = CommandWrap::from(command).wrap(ProcessSession).spawn().ok()?;
         let mut text = Vec::new();
         child.stderr().take()?.take(LONGEST).read_to_end(&mut text).await.ok()?;
         if child.wait().await.ok()?.success() { None } else { said(&text) }
     }
 
-    /// Returns the command that logs in and leaves the control master in the background.
+    /// Builds the `ssh` command that logs in and leaves the control master in the background. `asks` is the `BatchMode`
+    /// option.
     fn master(&self, asks: &str) -> io::Result<std::process::Command> {
         if let Some(folder) = self.control.parent() {
             private_folder(folder)?;
         }
-        // The socket of a master that was killed would keep the new one from listening.
+        // A socket left behind by a killed master would prevent the new master from listening.
         let _ = std::fs::remove_file(&self.control);
         let mut command = self.ssh("yes");
         command.args(["-f", "-N", "-o", &format!("ControlPersist={KEPT}"), "-o", asks]);
@@ -212,7 +221,7 @@ impl SshHost {
         Ok(command)
     }
 
-    /// Returns `ssh` with the options of every call.
+    /// Builds an `ssh` command with the common options. `master` is the value for `ControlMaster`.
     fn ssh(&self, master: &str) -> std::process::Command {
         let mut command = std::process::Command::new("ssh");
         command.args(OPTIONS).args(["-o", &format!("ControlMaster={master}")]);
@@ -220,7 +229,7 @@ impl SshHost {
         command
     }
 
-    /// Connects to the engine of the host, once a channel is free.
+    /// Connects to the host's Docker Engine. Waits for a free SSH channel first, and logs in if necessary.
     pub(crate) async fn connect(&self) -> Result<SshChannel, ConnectError> {
         let refused = |source| ConnectError::Refused { address: self.target.to_string(), source };
         let turn = Arc::clone(&self.channels).acquire_owned().await.map_err(io::Error::other).map_err(refused)?;
@@ -236,7 +245,8 @@ impl SshHost {
     }
 }
 
-/// Returns the folder of the control masters' sockets: it must be short, and the user's own.
+/// Returns the folder for the sockets of SSH control masters. The path must be short, and the folder must belong to the
+/// user.
 fn control_folder() -> PathBuf {
     let runtime = std::env::var_os("XDG_RUNTIME_DIR").map(PathBuf::from).filter(|path| path.is_absolute());
     match runtime.filter(|path| path.as_os_str().len() < 60) {
@@ -249,21 +259,21 @@ fn missing_program(error: &io::Error) -> io::Error {
     io::Error::other(format!("`ssh` cannot be started: {error}"))
 }
 
-/// Returns the line of an error output that names the cause: the last one. Before it are the host's banners, and after it,
-/// where a jump host refused, only that the connection was closed.
+/// Picks the line that names the cause from the error output of `ssh`. That is the last line, since the host's banners
+/// come first. A final "Connection closed by" line, which follows a jump host's refusal, is skipped.
 fn said(text: &[u8]) -> Option<String> {
     let text = String::from_utf8_lossy(text);
     let lines = || text.lines().map(str::trim).filter(|line| !line.is_empty()).rev();
     lines().find(|line| !line.contains(CLOSED)).or_else(|| lines().next()).map(clean)
 }
 
-/// A connection to an engine through a channel of the login.
+/// A connection to a Docker Engine over one channel of the shared SSH connection.
 pub(crate) struct SshChannel {
-    /// `None` once this is dropped.
+    /// Always `Some`, until `drop` takes the channel in order to close it in the background.
     open: Option<OpenChannel>,
-    /// Set once the engine has sent anything.
+    /// True once the engine has sent any data.
     has_answered: bool,
-    /// The search for the cause, after a channel ended without an answer.
+    /// Reads the reason from the error output of `ssh`, if the channel closed before the engine sent any data.
     cause: Option<BoxFuture<'static, io::Error>>,
 }
 
@@ -281,17 +291,17 @@ impl Drop for SshChannel {
     }
 }
 
-/// A running `ssh` with its pipes.
 struct OpenChannel {
     child: Box<dyn ChildWrapper>,
     to: ChildStdin,
     from: ChildStdout,
-    /// One of the login's channels.
+    /// The permit that counts this channel against the limit of concurrent SSH channels.
     turn: OwnedSemaphorePermit,
 }
 
 impl OpenChannel {
-    /// Ends the channel from this side. It counts until the host has closed it too.
+    /// Closes the channel. The channel counts against the limit until the host has closed its side too, or a timeout
+    /// passes.
     async fn close(self) {
         let Self { mut child, to, mut from, turn } = self;
         drop(to);
@@ -300,7 +310,7 @@ impl OpenChannel {
             let _ = child.wait().await;
         };
         let _ = timeout(LAST_WORDS, ended).await;
-        // This kills an `ssh` that still runs.
+        // Dropping the child kills `ssh` if it is still running.
         drop(child);
         drop(turn);
     }

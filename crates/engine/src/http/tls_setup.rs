@@ -1,6 +1,6 @@
-//! TLS settings: the crypto provider, the system's root certificates, and client configurations.
+//! Sets up TLS: the crypto provider, the system's root certificates, and client configurations.
 //!
-//! It is `rustls` with ring, so that the machine needs no OpenSSL.
+//! pinnace uses `rustls` with ring, so the machine does not need OpenSSL.
 
 use std::fmt::Display;
 use std::path::Path;
@@ -18,13 +18,13 @@ use rustls::{CertificateError, ClientConfig, DigitallySignedStruct, RootCertStor
 
 use crate::text_files::{FileKind, read_text};
 
-/// The TLS settings of a connector, which may depend on the host.
+/// Supplies a connector with TLS settings, which may differ from host to host.
 pub(crate) trait TlsConfigProvider: Send + Sync {
-    /// Returns the settings for `host[:port]`.
+    /// `authority` has the form `host[:port]`.
     fn config<'a>(&'a self, authority: &'a str) -> BoxFuture<'a, Result<Arc<ClientConfig>, String>>;
 }
 
-/// The same settings for every host.
+/// A fixed configuration applies to every host.
 impl TlsConfigProvider for ClientConfig {
     fn config<'a>(&'a self, _: &'a str) -> BoxFuture<'a, Result<Arc<ClientConfig>, String>> {
         Box::pin(std::future::ready(Ok(Arc::new(self.clone()))))
@@ -42,7 +42,7 @@ pub(crate) fn provider() -> Arc<CryptoProvider> {
 #[derive(Clone, Debug)]
 pub(crate) struct Trust {
     roots: RootCertStore,
-    /// The same as they were read: a server may show one of them as its own.
+    /// The trusted certificates in their original form, in case a server presents one of them as its own certificate.
     certificates: Vec<CertificateDer<'static>>,
 }
 
@@ -51,8 +51,8 @@ impl Trust {
         Self { roots: RootCertStore::empty(), certificates: Vec::new() }.with(certificates)
     }
 
-    /// Reads the system's root certificates, or uses the compiled-in ones if it has none: a container made from
-    /// scratch has no certificate store.
+    /// Loads the system's root certificates. Falls back to the compiled-in roots if there are none, as in a container
+    /// built from scratch.
     pub(crate) fn of_system() -> Self {
         let native = rustls_native_certs::load_native_certs();
         for error in &native.errors {
@@ -72,7 +72,7 @@ impl Trust {
     }
 }
 
-/// Reads the certificates of a PEM file; the error is a sentence that names the file.
+/// Reads all certificates in a PEM file. The error message names the file.
 pub(crate) fn read_certificates(path: &Path) -> Result<Vec<CertificateDer<'static>>, String> {
     let unread = |why: &dyn Display| format!("the certificate {} cannot be read: {why}", path.display());
     let text = read_text(path, FileKind::Certificates).map_err(|error| unread(&error))?;
@@ -81,7 +81,7 @@ pub(crate) fn read_certificates(path: &Path) -> Result<Vec<CertificateDer<'stati
     if all.is_empty() { Err(format!("{} contains no certificate in PEM format", path.display())) } else { Ok(all) }
 }
 
-/// Reads a client's certificate and its key; the error is a sentence that names the file.
+/// Reads a client certificate and its private key from PEM files. The error message names the faulty file.
 pub(crate) fn read_identity(certificate: &Path, key: &Path) -> Result<CertifiedKey, String> {
     let chain = read_certificates(certificate)?;
     let unread = |why: &dyn Display| format!("the key {} cannot be read: {why}", key.display());
@@ -89,7 +89,8 @@ pub(crate) fn read_identity(certificate: &Path, key: &Path) -> Result<CertifiedK
     let secret = PrivateKeyDer::from_pem_slice(text.as_bytes()).map_err(|error| unread(&error))?;
     let identity =
         CertifiedKey::new(chain, provider().key_provider.load_private_key(secret).map_err(|error| unread(&error))?);
-    // The library cannot parse version 1 of X.509, which `openssl x509 -req` makes and Docker accepts.
+    // Fail only on a definite mismatch. rustls cannot parse X.509 version 1, which `openssl x509 -req` creates and
+    // Docker accepts.
     if identity.keys_match() == Err(rustls::InconsistentKeys::KeyMismatch.into()) {
         return Err(format!(
             "the certificate {} does not work: {} is not its key",
@@ -100,10 +101,11 @@ pub(crate) fn read_identity(certificate: &Path, key: &Path) -> Result<CertifiedK
     Ok(identity)
 }
 
-/// Creates a client configuration; without `trust`, it accepts every certificate.
+/// Creates a TLS client configuration. If `trust` is `None`, every server certificate is accepted.
 ///
 /// # Errors
-/// Fails if the library supports no protocol version.
+///
+/// Fails if the crypto provider supports no protocol version.
 pub(crate) fn client_config(
     trust: Option<Trust>,
     identity: Option<CertifiedKey>,
@@ -117,14 +119,15 @@ pub(crate) fn client_config(
     })
 }
 
-/// Makes ring the process's crypto provider for TLS: libraries that look for a provider panic if there is none.
-/// Must be called first; a second call changes nothing.
+/// Installs ring as the process's TLS crypto provider. Call this at startup, because libraries that look for a provider
+/// panic if there is none. A second call has no effect.
 pub fn install_crypto() {
     // An error means that a provider is installed already.
     let _ = Arc::unwrap_or_clone(provider()).install_default();
 }
 
-/// The library's checks of a server, with Go's one exception. Whatever is trusted, the server must hold its key.
+/// Verifies a server's certificate as rustls does, with one exception that Go also makes: a trusted CA certificate may
+/// be the server's own certificate. The server must always prove that it holds the certificate's key.
 #[derive(Debug)]
 struct Verifier {
     /// `None` accepts any certificate.
@@ -145,7 +148,8 @@ impl ServerCertVerifier for Verifier {
         let parsed = ParsedCertificate::try_from(own)?;
         match verify_server_cert_signed_by_trust_anchor(&parsed, &trust.roots, intermediates, now, self.algorithms.all)
         {
-            // `openssl req -x509` marks a self-signed certificate as an authority. Its dates were checked before that mark.
+            // `openssl req -x509` marks a self-signed certificate as a CA. The library checks the validity dates before
+            // it reports that mark.
             Err(rustls::Error::InvalidCertificate(CertificateError::Other(error)))
                 if matches!(error.0.downcast_ref(), Some(webpki::Error::CaUsedAsEndEntity)) =>
             {

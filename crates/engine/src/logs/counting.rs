@@ -1,4 +1,10 @@
-//! Counts a span of time in the log of one task. An engine can only be asked for so many last lines, and then drops the older ones.
+//! Counts the lines that one task logged during a period of time.
+//!
+//! Docker has no way to request a period as such. It returns a given number of last lines, and `since` then drops the
+//! older ones among them. So the readers here request a few lines first, estimate the rate of logging, and request more
+//! if needed.
+//!
+//! A *span* is the standard period over which requests and errors are counted (core's `SPAN`). Start at [`TaskLog`].
 
 use std::time::Duration;
 
@@ -13,44 +19,45 @@ use super::SILENCE;
 use super::joiner::LineJoiner;
 use crate::docker::{Docker, LogRange, LogTarget};
 
-/// The most lines, and the most bytes, that are read of a task for one span.
+/// The maximum number of lines that one request reads from a task's log.
 const MOST_LINES: u32 = 100_000;
 const MOST_BYTES: usize = 64 << 20;
-/// The most bytes that are looked at of a line. JSON cannot be read without its end.
+/// The maximum number of bytes kept of a line. It is generous because a truncated JSON line cannot be parsed.
 const LONGEST_LINE: usize = 1 << 20;
-/// The lines that a search reads from the start of a log, and from an hour ago, if they cover more than a span.
+/// The minimum number of lines that are read from the start of a log. More are read if these cover less than `SPAN`.
 const FIRST_LINES: u32 = 1000;
 const SEARCHED_LINES: u32 = 5000;
-/// An engine seeks no further back.
+/// The largest `tail` that a search requests, which limits how far back the engine has to seek.
 const MOST_SKIPPED: u32 = 2_000_000;
 
-/// The log of a task, and what limits its reading.
+/// Reads and counts the log of one task, until a deadline.
 #[derive(Clone, Copy)]
 pub(crate) struct TaskLog<'a> {
     pub docker: &'a Docker,
     pub task: &'a QueriedTask,
-    /// When the task has ended; `None` while it runs.
+    /// When the task ended. `None` while it is running.
     pub ended: Option<Time>,
     pub deadline: Instant,
 }
 
-/// Lines that followed each other.
+/// The counts for a contiguous part of a task's log.
 #[derive(Default)]
 pub(crate) struct Counted {
     pub counter: LogCounter,
-    /// From the first line to the last; once the log has ended, to that time.
+    /// The period that the counts cover. It runs from the first line to the last line, or to the end of the log if the
+    /// read got that far.
     lines: Option<Period>,
-    /// What the engine counts as lines.
+    /// The number of log entries that the engine sent. A long line takes several entries.
     pieces: u32,
     bytes: usize,
-    /// Set if it was read to the end of the log.
+    /// True if the read reached the end of the log.
     is_over: bool,
     has_start: bool,
-    /// Set by [`TaskLog::back_to`] if the allowance ran out before the time that was wanted.
+    /// Set by [`TaskLog::back_to`] if the allowance ran out before the read reached the requested time.
     pub is_cut: bool,
 }
 
-/// How much of a log may be read.
+/// A budget of lines and bytes for reading logs.
 #[derive(Clone, Copy)]
 pub(crate) struct Allowance {
     pub lines: u32,
@@ -63,7 +70,7 @@ impl Allowance {
         Self { lines: self.lines / u32::try_from(logs).unwrap_or(u32::MAX), bytes: self.bytes / logs }
     }
 
-    /// Returns the part of it that has so many lines.
+    /// Returns an allowance of `lines` lines, with a proportional share of the bytes.
     pub(crate) fn part(self, lines: u32) -> Self {
         Self { lines, bytes: self.bytes / (self.lines as usize).max(1) * lines as usize }
     }
@@ -74,7 +81,7 @@ impl Allowance {
 }
 
 impl Counted {
-    /// `count` makes an activity of its lines.
+    /// Converts the counted lines into an `Activity` with `count`, and records the period that the lines cover.
     pub(crate) fn into_activity(self, count: impl FnOnce(LogCounter) -> Activity) -> Activity {
         let mut activity = count(self.counter);
         activity.has_start = self.has_start;
@@ -82,7 +89,8 @@ impl Counted {
         activity
     }
 
-    /// Estimates how many lines a cut log has had since a time, with a margin. 0 if it is not cut.
+    /// Estimates how many lines the task has logged since `time`, doubled as a margin. Returns 0 if the read was not
+    /// cut short, since nothing more is needed then.
     pub(crate) fn estimate_since(&self, time: Time) -> u32 {
         let Some(lines) = self.lines.filter(|_| self.is_cut) else { return 0 };
         let at_its_rate = u128::from(self.pieces) * lines.to.since(time).as_millis() / self.lasts().as_millis().max(1);
@@ -102,25 +110,27 @@ impl Counted {
     }
 }
 
-/// The end of a log, in the order in which its parts are added up.
+/// The most recent part of a task's log, as one or more reads. The reads must be added up in order.
 pub(crate) struct LogEnd {
     pub parts: Vec<Counted>,
-    /// Set if lines are missing that were wanted.
+    /// True if some of the requested lines are missing.
     pub is_cut: bool,
 }
 
 impl TaskLog<'_> {
-    /// Reads so many last lines, as far as they are new. A sample is cut if there are more.
+    /// Reads at most `lines` last lines, skipping any that an earlier query covered. The result is marked as cut if the
+    /// log may have more new lines.
     pub async fn sample(self, lines: u32) -> Result<LogEnd, Unread> {
         let last = self.last_lines(lines, self.task.since).await?;
         Ok(LogEnd { is_cut: last.pieces >= lines || !last.is_over, parts: vec![self.up_to_end(last)] })
     }
 
-    /// Reads so many last lines, and more if they do not cover the span before a time, or before the last line.
+    /// Reads the last `lines` lines, and then more if needed to cover the `SPAN` before `time`. If the log went silent
+    /// shortly before `time`, covers the `SPAN` before its last line instead.
     pub(crate) async fn span_before(self, time: Time, lines: u32) -> Result<LogEnd, Unread> {
         let last = self.last_lines(lines, self.task.since).await?;
         let Some(read) = last.lines else { return Ok(LogEnd { parts: vec![self.up_to_end(last)], is_cut: false }) };
-        // What came before a recent silence says whether that is unusual.
+        // If the log went silent recently, the lines before the silence show whether that is unusual.
         let end = if time.since(read.to) < UNATTENDED { time.min(read.to) } else { time };
         let wanted = end.before(SPAN).max(self.task.since.unwrap_or_default());
         if last.is_over && (last.pieces < lines || read.from <= wanted) {
@@ -131,7 +141,7 @@ impl TaskLog<'_> {
         let most = u32::try_from(affordable).unwrap_or(u32::MAX).clamp(lines, MOST_LINES);
         let at_its_rate = u128::from(last.pieces) * read.to.since(wanted).as_millis() / last.lasts().as_millis().max(1);
         let likely = u32::try_from(4 * at_its_rate).unwrap_or(u32::MAX).saturating_add(FIRST_LINES).min(most);
-        // A line from before the span shows that none of it is missing.
+        // Start a little earlier: a line from before the span proves that no part of the span is missing.
         let since = wanted.before(USUAL_START).max(self.task.since.unwrap_or_default());
         let mut tail = likely;
         let mut more = self.last_lines(tail, Some(since)).await;
@@ -154,19 +164,21 @@ impl TaskLog<'_> {
         }
     }
 
-    /// Reads its last lines back to a time, as far as the allowance goes. `end` is an earlier reading, which shows how long the lines are.
+    /// Reads the task's log back to `time`, or as far as the allowance permits. `end` is an earlier read of the same
+    /// log, used to estimate the length of a line.
     pub(crate) async fn back_to(
         self,
         time: Time,
         allowed: Allowance,
         end: Option<&Counted>,
     ) -> Result<Counted, Unread> {
-        // An engine sends the oldest lines first, so the newest would be lost if the bytes ran out.
+        // Request only as many lines as fit. The engine sends the oldest lines first, so running out of bytes would
+        // lose the newest.
         let line_length = end.map_or(1, |end| end.bytes / (end.pieces as usize).max(1)).max(1);
         let affordable = u32::try_from(allowed.bytes / line_length * 9 / 10).unwrap_or(u32::MAX);
         let tail = allowed.lines.min(affordable).max(1);
         let wanted = time.max(self.task.since.unwrap_or_default());
-        // Without `since`, a line from before that time shows that the node has not rotated the wanted ones away.
+        // Avoid a tight `since`: a line from before `time` proves that log rotation has not removed any wanted lines.
         let since = self.task.since.max(end.map(|_| time.before(USUAL_START)));
         let range = LogRange { tail: Some(tail), since, follow: false };
         let read = self.count(range, |read| read.bytes >= allowed.bytes).await?;
@@ -189,13 +201,15 @@ impl TaskLog<'_> {
         Ok(read)
     }
 
-    /// Reads the first span that its node still has. The engine has no option for that, so the stream is closed after it.
+    /// Reads the oldest lines that the node still has, covering at least `SPAN`. Docker has no option for that, so the
+    /// whole log is requested and the stream is closed early.
     pub async fn start(self) -> Result<Counted, Unread> {
         let first = self.count(LogRange::default(), |read| read.pieces >= FIRST_LINES && read.lasts() > SPAN).await?;
         Ok(self.up_to_end(Counted { has_start: self.is_start(first.first()), ..first }))
     }
 
-    /// Reads its start, and then a span an hour ago. Of a quiet log, that is all of the last hours.
+    /// Reads the start of the log and a part from about an hour ago, to find out when errors began. For a quiet log,
+    /// the second part covers all of the last few hours.
     pub async fn search(self, lines_an_hour: u32) -> Vec<Counted> {
         let mut found = Vec::from_iter(self.start().await);
         if found.iter().all(|start| !start.is_over) {
@@ -208,18 +222,20 @@ impl TaskLog<'_> {
         found
     }
 
-    /// Returns whether its node still has lines from before a time. Docker rotates logs.
+    /// True if the node still has log lines from before `time`. Log rotation may have removed them.
     async fn begins_before(self, time: Time) -> bool {
         let first = self.count(LogRange::default(), |read| read.lines.is_some()).await;
         first.is_ok_and(|first| first.first().is_some_and(|at| at <= time))
     }
 
-    /// A log that was rotated begins long after its task.
+    /// True if a log whose first line has this time is complete from the task's start. A rotated log begins long after
+    /// its task was created.
     fn is_start(self, first_line: Option<Time>) -> bool {
         first_line.is_none_or(|at| at.since(self.task.created) < RECENT)
     }
 
-    /// Nothing was logged between the last line and the end.
+    /// If the read reached the end of the log, extends the covered period to the end of the task, or to now. Nothing
+    /// was logged in between.
     fn up_to_end(self, mut counted: Counted) -> Counted {
         if counted.is_over {
             let end = self.ended.unwrap_or_else(|| self.docker.clock().now());
@@ -235,7 +251,7 @@ impl TaskLog<'_> {
         Ok(Counted { has_start: has_all && self.is_start(last.first()), ..last })
     }
 
-    /// Counts lines until there are enough, or a limit is reached.
+    /// Counts log lines until `is_enough` returns true, the log ends, or a size or time limit is reached.
     async fn count(self, range: LogRange, is_enough: impl Fn(&Counted) -> bool) -> Result<Counted, Unread> {
         let too_slow = || Unread::Fault("the task's node did not answer in time".to_owned());
         let patience = || self.deadline.min(Instant::now() + SILENCE);
@@ -260,7 +276,8 @@ impl TaskLog<'_> {
                 Err(_) => break,
             }
             for line in lines.drain(..) {
-                // In the log of a terminal, the engine's own report is a line without a time.
+                // In the log of a task with a TTY, an error from the engine itself appears as a line without a
+                // timestamp.
                 let Some(at) = line.at.filter(|_| line.source != LogOrigin::Engine) else {
                     return Err(Unread::Fault(line.text.as_str().to_owned()));
                 };

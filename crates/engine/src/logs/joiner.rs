@@ -1,4 +1,5 @@
-//! Whole lines from the pieces that an engine stores: those of several tasks and streams arrive mixed.
+//! Reassembles log lines. Docker stores a long line in several pieces, and the pieces of different tasks and output
+//! streams arrive interleaved.
 
 use pinnace_core::swarm::id::NodeId;
 use pinnace_core::swarm::logs::{LogOrigin, StyledText};
@@ -8,7 +9,7 @@ use tokio::time::Instant;
 
 use crate::docker::LogPiece;
 
-/// A line of a task, with the ids that the engine sent with it.
+/// A reassembled log line, with the task and node ids that the engine sent along.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct LogLine {
     pub source: LogOrigin,
@@ -18,11 +19,11 @@ pub(super) struct LogLine {
     pub text: StyledText,
 }
 
-/// The lines whose last piece is awaited: at most one for each task and stream.
+/// Joins log pieces into lines. It holds at most one unfinished line for each task and output stream.
 #[derive(Debug)]
 pub(super) struct LineJoiner {
     open: Vec<OpenLine>,
-    /// The most bytes that are kept of a line.
+    /// The length in bytes at which a line is truncated.
     longest: usize,
 }
 
@@ -30,7 +31,7 @@ pub(super) struct LineJoiner {
 struct OpenLine {
     first: LogPiece,
     kept: Vec<u8>,
-    /// The number of bytes that arrived, with those that were not kept.
+    /// The number of bytes received for this line, including any that were truncated.
     length: usize,
     last_arrival: Instant,
 }
@@ -40,12 +41,13 @@ impl LineJoiner {
         Self { open: Vec::new(), longest }
     }
 
-    /// Takes a piece, and adds the line to `lines` if it ends with this piece.
+    /// Adds a piece to its line. If the piece completes the line, appends the line to `lines`.
     pub(super) fn push(&mut self, piece: LogPiece, lines: &mut Vec<LogLine>) {
         let found =
             self.open.iter().position(|open| open.first.task == piece.task && open.first.source == piece.source);
         let (text, is_partial, now) = (piece.text.clone(), piece.is_partial, Instant::now());
-        // The pieces of one line can have different times, so only the missing line break shows that a line goes on.
+        // The pieces of one line can have different timestamps, so only a missing line break shows that a line
+        // continues.
         let mut line = match found {
             Some(at) => self.open.remove(at),
             None => OpenLine { first: piece, kept: Vec::new(), length: 0, last_arrival: now },
@@ -60,7 +62,7 @@ impl LineJoiner {
         !self.open.is_empty()
     }
 
-    /// Gives up on the lines whose last piece arrived by this time, and returns them as far as they came.
+    /// Stops waiting for lines that have received nothing since `by`, and returns them marked as unfinished.
     pub(super) fn release(&mut self, by: Instant) -> Vec<LogLine> {
         self.open.extract_if(.., |open| open.last_arrival <= by).map(|open| open.close(false)).collect()
     }
@@ -70,7 +72,7 @@ impl OpenLine {
     fn close(self, has_ended: bool) -> LogLine {
         let is_cut = self.length > self.kept.len();
         let received = String::from_utf8_lossy(&self.kept);
-        // The cut may have gone through a character.
+        // Truncation may have split a UTF-8 character.
         let text = StyledText::read(received.trim_end_matches(if is_cut { char::REPLACEMENT_CHARACTER } else { '\r' }));
         let (kept, length) = (self.kept.len() as u64, self.length as u64);
         let text = match (is_cut, has_ended) {
@@ -88,7 +90,7 @@ impl OpenLine {
 mod tests {
     use super::*;
 
-    /// Joins pieces: task, stream, millisecond, text. A text that ends with `+` goes on.
+    /// Joins pieces that are given as (task, stream, millisecond, text). A text that ends with `+` is a partial line.
     fn join(longest: usize, pieces: &[(&str, LogOrigin, i64, &'static [u8])]) -> Vec<String> {
         let (mut joiner, mut lines) = (LineJoiner::new(longest), Vec::new());
         for (task, source, at, text) in pieces.iter().copied() {

@@ -1,6 +1,14 @@
-//! Reading the logs of services: a stream for each, with the names of the tasks.
+//! Reads the logs of services, with one stream per service, and labels each line with its task.
 //!
-//! A node that does not answer holds up nothing but the end of a stream, so it is found separately, and reported.
+//! Docker does not report a node that stops answering: its lines are missing, and the stream does not end. So silent
+//! nodes are checked separately, and reported as gaps.
+//!
+//! Start at [`read_logs`].
+//!
+//! - `joiner.rs` joins the pieces into which Docker splits long lines.
+//! - `repeats.rs` drops the lines that a reopened stream sends again.
+//! - `task_directory.rs` keeps the names of tasks, and tracks which nodes are silent.
+//! - `counting.rs` counts the lines of a single task, for diagnoses and charts.
 
 pub(crate) mod counting;
 mod joiner;
@@ -23,40 +31,45 @@ use pinnace_core::swarm::id::ServiceId;
 use pinnace_core::swarm::logs::{LONGEST_LINE, LogEntry, LogNews, LogOrigin, StyledText};
 use pinnace_core::time::Time;
 
-/// The most streams at a time. One more is for the services that have none: they are read again and again.
+/// The maximum number of concurrent log streams. When following more services than this, the rest are polled in turn
+/// over one extra stream.
 const STREAMS: usize = 15;
-/// The most streams at a time over SSH, where all requests share four channels.
+/// The maximum number of concurrent log streams over SSH, where all requests share four channels.
 const SSH_STREAMS: usize = 1;
-/// The time without a line after which a node that sent none is asked, and that it has to answer.
+/// How long a log may stay silent before its node is checked, and the timeout for the node's answer.
 const SILENCE: Duration = Duration::from_secs(5);
-/// The time between two looks at the nodes.
+/// The interval between checks for unresponsive nodes while following logs.
 const LOOK: Duration = Duration::from_secs(10);
-/// The time after which a broken stream is opened again, and a service without a stream read again.
+/// The delay before a broken log stream is reopened, and between polls of a service that has no stream of its own.
 const AGAIN: Duration = Duration::from_secs(3);
-/// The silence that ends the lines which existed at the beginning.
+/// When following a log, a pause of this length marks the end of the lines that already existed.
 const SETTLED: Duration = Duration::from_millis(500);
-/// The time for which the rest of a long line is awaited; then its beginning is shown without it.
+/// How long to wait for the rest of a long log line before showing it as unfinished.
 const REST: Duration = Duration::from_secs(5);
-/// The most bytes that are kept of a task's last lines, in equal shares. A line of JSON cannot be read without its end.
+/// The maximum number of bytes kept of a task's last lines, divided equally among the lines. It is generous because a
+/// truncated JSON line cannot be parsed.
 const EXCERPT: usize = 40_000_000;
-/// The number of existing lines of all tasks that are read unless the request names a number or a time.
+/// The maximum number of existing lines that are read from one task. If a request has neither `tail` nor `since`, all
+/// tasks share this number.
 const TAIL: u32 = 50_000;
 
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct LogRequest {
     pub services: Vec<ServiceId>,
-    /// The time of the first line; `None` for the last lines of each task.
+    /// Read only lines from this time on. `None` reads the last lines of each task.
     pub since: Option<Time>,
-    /// The most lines of each task that exist already; more than 50,000 are not read.
+    /// The maximum number of existing lines to read from each task. Values above 50,000 are capped.
     pub tail: Option<u32>,
-    /// Set to wait for new lines.
+    /// Keep the log open and wait for new lines.
     pub follow: bool,
 }
 
-/// Reads logs, and reports lines as they arrive. Ends with the last line, or never if the request follows.
+/// Reads the logs of services, and passes the lines to `report` as they arrive. Returns after the last line. If the
+/// request follows the logs, returns only when all the services are gone.
 ///
 /// # Errors
-/// A fault if services and tasks cannot be listed, or if the log of the only service cannot be read.
+///
+/// Fails if the services and tasks cannot be listed, or if the request has a single service and its log cannot be read.
 pub async fn read_logs(
     docker: &Docker,
     request: &LogRequest,
@@ -89,15 +102,16 @@ pub async fn read_logs(
     if request.services.len() == 1 { results.into_iter().collect() } else { Ok(()) }
 }
 
-/// Reads the last lines of a task, within five seconds.
+/// Reads the last `most` lines of a task's log, with a timeout of five seconds.
 ///
 /// # Errors
-/// A fault if the task does not exist any more or its node does not answer.
+///
+/// Fails if the task no longer exists, or if its node does not answer.
 pub async fn last_lines(docker: &Docker, task: &str, most: u32) -> Result<Vec<LogEntry>, DockerError> {
     last_lines_within(docker, task, most, EXCERPT / most.max(1) as usize).await
 }
 
-/// The same, and keeps so many bytes of each.
+/// Reads the last `most` lines of a task's log, and truncates each line to `bytes` bytes.
 pub(crate) async fn last_lines_within(
     docker: &Docker,
     task: &str,
@@ -129,20 +143,20 @@ struct LogReader<'a, F> {
     directory: Mutex<TaskDirectory>,
     streams: Semaphore,
     polls: Semaphore,
-    /// The number of services whose existing lines were not all read yet.
+    /// The number of services whose existing log lines have not all been read yet.
     unread: AtomicUsize,
-    /// It is sent when a node answers again.
+    /// Signals that a silent node answers again, which makes every log stream reopen.
     recovered: watch::Sender<()>,
     began: Time,
 }
 
 struct ServiceProgress {
-    /// Set once the existing lines were read.
+    /// True once the lines that existed at the start have been read.
     is_settled: bool,
-    /// The time up to which lines were read.
+    /// The timestamp of the newest line read so far.
     newest: Option<Time>,
     repeats: RepeatFilter,
-    /// It outlives a stream, which may break in the middle of a line.
+    /// Kept when the stream is reopened, because a stream can break in the middle of a line.
     joiner: LineJoiner,
 }
 
@@ -160,7 +174,7 @@ impl<F: Fn(LogNews) + Send + Sync> LogReader<'_, F> {
         Ok(())
     }
 
-    /// Reads the log of a service to its end; when following, until the service is gone.
+    /// Reads a service's log to its end. When following, reopens the stream until the service is removed.
     async fn read_service(&self, service: &ServiceId) -> Result<(), DockerError> {
         let (repeats, joiner) = (RepeatFilter::default(), LineJoiner::new(LONGEST_LINE));
         let mut progress = ServiceProgress { is_settled: false, newest: None, repeats, joiner };
@@ -185,7 +199,8 @@ impl<F: Fn(LogNews) + Send + Sync> LogReader<'_, F> {
         }
     }
 
-    /// Reads one stream of a service until it ends, or is silent although it should end.
+    /// Reads one log stream of a service until it ends or must be reopened. When not following, a stream that stays
+    /// silent is treated as ended.
     async fn read_stream(
         &self,
         service: &ServiceId,
@@ -208,7 +223,8 @@ impl<F: Fn(LogNews) + Send + Sync> LogReader<'_, F> {
             };
             let (pieces, end) = tokio::select! {
                 biased;
-                // A stream has no more lines of a node that was away; the next one repeats what is lost here.
+                // An open stream gets no more lines from a node that was disconnected, so reopen it. The next stream
+                // repeats any lines that are dropped here.
                 _ = recovered.changed() => return Ok(()),
                 batch = next_batch(&mut stream, wait) => batch,
             };
@@ -218,7 +234,7 @@ impl<F: Fn(LogNews) + Send + Sync> LogReader<'_, F> {
                 self.settle(progress);
             }
             let mut lines = self.join(service, pieces, progress);
-            // A stream that was just opened again may still bring the rest of a line.
+            // A stream that was just reopened may still deliver the rest of an unfinished line.
             if began.elapsed() >= REST || matches!(end, BatchEnd::Over) {
                 lines.extend(Instant::now().checked_sub(REST).into_iter().flat_map(|by| progress.joiner.release(by)));
             }
@@ -237,14 +253,16 @@ impl<F: Fn(LogNews) + Send + Sync> LogReader<'_, F> {
         }
     }
 
-    /// Returns what to read: at first what was requested, later what came since.
+    /// Returns the part of the log to request: the user's range for the first stream, and the lines since then for a
+    /// reopened stream.
     fn range(&self, follow: bool, progress: &ServiceProgress) -> LogRange {
         if let Some(newest) = progress.newest {
-            // The clocks of the nodes differ. But lines before a tail were left out on purpose.
+            // Go back a minute, because the nodes' clocks differ. With `tail`, do not: the earlier lines were left out
+            // on purpose.
             let skew = if self.request.tail.is_some() { 0 } else { 60_000 };
             let mut since = Time(newest.0 - skew);
             if follow {
-                // Any node may have been cut off from the last stream, while the others went on.
+                // Any node may have been cut off from the last stream while the other nodes continued.
                 since = since.min(self.began);
             }
             let since = Some(since).max(self.request.since);
@@ -259,7 +277,8 @@ impl<F: Fn(LogNews) + Send + Sync> LogReader<'_, F> {
         }
     }
 
-    /// Returns the lines that these pieces complete, and takes note of what the engine reports among them.
+    /// Joins log pieces, and returns the lines that they complete. Repeated pieces are dropped, and the engine's own
+    /// error reports are recorded as gaps.
     fn join(&self, service: &ServiceId, pieces: Vec<LogPiece>, progress: &mut ServiceProgress) -> Vec<LogLine> {
         let mut lines = Vec::with_capacity(pieces.len());
         for piece in pieces {
@@ -288,7 +307,7 @@ impl<F: Fn(LogNews) + Send + Sync> LogReader<'_, F> {
             let id = line.task.clone().unwrap_or_default();
             let mut known = self.directory().task(&id);
             if known.is_none() && !id.is_empty() && !is_refreshed {
-                // A new task: its slot is not in the line.
+                // The task is new. List the tasks again, because a log line does not include the task's slot.
                 is_refreshed = true;
                 let _ = self.refresh().await;
                 known = self.directory().task(&id);
@@ -301,7 +320,8 @@ impl<F: Fn(LogNews) + Send + Sync> LogReader<'_, F> {
         }
     }
 
-    /// Marks the existing lines of a service as read; reports it once for all services.
+    /// Marks a service's existing lines as read. When following, reports `LogNews::Complete` once this is true of all
+    /// services.
     fn settle(&self, progress: &mut ServiceProgress) {
         if !std::mem::replace(&mut progress.is_settled, true)
             && self.unread.fetch_sub(1, Ordering::Relaxed) == 1
@@ -323,7 +343,7 @@ impl<F: Fn(LogNews) + Send + Sync> LogReader<'_, F> {
         }
     }
 
-    /// Looks at the nodes again and again.
+    /// Checks for unresponsive nodes periodically. Never returns.
     async fn watch_nodes(&self) {
         sleep(SILENCE).await;
         loop {
@@ -335,8 +355,8 @@ impl<F: Fn(LogNews) + Send + Sync> LogReader<'_, F> {
         }
     }
 
-    /// Finds the nodes that do not answer: those that the managers miss, and those that sent no line and do not answer
-    /// a question about a task.
+    /// Reports a gap for each unresponsive node. A node is unresponsive if the managers do not see it as ready, or if
+    /// it has sent no line and a request for a task's log times out.
     async fn look_at_nodes(&self) {
         let suspects = self.directory().suspects();
         let mut is_new = false;
@@ -346,7 +366,8 @@ impl<F: Fn(LogNews) + Send + Sync> LogReader<'_, F> {
             let is_changed = directory.set_gap(&suspect.node, answer.as_ref().err().map(String::as_str));
             is_new |= is_changed;
             let Ok(newest) = answer else { continue };
-            // After a short cut, the stream goes on without that node, and nothing says so (moby#33183).
+            // After a short disconnection, the stream continues without that node, and Docker does not report it
+            // (moby#33183).
             let heard = directory.last_heard(&suspect.id).unwrap_or_default().max(self.began);
             has_recovered |= is_changed || (self.request.follow && newest > Some(heard));
         }
@@ -358,7 +379,8 @@ impl<F: Fn(LogNews) + Send + Sync> LogReader<'_, F> {
         }
     }
 
-    /// Asks a node for the time of a task's newest line; an error says why its lines are missing.
+    /// Tests a node by requesting the newest line of one of its tasks, and returns the line's time. The error explains
+    /// why the node's lines are missing.
     async fn ask(&self, suspect: &NodeSuspect) -> Result<Option<Time>, String> {
         if let Some(state) = &suspect.state {
             return Err(state.clone());
@@ -378,25 +400,24 @@ impl<F: Fn(LogNews) + Send + Sync> LogReader<'_, F> {
     }
 }
 
-// Lines that arrive within a moment: reported together, they cost the console one update.
+// Lines that arrive close together are reported as one batch, which costs the console only one update.
 
-/// The time in which lines are collected after the first one.
+/// How long a batch keeps collecting log lines after its first line.
 const MOMENT: Duration = Duration::from_millis(50);
-/// The most lines of a batch.
+/// The maximum number of log lines in a batch.
 const MOST: usize = 1000;
 
-/// The reason why no more lines were collected.
 #[derive(Debug)]
 enum BatchEnd {
-    /// More lines may follow.
+    /// The batch is full or its time is up, and the stream is still open.
     More,
-    /// No line came in the given time.
+    /// No log line arrived before the timeout.
     Silence,
     Over,
     Failed(DockerError),
 }
 
-/// Waits for a line, and collects those that follow it closely.
+/// Waits up to `wait` for a log line, and then collects the lines that closely follow it.
 async fn next_batch(stream: &mut LogStream, wait: Duration) -> (Vec<LogPiece>, BatchEnd) {
     let mut lines = Vec::new();
     let mut until = Instant::now() + wait;

@@ -1,23 +1,23 @@
-//! The pieces that a stream sends again when it is opened again.
+//! Drops the log pieces that a reopened stream sends a second time.
 
 use std::collections::{BTreeMap, VecDeque};
 
 use crate::docker::LogPiece;
 
-/// The most pieces of each task that are read again when a stream is opened again.
+/// The maximum number of log pieces per task that are requested again when a stream is reopened.
 pub(super) const REPEATED: u32 = 1000;
 
-/// The last pieces of a service, by their hashes. Equal pieces are counted: one stream never repeats itself, however much its
-/// pieces are alike.
+/// Detects repeated log pieces by the hashes of a service's most recent pieces. Equal pieces are counted, not merged,
+/// because within a single stream they are distinct lines.
 #[derive(Debug, Default)]
 pub(super) struct RepeatFilter {
     by_task: BTreeMap<Option<String>, VecDeque<u64>>,
-    /// How often the present stream may still repeat each hash.
+    /// For each hash, how many more matching pieces in the current stream count as repeats.
     expected: BTreeMap<u64, usize>,
 }
 
 impl RepeatFilter {
-    /// Begins another stream, which may repeat each piece of the earlier ones.
+    /// Call this when a new stream is opened. The new stream may repeat each remembered piece once.
     pub(super) fn reopen(&mut self) {
         self.expected.clear();
         for hash in self.by_task.values().flatten() {
@@ -25,7 +25,7 @@ impl RepeatFilter {
         }
     }
 
-    /// Notes a piece; returns whether it is a new one.
+    /// Records a log piece. Returns false if the piece is a repeat from an earlier stream.
     pub(super) fn note(&mut self, piece: &LogPiece) -> bool {
         if let Some(count) = self.expected.get_mut(&piece.hash).filter(|count| **count > 0) {
             *count -= 1;

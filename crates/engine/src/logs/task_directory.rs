@@ -1,4 +1,4 @@
-//! The names of the tasks whose logs are read, and the nodes whose lines are missing.
+//! Keeps the names of the tasks whose logs are being read, and tracks the nodes whose lines are missing.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -8,25 +8,25 @@ use pinnace_core::swarm::logs::{LogGap, LoggedTask};
 use pinnace_core::swarm::{Node, NodeState, Service, Task, TaskState, member_of, nodes_by_id};
 use pinnace_core::time::Time;
 
-/// What is known of the tasks of some services and their nodes.
+/// The services, tasks and nodes behind a log request, used to label lines and to find silent nodes.
 #[derive(Debug, Default)]
 pub(super) struct TaskDirectory {
-    /// The names of each task by id; those of removed tasks stay.
+    /// The names that label each task's lines, by task id. Entries for removed tasks are kept.
     names: BTreeMap<String, Arc<LoggedTask>>,
     services: BTreeMap<ServiceId, Service>,
     tasks: Vec<Task>,
     nodes: BTreeMap<NodeId, Node>,
     heard: BTreeMap<NodeId, LastLine>,
-    /// The reasons why lines are missing, by the name of the node or service.
+    /// The reasons why log lines are missing, by node or service name.
     gaps: BTreeMap<String, String>,
 }
 
-/// The newest line that a node has sent.
+/// The newest log line that a node has sent.
 #[derive(Debug, Default)]
 struct LastLine {
     task: String,
     at: Option<Time>,
-    /// Set if a line came since the last look at the nodes.
+    /// True if the node has sent a line since the nodes were last checked.
     is_new: bool,
 }
 
@@ -54,12 +54,12 @@ impl TaskDirectory {
         }
     }
 
-    /// Returns the names of a task; `None` for one that is newer than the directory.
+    /// Returns the names that label a task's lines. `None` if the task was created after the last refresh.
     pub(super) fn task(&self, id: &str) -> Option<Arc<LoggedTask>> {
         self.names.get(id).cloned()
     }
 
-    /// Adds the names of a task that is in no list, from what its line says.
+    /// Registers a task that Docker does not list, using the ids from its log line. The task's slot stays unknown.
     pub(super) fn add_unknown(&mut self, id: &str, service: &ServiceId, node: Option<&NodeId>) -> Arc<LoggedTask> {
         let names = self.named(id, service, None, node);
         Arc::clone(self.names.entry(id.to_owned()).or_insert_with(|| Arc::new(names)))
@@ -69,12 +69,12 @@ impl TaskDirectory {
         self.tasks.len()
     }
 
-    /// Returns the name of a service; its id if it is not known.
+    /// Falls back to the id if the service is unknown.
     pub(super) fn service_name(&self, id: &ServiceId) -> String {
         self.services.get(id).map_or_else(|| id.to_string(), |service| service.name.clone())
     }
 
-    /// Notes that a node sent a line of a task.
+    /// Records that a node sent a log line, which shows that the node is responsive.
     pub(super) fn hear(&mut self, node: &NodeId, task: &str, at: Option<Time>) {
         let last = self.heard.entry(node.clone()).or_default();
         last.is_new = true;
@@ -84,19 +84,20 @@ impl TaskDirectory {
         }
     }
 
-    /// Returns the time of the newest line that a node has sent.
+    /// Returns the timestamp of the newest log line that a node has sent.
     pub(super) fn last_heard(&self, node: &NodeId) -> Option<Time> {
         self.heard.get(node)?.at
     }
 
-    /// Makes each node a suspect again, until it sends another line.
+    /// Starts a new check interval, in which every node counts as silent until it sends another line.
     pub(super) fn await_lines(&mut self) {
         for last in self.heard.values_mut() {
             last.is_new = false;
         }
     }
 
-    /// Sets the reason why the lines of a node or service are missing, or that they are not; returns whether that is new.
+    /// Records why the lines of a node or service are missing, or clears the gap if `reason` is `None`. Returns true if
+    /// anything changed.
     pub(super) fn set_gap(&mut self, source: &str, reason: Option<&str>) -> bool {
         match reason {
             Some(reason) => self.gaps.insert(source.to_owned(), reason.to_owned()).as_deref() != Some(reason),
@@ -104,7 +105,8 @@ impl TaskDirectory {
         }
     }
 
-    /// Notes what the engine says about nodes whose logs it could not read; returns whether the text names one.
+    /// Records a gap for each node that is named in an error message from the engine. Returns true if the message names
+    /// any node.
     pub(super) fn read_engine_report(&mut self, text: &str) -> bool {
         let mut names_one = false;
         for node in self.nodes.values() {
@@ -116,24 +118,22 @@ impl TaskDirectory {
         names_one
     }
 
-    /// Returns all missing parts.
     pub(super) fn gaps(&self) -> Vec<LogGap> {
         self.gaps.iter().map(|(source, reason)| LogGap { source: source.clone(), reason: reason.clone() }).collect()
     }
 
-    /// Returns each node that has tasks with a log, by id and name: its condition, if the managers know that it cannot
-    /// answer, and one of its tasks to ask about, unless it sent a line.
+    /// Lists the nodes that should be sending log lines, each with what is needed to check whether it is responsive.
     pub(super) fn suspects(&self) -> Vec<NodeSuspect> {
         let mut suspects: BTreeMap<&str, NodeSuspect> = BTreeMap::new();
         let mut tasks: Vec<&Task> =
             self.tasks.iter().filter(|task| task.state == TaskState::Running || task.exit_code.is_some()).collect();
-        // The running task that wrote last is the likeliest to write again.
+        // Prefer the running task that logged last, because it is the likeliest to log again.
         tasks.sort_by_key(|task| {
             (task.state != TaskState::Running, self.heard.values().all(|last| last.task != task.id))
         });
         for task in tasks {
             let Some(node) = task.node.as_ref().and_then(|node| self.nodes.get(node)) else { continue };
-            // What ended on a node that is down is history; its running tasks are missed.
+            // On a node that is down, only running tasks count as a gap. Tasks that have ended there are history.
             if node.state != NodeState::Ready && task.state != TaskState::Running {
                 continue;
             }
@@ -148,13 +148,13 @@ impl TaskDirectory {
     }
 }
 
-/// A node that may not answer.
+/// A node to be checked, because its log lines may be missing.
 #[derive(Debug)]
 pub(super) struct NodeSuspect {
     pub(super) id: NodeId,
     pub(super) node: String,
-    /// The state that explains it, such as `down`.
+    /// The node's state, such as `down`, if the managers do not see it as ready.
     pub(super) state: Option<String>,
-    /// A task whose log shows whether the node answers; `None` if it did.
+    /// A task whose log can be requested to test the node. `None` if the node has sent a line since the last check.
     pub(super) task: Option<String>,
 }

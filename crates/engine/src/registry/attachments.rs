@@ -1,4 +1,5 @@
-//! The signatures that a registry keeps beside an image, in both of cosign's forms. Nothing of them is verified here.
+//! Downloads the signatures that a registry stores beside an image, in cosign's legacy format and as Sigstore bundles.
+//! The `signatures` module verifies them.
 
 use std::collections::BTreeMap;
 
@@ -13,32 +14,34 @@ use super::{RegistryClientInner, manifest_parser};
 
 const LEGACY: &str = "application/vnd.dev.cosign.simplesigning.v1+json";
 const BUNDLE: &str = "application/vnd.dev.sigstore.bundle";
-/// The type of a referrer with legacy layers, from `--registry-referrers-mode=oci-1-1`.
+/// The artifact type of a referrer that holds legacy signatures, as cosign writes it with
+/// `--registry-referrers-mode=oci-1-1`.
 const LEGACY_REFERRER: &str = "application/vnd.dev.cosign.artifact.sig.v1+json";
-/// The most manifests and the most signatures that are read for one image. Their order says nothing, and attestations look
-/// like signatures, so to reach a limit is a failure.
+/// The maximum number of referrers, and of signatures, that are read for one image. Reaching the limit counts as a
+/// failure, because the valid signature could be among the rest: the order is arbitrary, and attestations look like
+/// signatures.
 const MANY: usize = 1024;
 const MOST_PAGES: usize = 64;
 const MOST_BYTES: usize = 64 << 20;
 const AT_ONCE: usize = 8;
 
-/// What may be a signature.
+/// An unverified object that is attached to an image, and may be a signature or an attestation.
 pub(crate) enum Attachment {
-    /// A signed payload, with the annotations of its layer.
+    /// A signed payload in cosign's legacy format, with its layer's annotations, which hold the signature.
     Legacy(Bytes, BTreeMap<String, String>),
     Bundle(Bytes),
 }
 
-/// The attachments that could be read, and why others could not.
+/// The attachments that were downloaded, and the error if any others could not be read.
 pub(crate) type Attachments = (Vec<Attachment>, Option<LookupError>);
 
-/// A manifest or an index, as far as it matters.
+/// The fields of a manifest or an index that are needed to find signatures.
 #[derive(Default, Deserialize)]
 #[serde(default)]
 struct Listing {
     layers: Option<Vec<Descriptor>>,
     manifests: Option<Vec<Descriptor>>,
-    /// The query of its next page.
+    /// The query string of the next page, from the `Link` header.
     #[serde(skip)]
     next: Option<String>,
 }
@@ -96,7 +99,7 @@ impl RegistryClientInner {
             let index = self.listing(image, format!("manifests/{tag}")).await;
             referrers = or_note(index, &mut failure).manifests.unwrap_or_default();
         }
-        // The index under the tag names the type of each one's empty configuration.
+        // In the index under the fallback tag, a referrer's artifact type is the type of its empty configuration.
         referrers.retain(|referrer| {
             ["", "application/vnd.oci.empty.v1+json", LEGACY_REFERRER].contains(&&*referrer.artifact_type)
                 || referrer.artifact_type.starts_with(BUNDLE)
@@ -115,7 +118,7 @@ impl RegistryClientInner {
             }
         }
         layers.retain(Descriptor::may_be_signature);
-        // A signature is smaller than most attestations.
+        // Read the smallest first, because a signature is smaller than most attestations.
         layers.sort_by_key(|layer| layer.size);
         is_cut |= layers.len() > MANY;
         layers.truncate(MANY);
@@ -152,7 +155,8 @@ impl Descriptor {
     }
 }
 
-/// One good signature is enough, so a failure does not end the search.
+/// Returns the value, or stores the error in `failure` and returns the default. One valid signature is enough, so an
+/// error does not end the search.
 fn or_note<T: Default>(read: Result<T, LookupError>, failure: &mut Option<LookupError>) -> T {
     read.unwrap_or_else(|why| {
         *failure = Some(why);
@@ -168,7 +172,8 @@ mod tests {
     use crate::credentials::CredentialStore;
     use crate::registry::test_server::{Fake, image, sha, status};
 
-    /// Reads an image with so many referrers, on two pages or under the fallback tag.
+    /// Reads the attachments of an image with `count` referrers, which are listed on two pages or under the fallback
+    /// tag.
     async fn read(count: usize, artifact: &'static str, layer: &'static str, has_api: bool) -> Attachments {
         let fake = Fake::new(move |came| {
             let index = |range: std::ops::Range<usize>| {

@@ -1,5 +1,5 @@
-//! Registry authentication: the challenge of a 401, and the token for it (docs.docker.com, "Registry token
-//! authentication").
+//! Registry authentication: parses the challenge in a 401 response, and requests a token for it (docs.docker.com,
+//! "Registry token authentication").
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
@@ -16,22 +16,23 @@ use pinnace_core::image::registry::LookupError;
 /// The authentication scheme that a registry demands in `WWW-Authenticate`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum Challenge {
-    /// HTTP basic authentication: user and password with every request.
+    /// HTTP basic authentication, which sends the user and password with every request.
     Basic,
     /// A bearer token, issued by a token server.
     Bearer {
         realm: String,
-        /// The `service` parameter: the registry that the token is for.
+        /// The name of the registry that the token is for.
         service: Option<String>,
-        /// The `scope` parameter: the access that the token must grant, such as `repository:a/b:pull`.
+        /// The access that the token must grant, such as `repository:a/b:pull`.
         scope: Option<String>,
     },
 }
 
 impl Challenge {
-    /// Reads the challenge from the headers of a 401: a token where the registry offers both a token and a password.
+    /// Parses the challenge in the headers of a 401 response. `Bearer` is preferred if the registry also offers
+    /// `Basic`.
     ///
-    /// `None` when there is no usable challenge; a `Bearer` without a realm is unusable.
+    /// Returns `None` if there is no usable challenge. A `Bearer` challenge without a realm is unusable.
     pub fn of(headers: &HeaderMap) -> Option<Self> {
         let mut basic = None;
         for value in headers.get_all(header::WWW_AUTHENTICATE) {
@@ -52,7 +53,8 @@ impl Challenge {
 
 type AuthParams = Vec<(String, String)>;
 
-/// Parses `Scheme key="value", key=value, Scheme …` (RFC 9110 §11.6.1): names in lower case, values unquoted.
+/// Parses a `WWW-Authenticate` value of the form `Scheme key="value", key=value, Scheme …` (RFC 9110 §11.6.1). Schemes
+/// and keys are lowercased, and values are unquoted.
 fn challenges(text: &str) -> Vec<(String, AuthParams)> {
     let mut found: Vec<(String, AuthParams)> = Vec::new();
     let mut rest = text.trim_start_matches([' ', ',', '\t']);
@@ -97,13 +99,13 @@ fn value_of(text: &str) -> (String, &str) {
     (value, "")
 }
 
-/// Builds the `Authorization` value `Basic …` for a user and a password.
+/// Builds the `Authorization` value for basic authentication, marked as sensitive.
 pub(super) fn basic(user: &str, password: &Redacted) -> HeaderValue {
     sensitive(&format!("Basic {}", STANDARD.encode(format!("{user}:{}", password.reveal()))))
         .unwrap_or(HeaderValue::from_static("Basic"))
 }
 
-/// Builds the `Authorization` value `Bearer …`; an error if the token holds characters that no header can carry.
+/// Builds the `Authorization` value `Bearer …`. Fails if the token has characters that are invalid in a header.
 pub(super) fn bearer(token: &str) -> Result<HeaderValue, LookupError> {
     sensitive(&format!("Bearer {token}"))
         .ok_or_else(|| LookupError::Other("the token contains characters that an HTTP header cannot carry".to_owned()))
@@ -115,8 +117,8 @@ fn sensitive(text: &str) -> Option<HeaderValue> {
     Some(value)
 }
 
-/// Builds the request to a token server: a GET, with user and password where they are known, or a POST with a
-/// refresh token. The caller checks that credentials may go there.
+/// Builds the request to a token server: a POST for a refresh token, and otherwise a GET with the user and password, if
+/// any. The caller must check that it is safe to send credentials to `realm`.
 pub(super) fn token_request(
     realm: &str,
     service: Option<&str>,
@@ -151,9 +153,9 @@ fn form(pairs: &[(&str, &str)]) -> String {
     encoded.collect::<Vec<_>>().join("&")
 }
 
-/// Reads the token from the answer of token server `server`; `shown` is true if credentials were sent.
+/// Turns a token server's response into an `Authorization` value. `shown` is true if the request included credentials.
 ///
-/// A refusal is `Denied` if credentials were sent, else `NoCredentials`.
+/// A refusal becomes `Denied` if credentials were sent, and `NoCredentials` otherwise.
 pub(super) fn token_of(answer: &HttpResponse, server: &str, shown: bool) -> Result<HeaderValue, LookupError> {
     match answer.status {
         StatusCode::OK => {

@@ -1,5 +1,7 @@
-//! The reading of dates for lists. It has a queue of its own, so that no plan waits for it. It gains speed while a
-//! registry answers, and ends at the first sign of overload.
+//! Queues the bulk reads of build dates that lists of tags need.
+//!
+//! Each registry has a separate queue for these reads, so that they never delay a plan. The number of concurrent reads
+//! grows while the registry answers. At the first rate limit or connection failure, the waiting reads fail too.
 
 use std::collections::HashMap;
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -12,10 +14,10 @@ use tokio::time::Instant;
 
 use crate::lock;
 
-/// For how long what waits in the queue gets the failure of an earlier read.
+/// After a rate limit or a connection failure, queued reads fail with the same error for this long.
 const ENDED: Duration = Duration::from_secs(5);
 
-/// By how much the number of concurrent reads may grow.
+/// The maximum factor by which the number of concurrent reads grows while a registry keeps answering.
 const GROWTH: usize = 3;
 
 #[derive(Default)]
@@ -52,7 +54,8 @@ impl BackgroundReads {
         answer
     }
 
-    /// After a pause, the reading starts slowly again.
+    /// Returns the queue for a host. An unused queue is discarded, so after a pause the concurrency starts at `at_once`
+    /// again.
     fn queue(&self, host: &str, at_once: usize) -> Arc<HostQueue> {
         let mut queues = lock(&self.0);
         queues.retain(|_, queue| Arc::strong_count(queue) > 1 || queue.failure().is_some());

@@ -1,17 +1,18 @@
-//! The connection policy for registries: those that the engine declares insecure, and the limits.
+//! The settings for connecting to registries: insecure registries, mirrors, proxies and limits.
 
 use std::net::IpAddr;
 use std::path::PathBuf;
 use std::time::Duration;
 
-/// The limits of every call to a registry.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct RegistryLimits {
-    /// The time for name resolution and connecting together; the TLS handshake gets the same time again.
+    /// The timeout for DNS lookup and connecting together. The TLS handshake gets the same time again.
     pub connect: Duration,
-    /// The time for one lookup: all its requests with their bodies, without the wait for a free slot.
+    /// The timeout for one lookup, including all its requests and their bodies. The wait for a free slot does not
+    /// count.
     pub call: Duration,
-    /// The number of concurrent lookups per registry over HTTP/1.1: a registry that hangs must not delay the others.
+    /// The maximum number of concurrent lookups over HTTP/1.1. The limit is per registry, so that a hanging registry
+    /// does not delay other registries.
     pub at_once: usize,
 }
 
@@ -23,25 +24,26 @@ impl Default for RegistryLimits {
 
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct ConnectionPolicy {
-    /// The registries whose certificates are not checked, and that may be used over plain HTTP: `host`, `host:port`, or
-    /// networks in CIDR form (from the engine's `/info`).
+    /// The registries whose certificates are not verified, and that may use plain HTTP. Each entry is `host`,
+    /// `host:port` or a CIDR network, as in the engine's `/info`.
     pub insecure: Vec<String>,
-    /// The mirrors of Docker Hub, `host[:port]` each, in the order in which they are asked.
+    /// The mirrors of Docker Hub as `host[:port]`, in the order in which they are tried.
     pub mirrors: Vec<String>,
     pub proxies: super::Proxies,
-    /// The file that remembers which of them ever accepted TLS; `None` to remember it for this process only.
+    /// The file that lists the insecure registries that have ever accepted TLS. With `None`, the list lasts only for
+    /// this process.
     pub with_tls: Option<PathBuf>,
-    /// The folder that keeps manifests and configurations; `None` to keep them for this process only.
+    /// The folder that caches manifests and image configurations. With `None`, they are cached only in memory.
     pub cache: Option<PathBuf>,
     pub limits: RegistryLimits,
-    /// The `User-Agent` of every request; empty means `pinnace/<version>`.
+    /// The `User-Agent` of every request. An empty string means `pinnace/<version>`.
     pub user_agent: String,
 }
 
-/// The user's registry settings, for all clusters.
+/// The user's registry settings, which apply to all clusters.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct RegistrySettings {
-    /// The hosts that may be used over plain HTTP, whatever the engine declares: `host[:port]` each.
+    /// Registries, as `host[:port]`, that may use plain HTTP even if the engine does not list them as insecure.
     pub plain_http: Vec<String>,
 }
 
@@ -50,7 +52,8 @@ impl ConnectionPolicy {
         Self { proxies: super::Proxies::from_env(), ..Self::default() }
     }
 
-    /// Adds the engine's mirrors, by their URLs. One below a path is left to the engine.
+    /// Adds the engine's registry mirrors. A mirror with an `http` URL is also marked as insecure. A mirror whose URL
+    /// has a path is skipped, so that only the engine uses it.
     pub(crate) fn with_mirrors(mut self, urls: &[String]) -> Self {
         for uri in urls.iter().filter_map(|url| url.parse::<http::Uri>().ok()).filter(|uri| uri.path() == "/") {
             let Some(host) = uri.authority().map(ToString::to_string) else { continue };
@@ -62,11 +65,11 @@ impl ConnectionPolicy {
         self
     }
 
-    /// Returns whether a registry, `host[:port]`, is declared insecure.
+    /// True if a registry, given as `host[:port]`, is declared insecure.
     ///
-    /// A name matches exactly that text. A network matches every address literal in it, whatever the port, and
-    /// `localhost` (moby, `registry/config.go`: there any name is resolved first; we do not resolve names to decide
-    /// about secrecy).
+    /// A name in the list must match exactly. A CIDR network matches every IP address within it, on any port, and
+    /// `localhost` if the network contains the loopback address. Docker also resolves other names and matches their
+    /// addresses (moby, `registry/config.go`), but pinnace does not let DNS decide whether a connection is secured.
     pub(crate) fn is_insecure(&self, authority: &str) -> bool {
         let host = host_of(authority);
         let addresses: Vec<IpAddr> = match host.parse() {
@@ -80,12 +83,12 @@ impl ConnectionPolicy {
     }
 }
 
-/// Returns the server for a host. Docker Hub's server differs from its name (distribution/reference).
+/// Returns the server to connect to for a registry host. The two differ only for Docker Hub (distribution/reference).
 pub(super) fn server_of(host: &str) -> &str {
     if host == "docker.io" { "registry-1.docker.io" } else { host }
 }
 
-/// Returns whether a registry, `host[:port]`, is on this machine.
+/// True if a registry, given as `host[:port]`, is `localhost` or a loopback address.
 pub(super) fn is_loopback(authority: &str) -> bool {
     let host = host_of(authority);
     host == "localhost" || host.parse().is_ok_and(|address: IpAddr| address.is_loopback())
@@ -102,7 +105,7 @@ fn host_of(authority: &str) -> &str {
     }
 }
 
-/// Returns whether a network in CIDR form contains the address; `None` if the text is not a valid network.
+/// True if a CIDR network contains the address. `None` if `network` is not valid CIDR notation.
 fn within(network: &str, address: IpAddr) -> Option<bool> {
     let (base, bits) = network.split_once('/')?;
     let (base, bits): (IpAddr, u32) = (base.parse().ok()?, bits.parse().ok()?);

@@ -1,4 +1,5 @@
-//! The builds that this machine has read. That of a digest or of a commit's tag does not change, so it is read only once.
+//! Caches the build time and commit of images on disk. The build behind a digest or a commit tag never changes, so each
+//! machine reads it only once.
 
 use std::collections::HashSet;
 
@@ -8,7 +9,7 @@ use pinnace_core::reference::{Digest, ImageRef};
 
 use super::disk_cache::DiskCache;
 
-/// The key of the commits' tags that a repository had when it was first listed.
+/// The cache key for the commit tags that a repository had when this machine first listed it.
 const FIRST_LIST: &str = "first list";
 
 fn key(name: &str) -> String {
@@ -30,7 +31,8 @@ impl DiskCache {
         }
     }
 
-    /// Adds to a list which of its commits have a date already, and which are new.
+    /// Fills in `tags.dated` with the commit tags whose builds are cached, and `tags.added` with the other commit tags
+    /// that have appeared since the repository was first listed.
     pub(super) async fn with_dates(&self, image: &ImageRef, mut tags: Tags) -> Tags {
         let commits: Vec<&str> = tags.names.iter().map(String::as_str).filter(|tag| is_commit_tag(tag)).collect();
         if commits.is_empty() {

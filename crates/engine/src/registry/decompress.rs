@@ -1,4 +1,5 @@
-//! Streaming decompression of one layer: gzip, zstd or plain, detected by the first bytes, and the tar inside.
+//! Decompresses one image layer as a stream, and reads the tar archive inside. The first bytes show whether the layer
+//! is gzip, zstd or uncompressed.
 //!
 //! The readers block, so they run on a blocking thread.
 
@@ -17,18 +18,18 @@ use tokio::sync::mpsc::Receiver;
 
 use super::rootfs::FileTree;
 
-/// The size limit of a tar's extra headers for one file (long names, PAX records), in bytes.
+/// The maximum size of an extended tar header (a long name or PAX records), in bytes.
 const HEADER: u64 = 1 << 20;
-/// The largest zstd window accepted, in bytes: decompression holds that much in memory.
+/// The largest zstd window that is accepted, in bytes. Decompression holds the whole window in memory.
 const WINDOW: u64 = 64 << 20;
-/// The maximum length of a library's message that is repeated, in characters.
+/// The length at which a library's error message is truncated, in characters.
 const SAID: usize = 100;
-/// The error for a layer that unpacks to more than the limit.
 const BOMB: &str = "the unpacked layer exceeds the size limit, and may be a decompression bomb";
 /// The size of the read buffer, in bytes.
 const PIECE: usize = 64 * 1024;
 
-/// The compressed bytes of a layer as a blocking reader, hashed while they are read.
+/// A blocking reader over the downloaded chunks of a layer. It hashes the compressed bytes, so that the layer's digest
+/// can be checked.
 struct HashingReader {
     from: Receiver<Bytes>,
     piece: Bytes,
@@ -51,7 +52,7 @@ impl Read for HashingReader {
     }
 }
 
-/// A reader that stops with an error when the limit for uncompressed bytes is reached.
+/// A reader that fails once the budget of uncompressed bytes is used up.
 struct LimitedReader<'a, R> {
     from: R,
     left: &'a mut u64,
@@ -66,8 +67,8 @@ impl<R: Read> Read for LimitedReader<'_, R> {
     }
 }
 
-/// Adds a layer's entries to the tree and checks the layer's digest. `left` is the number of bytes that may still be
-/// unpacked.
+/// Adds a layer's entries to the tree, and checks the layer's digest. `left` is the remaining budget of uncompressed
+/// bytes, and is reduced by this call.
 pub(super) fn unpack(
     from: Receiver<Bytes>,
     digest: &Digest,
@@ -92,7 +93,7 @@ pub(super) fn unpack(
     Ok(())
 }
 
-/// A reader over all zstd frames of a stream, in sequence.
+/// A reader that decompresses all frames of a zstd stream, one after another.
 struct ZstdReader<R> {
     source: R,
     decoder: FrameDecoder,
@@ -106,7 +107,7 @@ impl<R: BufRead> ZstdReader<R> {
         Self { source, decoder, within: false }
     }
 
-    /// Starts the next frame, and skips skippable ones; `false` at the end of the stream.
+    /// Starts the next zstd frame, passing over skippable frames. Returns false at the end of the stream.
     fn begin(&mut self) -> io::Result<bool> {
         while !self.source.fill_buf()?.is_empty() {
             match self.decoder.reset(&mut self.source) {
@@ -141,15 +142,15 @@ impl<R: BufRead> Read for ZstdReader<R> {
     }
 }
 
-/// The values from extra headers (GNU long name, PAX) that apply to the next entry.
+/// The values from extended tar headers (GNU long name, PAX) that apply to the next entry.
 #[derive(Default)]
 struct TarExtendedHeader {
     path: Option<Vec<u8>>,
     size: Option<u64>,
 }
 
-/// Reads a tar into the tree. Extra headers are read here with a size limit, as the library reads long names without
-/// one.
+/// Reads a tar archive into the tree. Extended headers are parsed here with a size limit, because the `tar` crate would
+/// read long names of any size into memory.
 fn archive(from: impl Read, tree: &mut FileTree) -> Result<(), String> {
     let mut archive = tar::Archive::new(from);
     let mut told = TarExtendedHeader::default();
@@ -200,7 +201,7 @@ fn header(entry: &mut impl Read) -> Result<Vec<u8>, String> {
 }
 
 impl TarExtendedHeader {
-    /// Takes over the relevant records of a PAX header (POSIX, `pax`, "Extended Header").
+    /// Takes the path and the size from the records of a PAX header (POSIX, `pax`, "Extended Header").
     fn pax(&mut self, header: &[u8]) {
         for record in tar::PaxExtensions::new(header).flatten() {
             match record.key_bytes() {
@@ -216,7 +217,8 @@ fn cause(error: &io::Error) -> String {
     if error.kind() == io::ErrorKind::UnexpectedEof {
         return "the data is truncated".to_owned();
     }
-    // Our own message is a whole sentence; the libraries' messages repeat the input that they failed on.
+    // The libraries' messages can quote the bad input, so sanitize and truncate them. Our own size limit message is a
+    // whole sentence, and needs no prefix.
     let said: String = clean(&error.to_string()).chars().take(SAID).collect();
     if error.kind() == io::ErrorKind::FileTooLarge { said } else { format!("it cannot be unpacked: {said}") }
 }

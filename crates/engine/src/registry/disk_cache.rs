@@ -1,10 +1,11 @@
-//! The manifests and configurations of images on this machine's disk, and the dates of commits' tags. They do not change, and
-//! Docker Hub counts each GET of a manifest as a pull (docs.docker.com, "Docker Hub pull usage and limits").
+//! Caches image manifests, image configurations and build dates on disk. None of these ever changes, and Docker Hub
+//! counts each GET of a manifest as a pull (docs.docker.com, "Docker Hub pull usage and limits").
 //!
-//! The cache says what an object is, never that a registry still has it. A file that cannot be used counts as absent.
+//! The cache holds an object's content, but does not prove that the registry still has the object. For example, a
+//! cleanup can delete the manifests of an index that keeps its tag. So a cached manifest is confirmed with a HEAD
+//! request, which does not count as a pull.
 //!
-//! Docker Hub counts GETs as pulls, so a cached manifest is only confirmed with a HEAD. It has to be confirmed: a cleanup can
-//! delete the manifests below an index that keeps its tag.
+//! An unreadable or damaged file counts as a cache miss.
 
 use std::io::{self, Write as _};
 use std::path::{Path, PathBuf};
@@ -18,20 +19,21 @@ use tokio::task::spawn_blocking;
 
 use crate::private_files::{new_private_file, private_folder, read_own_text};
 
-/// The size of all files above which the oldest are removed, in bytes.
+/// The maximum total size of the cache, in bytes. The oldest files are removed to stay below it.
 const MOST: u64 = 32 << 20;
-/// The size of the largest object that is stored, in bytes.
+/// The maximum size of a cached object, in bytes.
 const LARGEST: u64 = 1 << 20;
-/// The step in which a file takes room, in bytes.
+/// The assumed block size of the disk, in bytes. File sizes are rounded up to a multiple of it.
 const BLOCK: u64 = 4096;
-/// The longest wait for the disk. After one that long the cache is not used any more: a home folder can be on a server that
-/// is part of the incident.
+/// The timeout for a cache access. After one timeout the cache is no longer used, because the home folder may be on a
+/// file server that is affected by the incident.
 const DISK_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// A folder with a file for each object of each repository: a checksum, a line feed, and the object's text.
+/// A cache with one file for each object of each repository. A file holds a checksum, a line feed, and the object's
+/// text.
 #[derive(Debug, Default)]
 pub(super) struct DiskCache {
-    /// `None` if nothing is stored.
+    /// `None` disables the cache.
     folder: Option<PathBuf>,
     is_read_only: AtomicBool,
     is_slow: AtomicBool,
@@ -44,17 +46,18 @@ impl DiskCache {
         Self { folder, ..Self::default() }
     }
 
-    /// Writes no files from now on.
+    /// Makes the cache read-only.
     pub(super) fn write_nothing(&self) {
         self.is_read_only.store(true, Ordering::Relaxed);
     }
 
-    /// Returns the text that is stored for an object of an image's repository, if it is undamaged.
+    /// Returns the text cached under `key` for the image's repository. `None` if the file is missing or damaged.
     pub(super) async fn get(&self, image: &ImageRef, key: &str) -> Option<String> {
         self.get_all(image, [key]).await.pop()?
     }
 
-    /// Like [`Self::get`] for each key; empty if the disk does not answer.
+    /// Returns the cached text for each key, in order. The list is empty if the cache is disabled or the disk times
+    /// out.
     pub(super) async fn get_all(
         &self,
         image: &ImageRef,
@@ -70,7 +73,8 @@ impl DiskCache {
         self.on_disk(move || names.iter().map(read).collect()).await.unwrap_or_default()
     }
 
-    /// Stores the text for an object of an image's repository.
+    /// Caches `text` under `key` for the image's repository. Does nothing if the text is too large, and only logs a
+    /// failed write.
     pub(super) async fn put(&self, image: &ImageRef, key: &str, text: &str) {
         let is_wanted = !self.is_read_only.load(Ordering::Relaxed) && text.len() as u64 <= LARGEST;
         let Some(folder) = self.folder.clone().filter(|_| is_wanted) else { return };
@@ -85,7 +89,8 @@ impl DiskCache {
                 prune(&folder, MOST - MOST / 8)?;
             }
             let path = folder.join(name);
-            // It may be there, damaged. A reader in between finds none, or a wrong checksum.
+            // A damaged file may already exist. A concurrent reader finds either no file or a wrong checksum, and both
+            // are cache misses.
             let _ = std::fs::remove_file(&path);
             new_private_file(&path)?.write_all(stored.as_bytes())
         };
@@ -104,7 +109,8 @@ impl DiskCache {
     }
 }
 
-/// Returns the name of an object's file. Another release may read other things from a configuration, so it has its own files.
+/// Returns the name of an object's cache file. The name depends on the pinnace version, because another version may
+/// extract different fields from a configuration.
 fn file_name(image: &ImageRef, key: &str) -> String {
     hex(&Sha256::digest(format!("{} {}/{}@{key}", env!("CARGO_PKG_VERSION"), image.host, image.path)))
 }
@@ -113,7 +119,7 @@ fn checksum(name: &str, text: &str) -> String {
     hex(&Sha256::new().chain_update(name).chain_update(text).finalize())
 }
 
-/// Removes the oldest files of the cache until the others take at most this many bytes.
+/// Removes the oldest cache files until the rest take at most `most` bytes.
 fn prune(folder: &Path, most: u64) -> io::Result<()> {
     let is_ours = |name: &str| name.len() == 64 && name.bytes().all(|byte| byte.is_ascii_hexdigit());
     let entries = std::fs::read_dir(folder)?.flatten().filter(|entry| entry.file_name().to_str().is_some_and(is_ours));
@@ -126,7 +132,7 @@ fn prune(folder: &Path, most: u64) -> io::Result<()> {
     while let Some((_, size, path)) = files.pop() {
         all += size;
         if all > most {
-            // Another process may have been faster.
+            // Another process may already have removed the file.
             let _ = std::fs::remove_file(path);
         }
     }

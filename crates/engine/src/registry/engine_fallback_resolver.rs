@@ -1,8 +1,9 @@
-//! The resolution of image references: by the registry itself, or by the engine where the registry cannot be
-//! reached or turns this machine away.
+//! Resolves image references at the registry, and falls back to the Docker Engine if the registry is unreachable or
+//! refuses this machine.
 //!
-//! A direct request is cheaper than the engine's `/distribution`, and returns more. If the registry's name does not resolve
-//! here, only the engine is asked, once a minute: on 20.10 that lookup blocks other pulls for up to 40 s.
+//! A direct request is cheaper than the engine's `/distribution`, and returns more. If the registry's name does not
+//! resolve on this machine, the engine is asked at most once a minute, because on Docker 20.10 a failing DNS lookup
+//! blocks other pulls for up to 40 s.
 
 use std::collections::HashMap;
 use std::sync::Mutex;
@@ -16,22 +17,22 @@ use tokio::time::Instant;
 use super::RegistryClient;
 use crate::lock;
 
-/// The minimum time between two requests to the engine for a name that does not resolve here.
+/// The minimum time between two requests to the engine about a registry whose name does not resolve on this machine.
 const AGAIN: Duration = Duration::from_secs(60);
 
-/// The engine's result for a host whose name does not resolve here.
+/// Whether the Docker Engine can reach a registry whose name does not resolve on this machine.
 #[derive(Clone, Copy)]
 enum EngineReachability {
-    /// The engine could not reach the host either, at this time.
+    /// The engine could not reach the registry either. Holds the time of the attempt.
     Unreachable(Instant),
-    /// The engine got an answer, so further requests do not block it.
+    /// The engine got an answer from the registry, so further requests will not block the engine.
     Reachable,
 }
 
-/// The resolver of image references for one cluster.
+/// Resolves image references for one cluster, through the Docker Engine if necessary.
 ///
-/// One name that does not resolve blocks every other lookup and pull on the engine's node for up to 40 s (seen on
-/// Docker Engine 20.10). So the engine gets one name of this kind at a time, and each at most once a minute.
+/// A name that does not resolve blocks every other lookup and pull on the engine's node for up to 40 s (seen on Docker
+/// Engine 20.10). So the engine is given only one such name at a time, and each name at most once a minute.
 #[derive(Default)]
 pub struct EngineFallbackResolver {
     hosts: Mutex<HashMap<String, EngineReachability>>,
@@ -39,7 +40,8 @@ pub struct EngineFallbackResolver {
 }
 
 impl EngineFallbackResolver {
-    /// Resolves a reference. `distribution` asks the engine (`/distribution`); `clock` returns the time of the answer.
+    /// Resolves an image reference at its registry, or else with `distribution`, which calls the engine's
+    /// `/distribution` endpoint. `clock` supplies the timestamp of the fact.
     pub async fn image<F: Future<Output = Result<ResolvedImage, LookupError>>>(
         &self,
         reference: &ImageRef,
@@ -51,7 +53,8 @@ impl EngineFallbackResolver {
             Err(LookupError::Unreachable(cause)) => {
                 self.by_engine(reference, cause, registry.is_unresolved(reference), distribution).await
             }
-            // The engine has its own address, proxy and mirrors. If it fails too, our own cause says more.
+            // The engine has its own IP address, proxy and mirrors, so it may succeed. If it fails too, keep the
+            // registry's error, which is more specific.
             Err(why @ (LookupError::RateLimited | LookupError::Status { code: 403 | 407, .. })) => {
                 let theirs = distribution(reference.clone()).await;
                 theirs.map_or((Err(why), FactSource::Registry), |image| (Ok(image), FactSource::Engine))
@@ -96,7 +99,7 @@ impl EngineFallbackResolver {
     }
 }
 
-/// Adds our own cause to the engine's, when neither can reach the registry.
+/// If the engine cannot reach the registry either, combines the engine's error with this machine's error, `ours`.
 fn both(ours: &str, engine: Result<ResolvedImage, LookupError>) -> Result<ResolvedImage, LookupError> {
     engine.map_err(|why| match why {
         LookupError::Unreachable(theirs) => {
@@ -124,7 +127,7 @@ mod tests {
     use crate::credentials::CredentialStore;
     use crate::registry::{ConnectionPolicy, RegistryConnectError, RegistryTransport};
 
-    /// A registry that cannot be reached from here; hosts that begin with `name` do not resolve either.
+    /// Returns a client that cannot reach any registry. Hosts that begin with `name` also fail to resolve.
     fn unreachable() -> RegistryClient {
         let memory = |uri: &http::Uri| {
             let host = uri.host().unwrap_or_default().to_owned();
@@ -146,7 +149,7 @@ mod tests {
         ResolvedImage::new(digest, None)
     }
 
-    /// Counters of a test engine: all requests, the present ones, and the most at a time.
+    /// Counts the requests to a test engine: the total, the number in flight, and the peak number in flight.
     #[derive(Default)]
     struct Counts {
         all: AtomicUsize,

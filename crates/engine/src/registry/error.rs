@@ -1,4 +1,4 @@
-//! Errors of calls to registries, and their texts for people.
+//! The errors of registry requests, and their messages for the user.
 
 use std::error::Error;
 use std::io;
@@ -12,34 +12,35 @@ use crate::http::{ConnectError, deepest};
 use pinnace_core::image::registry::LookupError;
 use pinnace_core::text::sanitize::clean;
 
-/// The maximum length of a registry's message that is repeated, in characters.
+/// The length at which a registry's error message is truncated, in characters.
 const WORDS: usize = 200;
 
-/// A failed connection attempt. The texts name the host, as many hosts are asked at once.
+/// A failed attempt to connect to a registry. Every message names the host, because many registries are queried at
+/// once.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum RegistryConnectError {
-    /// The name does not resolve, or the resolver failed.
+    /// The DNS lookup failed, or found no address.
     #[error("the name {0} does not resolve on this machine")]
     NoName(String),
-    /// The resolver did not answer within the limit.
+    /// The DNS lookup timed out.
     #[error("the name {0} did not resolve within {seconds} s", seconds = .1.as_secs())]
     SlowName(String, Duration),
-    /// The connection was not accepted within the limit.
+    /// The TCP connection or the TLS handshake timed out.
     #[error("{0} did not answer within {seconds} s", seconds = .1.as_secs())]
     Silent(String, Duration),
-    /// The operating system or the host refused the connection; the second value is the cause.
+    /// The operating system or the host refused the connection. Holds the address and the cause.
     #[error("{start}{1}", start = LookupError::refused_by(.0))]
     Refused(String, String),
-    /// The host answers a TLS handshake in plain HTTP.
+    /// The host answered the TLS handshake in plain HTTP.
     #[error(
         "cannot set up TLS with {0}: {plain}, and is not in Docker's `insecure-registries`",
         plain = LookupError::PLAIN_HTTP
     )]
     PlainHttp(String),
-    /// The TLS handshake failed, or its settings could not be loaded; the second value is the cause.
+    /// The TLS handshake failed, or the TLS settings could not be loaded. Holds the address and the cause.
     #[error("cannot set up TLS with {0}: {1}")]
     Tls(String, String),
-    /// The proxy makes no connection; the text names it, and the cause.
+    /// The proxy could not make the connection. The message names the proxy and the cause.
     #[error("{0}")]
     Proxy(String),
 }
@@ -89,19 +90,18 @@ pub(super) fn wants_certificate(host: &str) -> String {
     )
 }
 
-/// An HTTP call without a complete answer.
+/// Why a request to a registry got no complete response.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum RegistryHttpError {
-    /// The connection could not be made.
     #[error(transparent)]
     Dial(#[from] RegistryConnectError),
     /// The connection broke, or the bytes received are not HTTP.
     #[error("{0}: {1}")]
     Broken(String, String),
-    /// The answer is larger than the limit for its kind.
+    /// The response exceeds the size limit. Holds the host and the limit in bytes.
     #[error("the response from {0} is larger than {1} bytes")]
     TooLarge(String, usize),
-    /// The request could not be built: the host or path does not form a URL.
+    /// The request could not be built, because the host and the path do not form a valid URL.
     #[error("{0}")]
     Request(String),
 }
@@ -115,8 +115,8 @@ impl From<RegistryHttpError> for LookupError {
     }
 }
 
-/// Returns the innermost cause of an error, with a lower-case first letter: the outer texts of libraries ("client
-/// error (Connect)") say nothing.
+/// Returns the message of an error's innermost cause, starting in lower case and without the OS error number. Outer
+/// messages such as "client error (Connect)" do not help the user.
 pub(super) fn root(error: &(dyn Error + 'static)) -> String {
     let text = deepest(error).to_string();
     let text = text.split(" (os error ").next().unwrap_or_default();
@@ -124,7 +124,8 @@ pub(super) fn root(error: &(dyn Error + 'static)) -> String {
     chars.next().map_or_else(String::new, |first| first.to_lowercase().chain(chars).collect())
 }
 
-/// Maps an error status to its reason (OCI distribution-spec, "Error Codes"). Callers handle 401 themselves.
+/// Converts a registry's error response into a `LookupError` (OCI distribution-spec, "Error Codes"). Callers must
+/// handle 401 themselves.
 pub(super) fn refusal(status: StatusCode, body: &[u8]) -> LookupError {
     match status {
         StatusCode::NOT_FOUND | StatusCode::GONE => LookupError::NotFound,
@@ -133,16 +134,17 @@ pub(super) fn refusal(status: StatusCode, body: &[u8]) -> LookupError {
     }
 }
 
-/// Formats a status: `HTTP 503 Service Unavailable: <the server's message>`.
+/// Formats an error response as `HTTP 503 Service Unavailable: <the server's message>`.
 pub(super) fn status_line(status: StatusCode, body: &[u8]) -> String {
     let said = reason(body);
     if said.is_empty() { format!("HTTP {status}") } else { format!("HTTP {status}: {said}") }
 }
 
-/// Returns the reason that the body of an error answer states, cleaned and shortened; empty if it states none.
+/// Extracts the message from the body of an error response, sanitized and truncated. Returns an empty string if there
+/// is no message.
 ///
-/// Registries write `errors` (OCI distribution-spec), and codes of their own in it; token servers and proxies use
-/// other members, or plain text. Of a web page nothing is repeated.
+/// Registries send an `errors` list (OCI distribution-spec), sometimes with their own codes. Token servers and proxies
+/// use other JSON fields, or plain text. HTML is never quoted.
 fn reason(body: &[u8]) -> String {
     let said = if let Ok(json) = serde_json::from_slice::<Value>(body) {
         let error = json.get("errors").and_then(|errors| errors.get(0)).unwrap_or(&json);
@@ -157,7 +159,8 @@ fn reason(body: &[u8]) -> String {
     clean(&said).trim().trim_end_matches('.').chars().take(WORDS).collect()
 }
 
-/// Returns the error for a web page that came instead of a registry's answer, as from a sign-in page or a proxy.
+/// Returns an error if the response is an HTML page instead of registry data, for example from a sign-in page or a
+/// proxy.
 pub(super) fn web_page(headers: &HeaderMap, body: &[u8]) -> Option<LookupError> {
     let kind = content_type(headers);
     let is_page = matches!(&*kind, "text/html" | "application/xhtml+xml");
@@ -165,7 +168,7 @@ pub(super) fn web_page(headers: &HeaderMap, body: &[u8]) -> Option<LookupError> 
     (is_page && !is_data).then_some(LookupError::WebPage(kind))
 }
 
-/// Returns the media type of an answer, without its parameters.
+/// Returns the media type of a response in lower case, without parameters such as `charset`.
 pub(super) fn content_type(headers: &HeaderMap) -> String {
     let text = headers.get(header::CONTENT_TYPE).and_then(|value| value.to_str().ok()).unwrap_or_default();
     clean(text.split(';').next().unwrap_or_default().trim()).chars().take(80).collect::<String>().to_ascii_lowercase()
@@ -184,7 +187,7 @@ mod tests {
         }
         for (code, body, reason) in [
             (503, r#"{"errors":[{"code":"UNAVAILABLE","message":"down \u001b]0;x\u0007for\nnow"}]}"#, "down for now"),
-            // Harbor, whose code is none of the specification.
+            // Harbor uses an error code that is not in the specification.
             (
                 412,
                 r#"{"errors":[{"code":"PROJECTPOLICYVIOLATION","message":"3 vulnerabilities"}]}"#,

@@ -1,9 +1,12 @@
-//! The scheme of the registries that the engine declares insecure: HTTPS without a check of the certificate, else plain
-//! HTTP (moby, `registry/service_v2.go`).
+//! Chooses between HTTPS and plain HTTP for insecure registries. Like Docker, pinnace tries HTTPS without verifying the
+//! certificate, and falls back to plain HTTP (moby, `registry/service_v2.go`).
 //!
-//! The engine also sends credentials over plain HTTP when HTTPS fails for a moment, so whoever can cut a connection can
-//! read them. pinnace remembers, also on disk, which of these hosts ever accepted TLS, and sends them credentials over
-//! HTTPS only. Nobody can cut a connection within this machine, and what listens there changes: it is not remembered.
+//! Docker also sends credentials over plain HTTP when HTTPS fails briefly, so anyone who can interrupt a connection can
+//! read them. pinnace instead remembers on disk which of these hosts have ever accepted TLS, and sends them credentials
+//! over HTTPS only.
+//!
+//! Loopback hosts are not remembered. Nobody can interrupt a connection within this machine, and a different registry
+//! may listen on the same port later.
 
 use std::collections::{BTreeSet, HashMap};
 use std::path::{Path, PathBuf};
@@ -22,22 +25,23 @@ use crate::private_files::{private_folder, replace};
 use pinnace_core::image::registry::LookupError;
 use tokio::task::spawn_blocking;
 
-/// The time for which the scheme of a host is not determined again.
+/// How long the choice between HTTPS and plain HTTP is cached for a host.
 const AGAIN: Duration = Duration::from_secs(60);
-/// The same time for a host that could not be reached: what it accepts is not known.
+/// How long the choice between HTTPS and plain HTTP is cached for an unreachable host, whose support for TLS is still
+/// unknown.
 const SOON: Duration = Duration::from_secs(5);
-/// The largest file of remembered hosts that is read, in bytes.
+/// The maximum size of the file that lists the HTTPS registries, in bytes. A larger file is ignored.
 const MOST: u64 = 1 << 20;
 
-/// The lock for the file of remembered hosts, which all clusters of this process share.
+/// Serializes updates to the file of HTTPS registries among all clusters of this process.
 static FILE: Mutex<()> = Mutex::new(());
 
-/// The schemes of insecure hosts as last determined, and the hosts that ever accepted TLS.
+/// The current scheme of each insecure registry, and the set of those registries that have ever accepted TLS.
 #[derive(Default)]
 pub(super) struct HostSchemes {
     schemes: Mutex<HashMap<String, SchemeCell>>,
     with_tls: Mutex<BTreeSet<String>>,
-    /// The file that holds `with_tls`, a host in each line; `None` if nothing is stored.
+    /// The file that stores `with_tls`, one host per line. `None` keeps the set in memory only.
     file: Option<PathBuf>,
     is_read_only: AtomicBool,
 }
@@ -45,13 +49,13 @@ pub(super) struct HostSchemes {
 type SchemeCell = Arc<tokio::sync::Mutex<Option<(&'static str, Instant)>>>;
 
 impl HostSchemes {
-    /// Reads the remembered hosts.
+    /// Loads the registries that have ever accepted TLS from `file`.
     pub fn read(file: Option<PathBuf>) -> Self {
         let with_tls = file.as_deref().map(stored).unwrap_or_default();
         Self { with_tls: Mutex::new(with_tls), file, ..Self::default() }
     }
 
-    /// Leaves the file unchanged from now on.
+    /// Stops saving to the file. Further hosts that accept TLS are remembered in memory only.
     pub(super) fn write_nothing(&self) {
         self.is_read_only.store(true, Ordering::Relaxed);
     }
@@ -72,19 +76,19 @@ impl HostSchemes {
         let write = move || {
             let _one_at_a_time = lock(&FILE);
             file.parent().map_or(Ok(()), private_folder)?;
-            // The clients of other clusters have added theirs since it was read.
+            // Read the file again, because the clients of other clusters may have added hosts.
             let mut hosts = stored(&file);
             hosts.insert(host);
             replace(&file, &hosts.iter().flat_map(|host| [host.as_str(), "\n"]).collect::<String>())
         };
-        // Without the file, the host is remembered for the life of this process.
+        // If the write fails, the host is still remembered for the life of this process.
         if let Ok(Err(error)) = spawn_blocking(write).await {
             tracing::warn!(%error, "the registries with HTTPS could not be stored");
         }
     }
 }
 
-/// Reads the hosts in a file. A file that cannot be read counts as empty.
+/// Reads a file with one host per line. An unreadable file counts as empty.
 fn stored(file: &Path) -> BTreeSet<String> {
     let is_small = file.metadata().is_ok_and(|data| data.is_file() && data.len() <= MOST);
     let text = if is_small { std::fs::read_to_string(file).unwrap_or_default() } else { String::new() };
@@ -92,7 +96,7 @@ fn stored(file: &Path) -> BTreeSet<String> {
 }
 
 impl RegistryClientInner {
-    /// Returns the scheme for a server: `https`, except for an insecure host that does not accept TLS now.
+    /// Returns `https`, or `http` for an insecure registry that does not currently accept TLS.
     pub(super) async fn scheme_of(&self, authority: &str) -> &'static str {
         if !self.policy.is_insecure(authority) {
             return "https";
@@ -112,10 +116,10 @@ impl RegistryClientInner {
         scheme
     }
 
-    /// Maps the error status of an answer from this URL to its reason.
+    /// Converts an error response from `uri` into a `LookupError`.
     ///
-    /// Most TLS servers answer plain HTTP with 400. So the scheme is determined again for the next request, and the
-    /// engine, which tries both, may reach the registry now.
+    /// Most TLS servers answer plain HTTP with 400. In that case the scheme is detected again for the next request, and
+    /// the registry is reported as unreachable, so that the lookup falls back to the engine, which tries both schemes.
     pub(super) async fn refusal_from(&self, uri: &Uri, status: StatusCode, body: &[u8]) -> LookupError {
         if status != StatusCode::BAD_REQUEST || uri.scheme_str() != Some("http") {
             return refusal(status, body);
@@ -128,8 +132,8 @@ impl RegistryClientInner {
         LookupError::Unreachable(format!("{authority} answers plain http with 400: it may accept TLS only"))
     }
 
-    /// Checks that credentials may go to a server with this scheme: over plain HTTP only to an insecure host that never
-    /// accepted TLS.
+    /// Checks that it is safe to send credentials to `uri`. Plain HTTP is allowed only for an insecure registry that
+    /// has never accepted TLS.
     pub(super) async fn check_secrecy(&self, uri: &Uri) -> Result<(), LookupError> {
         let authority = uri.authority().map_or("", |it| it.as_str());
         if uri.scheme_str() == Some("https") {

@@ -1,6 +1,6 @@
-//! The pooled HTTP client for registries: answers read whole with limits, or as a stream.
+//! The pooled HTTP client for registries. A response is either read completely, with a size limit, or streamed.
 //!
-//! HTTP/2 is used where a registry offers it, so that many lookups share one connection.
+//! HTTP/2 is used if a registry offers it, so that many lookups share one connection.
 
 use std::collections::HashMap;
 use std::sync::{Arc, Mutex};
@@ -20,25 +20,24 @@ pub(super) use crate::http::HttpResponse;
 use crate::http::{Connection, MemoryOpener, PooledClient, find, pool, send};
 use crate::lock;
 
-/// The time for which a host that could not be reached is not tried again: two hundred references must not time out
-/// one after another.
+/// How long requests to an unreachable host fail immediately. Otherwise two hundred image lookups could time out one
+/// after another.
 const AGAIN: Duration = Duration::from_secs(5);
-/// The time for which an idle connection is kept; registries and load balancers close theirs at 60 s or later.
+/// How long an idle connection is kept. Registries and load balancers close theirs after 60 s or more.
 const IDLE: Duration = Duration::from_secs(30);
 
-/// An opener that returns one end of an in-process pipe instead of a connection; the other end is served in this
-/// process.
+/// A function that connects to a registry that is served within this process.
 pub type RegistryMemoryOpener = MemoryOpener<RegistryConnectError>;
 
 #[derive(Clone)]
 pub enum RegistryTransport {
-    /// TCP, with TLS over it where the scheme is `https`.
+    /// TCP, with TLS if the scheme is `https`.
     Net(Arc<RegistryTls>),
-    /// An in-process pipe, for every host and both schemes.
+    /// An in-process pipe, used for every host and both schemes.
     Memory(RegistryMemoryOpener),
 }
 
-/// An answer whose body has not been read yet.
+/// A response whose body has not been read yet.
 #[derive(Debug)]
 pub(super) struct StreamedResponse {
     pub status: StatusCode,
@@ -47,17 +46,17 @@ pub(super) struct StreamedResponse {
     host: String,
 }
 
-/// The HTTP client for registries. Clones share its connections.
+/// The HTTP client for registries. Clones share the connection pool.
 #[derive(Clone)]
 pub(super) struct RegistryHttpClient {
     client: PooledClient,
     connector: RegistryConnector,
-    /// The protocol of each server's last answer.
+    /// The HTTP version of each server's last response.
     versions: Arc<Mutex<HashMap<String, Version>>>,
 }
 
 impl RegistryHttpClient {
-    /// Creates a client; `connect` limits name resolution and connecting together, and again the TLS handshake.
+    /// `connect` is the timeout for DNS lookup and connecting together, and again for the TLS handshake.
     pub fn new(dial: RegistryTransport, connect: Duration) -> Self {
         let connector = RegistryConnector { dial, connect, down: Arc::default() };
         let shared = connector.clone();
@@ -68,10 +67,10 @@ impl RegistryHttpClient {
         Self { client: pool(connect, IDLE), connector, versions: Arc::default() }
     }
 
-    /// Returns whether a server accepts a TLS connection; `None` if its name does not resolve.
+    /// Tests whether a server accepts a TLS connection. Returns `None` if its name does not resolve.
     ///
-    /// A refused handshake counts as no TLS: the engine uses plain HTTP then too (moby, `distribution/pull.go`), as
-    /// another server may refuse it on port 443.
+    /// A refused handshake counts as no TLS, because an unrelated server may be listening on port 443. Docker falls
+    /// back to plain HTTP in that case too (moby, `distribution/pull.go`).
     pub(super) async fn accepts_tls(&self, authority: &str) -> Option<bool> {
         let uri = format!("https://{authority}/").parse().ok()?;
         match self.connector.dial(&uri).await {
@@ -87,30 +86,31 @@ impl RegistryHttpClient {
         }
     }
 
-    /// Returns whether a server's last answer came over HTTP/2.
+    /// True if the server's last response came over HTTP/2.
     pub(super) fn is_multiplexed(&self, authority: &str) -> bool {
         lock(&self.versions).get(authority) == Some(&Version::HTTP_2)
     }
 
-    /// Returns whether the last attempt to connect to a server failed.
+    /// True if the last attempt to connect to the server failed.
     pub(super) fn is_down(&self, authority: &str) -> bool {
         lock(&self.connector.down).contains_key(authority)
     }
 
-    /// Returns whether this host's name did not resolve at the last attempt.
+    /// True if the DNS lookup for the server failed at the last attempt.
     pub(crate) fn is_unresolved(&self, authority: &str) -> bool {
         lock(&self.connector.down).get(authority).is_some_and(|(_, error)| error.is_name())
     }
 
-    /// Sends a request and reads the whole answer; more than `most` bytes is a fault. The caller limits the time.
+    /// Sends a request and reads the whole response. Fails if the body exceeds `most` bytes. The caller must apply a
+    /// timeout.
     pub async fn send(&self, request: &Request<Bytes>, most: usize) -> Result<HttpResponse, RegistryHttpError> {
         self.open(request).await?.whole(most).await
     }
 
-    /// Sends a request and waits for the head of the answer. The caller limits the time.
+    /// Sends a request and waits for the response headers. The caller must apply a timeout.
     ///
-    /// If the other side was just closing a reused connection, the request is sent once more: none of our requests
-    /// changes anything.
+    /// The request is retried once if the server was just closing a reused connection. That is safe because no registry
+    /// request changes anything.
     pub async fn open(&self, request: &Request<Bytes>) -> Result<StreamedResponse, RegistryHttpError> {
         match self.open_once(request).await {
             Err((_, true)) => self.open_once(request).await,
@@ -119,11 +119,11 @@ impl RegistryHttpClient {
         .map_err(|(fault, _)| fault)
     }
 
-    /// A fault comes with whether the same request may be sent again.
+    /// Sends a request without retrying. The flag in the error is true if the request may be sent again.
     async fn open_once(&self, request: &Request<Bytes>) -> Result<StreamedResponse, (RegistryHttpError, bool)> {
         let host = request.uri().authority().map_or_else(String::new, ToString::to_string);
         let mut request = request.clone().map(Full::new);
-        // Within a tunnel, the registry would read it.
+        // Add the proxy's credentials for plain HTTP only. Inside a TLS tunnel, the header would reach the registry.
         let proxy = match (&self.connector.dial, request.uri().scheme_str()) {
             (RegistryTransport::Net(trust), Some("http")) => trust.policy.proxies.to(request.uri()).ok().flatten(),
             _ => None,
@@ -134,7 +134,7 @@ impl RegistryHttpClient {
             if let Some(dial) = find::<RegistryConnectError>(&error) {
                 return (RegistryHttpError::Dial(dial.clone()), false);
             }
-            // An HTTP/2 connection takes all its requests with it when it ends, in order or not.
+            // When an HTTP/2 connection closes, cleanly or not, all its open requests fail.
             let is_shared = error.connect_info().is_some_and(Connected::is_negotiated_h2);
             let again = is_shared || find::<hyper::Error>(&error).is_some_and(hyper::Error::is_incomplete_message);
             let has_asked = matches!(&self.connector.dial, RegistryTransport::Net(tls) if tls.was_asked_by(&host));
@@ -160,12 +160,12 @@ impl RegistryHttpClient {
 }
 
 impl StreamedResponse {
-    /// Returns the host that answered; after redirects it may differ from the registry.
+    /// Returns the host that sent the response. After a redirect, this may not be the registry.
     pub fn host(&self) -> &str {
         &self.host
     }
 
-    /// Returns the next bytes of the body; `None` at its end.
+    /// Returns the next bytes of the body, or `None` at the end of the body.
     pub(crate) async fn chunk(&mut self) -> Result<Option<Bytes>, RegistryHttpError> {
         while let Some(frame) = self.body.frame().await {
             let frame = frame.map_err(|error| RegistryHttpError::Broken(self.host.clone(), root(&error)))?;
@@ -176,7 +176,7 @@ impl StreamedResponse {
         Ok(None)
     }
 
-    /// Reads the whole answer; more than `most` bytes is a fault.
+    /// Reads the rest of the response. Fails if the body exceeds `most` bytes.
     pub async fn whole(mut self, most: usize) -> Result<HttpResponse, RegistryHttpError> {
         let mut whole = BytesMut::new();
         while let Some(data) = self.chunk().await? {
@@ -198,7 +198,7 @@ struct RegistryConnector {
 }
 
 impl RegistryConnector {
-    /// Records the result of an attempt to connect: its error, if it failed.
+    /// Marks a host as down with the given error, or as up if `error` is `None`.
     fn note(&self, authority: &str, error: Option<RegistryConnectError>) {
         match error {
             None => lock(&self.down).remove(authority),
@@ -335,7 +335,7 @@ mod tests {
                 return Err(RegistryConnectError::NoName(host));
             }
             if uri.scheme_str() == Some("https") {
-                // Another server has port 443 there, with no certificate for this name.
+                // On that host, port 443 belongs to another server, which has no certificate for this name.
                 return Err(RegistryConnectError::Tls(host, "received fatal alert: UnrecognisedName".to_owned()));
             }
             let (ours, theirs) = tokio::io::duplex(64 * 1024);

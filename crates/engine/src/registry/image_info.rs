@@ -1,4 +1,4 @@
-//! The description of an image, assembled from its index, its manifest and its configuration.
+//! Assembles the details of an image from its index, its manifest and its configuration, and reads its package lists.
 
 use std::sync::Arc;
 
@@ -14,7 +14,8 @@ use super::manifest_parser::Manifest;
 const DEEP: usize = 3;
 
 impl RegistryClientInner {
-    /// Returns the manifest that a reference names, with its digest; a reference without one is resolved first.
+    /// Returns the digest and the manifest or index that a reference points to. A reference without a digest is
+    /// resolved first.
     async fn top_manifest(&self, image: &ImageRef) -> Result<(Digest, Arc<Manifest>), LookupError> {
         let digest = match &image.digest {
             Some(digest) => digest.clone(),
@@ -67,11 +68,12 @@ impl RegistryClientInner {
         Err(LookupError::Other(format!("more than {DEEP} indexes are nested")))
     }
 
-    /// Reads the packages of each platform of an image.
+    /// Reads the package list for each platform of an image. The result is empty unless the image is an index, since
+    /// only an index can hold attestations.
     pub(super) async fn list_packages(&self, image: &ImageRef) -> Result<PackageList, LookupError> {
         let (_, top) = self.top_manifest(image).await?;
         let Manifest::Index(index) = &*top else { return Ok(PackageList::default()) };
-        // An attestation that names no image can only be attributed if there is just one.
+        // An attestation without a subject can be attributed only if the index has a single image.
         let is_alone = index.images().count() == 1;
         let mut platforms = Vec::new();
         for entry in index.images() {
@@ -87,7 +89,7 @@ impl RegistryClientInner {
         Ok(PackageList(platforms))
     }
 
-    /// Reads the packages in an attestation; `None` if it lists none.
+    /// Reads the packages from an attestation's SPDX document. `None` if the attestation has no such document.
     async fn attested_packages(
         &self,
         image: &ImageRef,
@@ -110,7 +112,8 @@ impl RegistryClientInner {
     }
 }
 
-/// Names a listed manifest that the registry does not have. Whether a node needs that one, the look-up of the image says.
+/// Rewords "not found" for a manifest that an index lists, so that the error names the manifest. The image lookup
+/// decides separately whether any node needs that manifest.
 fn gone(why: LookupError, digest: &Digest) -> LookupError {
     match why {
         LookupError::NotFound => LookupError::Other(format!("the registry does not have the manifest {digest}")),
@@ -120,9 +123,9 @@ fn gone(why: LookupError, digest: &Digest) -> LookupError {
 
 /// The kind of an index entry that holds attestations.
 const ATTESTATION: &str = "attestation-manifest";
-/// The annotation of an attestation's layer that names its content, and the value for a list of packages.
+/// The annotation key and value that mark an attestation's layer as an SPDX package list.
 const PREDICATE: (&str, &str) = ("in-toto.io/predicate-type", "https://spdx.dev/Document");
-/// The size limit of a list of packages, in bytes: it also names each file, so that large images have 50 MB.
+/// The maximum size of a package list, in bytes. The list also names every file, so it reaches 50 MB for large images.
 const LARGEST: usize = 128 << 20;
 
 #[cfg(test)]
@@ -185,7 +188,7 @@ mod tests {
         "manifests": entries, "annotations": {"a": "index", "c": "three"}})
     }
 
-    /// Returns a store with an index of two images after an attestation, and all their digests.
+    /// Returns a store with an index that lists an attestation and two images, together with all their digests.
     fn whole() -> (Store, [String; 4]) {
         let mut store = Store::default();
         let arm = {
@@ -305,7 +308,8 @@ mod tests {
         assert_eq!(good.platforms, Some(linux(&["arm64", "amd64"])));
     }
 
-    /// Describes the tagged image as a new process with this cache does; also returns the methods of its requests.
+    /// Reads the tagged image's details with a new client that uses `cache`. Also returns the HTTP methods of the
+    /// requests.
     async fn described(store: &Store, cache: &std::path::Path) -> (Result<ImageInfo, LookupError>, String) {
         let fake = store.clone().fake();
         let about = fake.caching(cache).image_info(&image("ghcr.io/a/pg:17")).await;

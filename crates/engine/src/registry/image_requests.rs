@@ -1,4 +1,7 @@
-//! The requests for one image reference, with authentication and redirects.
+//! Sends the requests for one image reference, and handles authentication, retries and redirects.
+//!
+//! A *grant* is the `Authorization` header that is in use for one repository. A request passes through `ask`, `open`
+//! (retries), `open_logged_in` (grants) and `follow` (redirects).
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -26,48 +29,49 @@ use crate::image_config;
 use crate::image_config::ParsedImageConfig;
 use crate::lock;
 
-/// The size limit of a manifest or a config, in bytes: the minimum that the distribution-spec asks registries to
-/// accept.
+/// The maximum size of a manifest or an image configuration, in bytes. It is the size that the distribution-spec asks
+/// registries to accept at least.
 pub(super) const MOST: usize = 4 << 20;
-/// The size limit of a token server's answer, in bytes.
+/// The maximum size of a token server's response, in bytes.
 const TOKEN: usize = 1 << 20;
-/// How often a request is repeated at most.
+/// The maximum number of retries for one request.
 const REPEATS: usize = 2;
 /// The maximum number of redirects per request.
 const HOPS: usize = 5;
-/// The time for which refused credentials are not sent again, as many references must not lock an account.
+/// How long refused credentials are not sent again. Otherwise looking up many images could lock the account.
 const REFUSED: Duration = Duration::from_secs(30);
 
-/// The registry's answer so far about a manifest.
+/// What the registry has already confirmed about a manifest, which decides whether another request is needed.
 pub(super) enum ManifestAnswer {
     NotAsked,
     Exists,
-    /// It sent the manifest.
+    /// The registry has already sent the manifest, and this is its content.
     Body(Bytes),
 }
 
-/// The authorization for one repository.
+/// The `Authorization` header for one repository, and the credentials that it came from.
 #[derive(Clone, Default)]
 pub(super) struct RepositoryAuth {
-    /// The `Authorization` header; `None` until the registry has asked for one.
+    /// The `Authorization` header. `None` until the registry asks for authentication.
     header: Option<HeaderValue>,
-    /// The credentials that were used to get the header.
+    /// The credentials that were used to obtain the header. `None` for anonymous access.
     shown: Option<RegistryCredential>,
-    /// The reason why there were no credentials, if they could not be read.
+    /// The error from reading the operator's credentials, if they could not be read.
     unread: Option<LookupError>,
-    /// The number of renewals; shows whether another request has renewed the grant in the meantime.
+    /// How often the header has been renewed. A change shows that a concurrent request has already renewed the header.
     turn: u64,
 }
 
 impl RegistryClientInner {
-    /// Resolves a reference: HEAD by tag or digest, then GET of the manifest if that digest is not cached.
-    /// A failed HEAD decides nothing, but for a rate limit: a GET may serve it, or say why not (crazy-max/diun#1614).
+    /// Resolves an image reference with a HEAD request, and then GETs the manifest unless its digest is cached. If the
+    /// HEAD fails for any reason but a rate limit, a GET is tried, which may succeed or give a better error
+    /// (crazy-max/diun#1614).
     pub(super) async fn learn(&self, image: &ImageRef) -> Result<ResolvedImage, LookupError> {
         let path = format!("manifests/{}", image.wanted());
         let head = self.head(image, &path).await?;
         let named = match head.status {
             StatusCode::OK => digest_header(&head),
-            // A GET of a manifest counts as a pull at Docker Hub.
+            // Do not fall back to a GET, which Docker Hub counts as a pull.
             StatusCode::TOO_MANY_REQUESTS => return Err(refusal(head.status, &head.body)),
             _ => None,
         };
@@ -103,7 +107,8 @@ impl RegistryClientInner {
         Ok(fact)
     }
 
-    /// Returns the digest that a reference names, by a HEAD if the registry answers that in full. Some answer every HEAD with 404.
+    /// Returns the digest that a reference points to. Tries a HEAD request first, and falls back to a full lookup,
+    /// because some registries answer every HEAD with 404.
     pub(super) async fn digest(&self, image: &ImageRef) -> Result<Digest, LookupError> {
         let head = self.head(image, &format!("manifests/{}", image.wanted())).await?;
         match (head.status, digest_header(&head)) {
@@ -117,7 +122,8 @@ impl RegistryClientInner {
         self.ask(image, Method::HEAD, self.uri(image, path).await?, &manifest_parser::accepted(), MOST).await
     }
 
-    /// Sends a GET, and returns the answer of up to `most` bytes with the computed digest of its body.
+    /// Sends a GET, and returns the SHA-256 digest of the body together with the response. Fails if the body exceeds
+    /// `most` bytes.
     pub(super) async fn get(
         &self,
         image: &ImageRef,
@@ -133,7 +139,7 @@ impl RegistryClientInner {
         if let Some(why) = web_page(&answer.headers, &answer.body) {
             return Err(why);
         }
-        // Its digest is not that of its bytes.
+        // Reject schema 1 manifests, whose digest is not the hash of their bytes.
         let kind = content_type(&answer.headers);
         if kind.contains("manifest.v1+") && kind.contains("vnd.docker") {
             return Err(LookupError::OldFormat(kind));
@@ -142,7 +148,7 @@ impl RegistryClientInner {
         digest.map(|digest| (digest, answer)).ok_or_else(|| LookupError::Other("no digest".to_owned()))
     }
 
-    /// Sends a GET and checks the body against the digest: neither the registry nor a cache in between is trusted.
+    /// Sends a GET, and checks the body against `digest`. Neither the registry nor any cache in between is trusted.
     pub(super) async fn get_checked(
         &self,
         image: &ImageRef,
@@ -162,14 +168,14 @@ impl RegistryClientInner {
         }
     }
 
-    /// Builds the URL of a path below a repository (`manifests/…`, `blobs/…`, `tags/list`).
+    /// Builds the URL of a path within the image's repository, such as `manifests/…`, `blobs/…` or `tags/list`.
     pub(super) async fn uri(&self, image: &ImageRef, path: &str) -> Result<Uri, LookupError> {
         let authority = server_of(&image.host);
         let url = format!("{}://{authority}/v2/{}/{path}", self.scheme_of(authority).await, image.path);
         url.parse().map_err(|_| LookupError::Other(format!("{} is not a host name", image.host)))
     }
 
-    /// Sends one request to a repository, reads the whole answer, and records the rate limit that it reports.
+    /// Sends a request to a repository, reads the whole response, and records the rate limit from its headers.
     pub(super) async fn ask(
         &self,
         image: &ImageRef,
@@ -183,17 +189,17 @@ impl RegistryClientInner {
         let mut allowances = lock(&self.allowances);
         match allowance(&answer.headers) {
             Some(told) => drop(allowances.insert(image.host.clone(), told)),
-            // The registry no longer reports a limit, so an earlier one does not apply to the present login.
+            // The registry no longer reports a limit, so an earlier limit does not apply to the current credentials.
             None if asks_anew => drop(allowances.remove(&image.host)),
             None => {}
         }
         Ok(answer)
     }
 
-    /// Sends one request to a repository. It is repeated after a short pause that the registry asks for, and if it is refused and
-    /// there are other credentials now.
+    /// Sends a request to a repository. Retries if the registry asks for a short pause, or if it refuses access and the
+    /// operator's credentials have changed.
     ///
-    /// Never returns an answer with status 401: that becomes an error.
+    /// A response with status 401 is always turned into an error.
     pub(super) async fn open(
         &self,
         image: &ImageRef,
@@ -216,7 +222,8 @@ impl RegistryClientInner {
         }
     }
 
-    /// Discards a repository's grant if it was made with other credentials than there are now; returns whether it did.
+    /// Discards a repository's `Authorization` header if the operator's credentials have changed since it was obtained.
+    /// Returns true if the header was discarded.
     async fn has_new_credentials(&self, image: &ImageRef) -> bool {
         let key = (image.host.clone(), image.path.clone());
         let Some(cell) = lock(&self.grants).get(&key).cloned() else { return false };
@@ -229,7 +236,7 @@ impl RegistryClientInner {
         is_new && lock(&self.grants).remove(&key).is_some()
     }
 
-    /// Sends one request to a repository, and logs in where the registry asks for it.
+    /// Sends a request to a repository, and authenticates if the registry answers 401.
     async fn open_logged_in(
         &self,
         image: &ImageRef,
@@ -242,7 +249,7 @@ impl RegistryClientInner {
         // Two attempts: the token may have expired, and the renewed one may be refused.
         for attempt in 0..2 {
             if grant.shown.is_some() {
-                // The registry may have had HTTPS when this or another request got the grant.
+                // Check on every request: the credentials may have been accepted while the registry still used HTTPS.
                 self.check_secrecy(&uri).await?;
             }
             let answer = self.follow(&method, uri.clone(), accept, grant.header.as_ref()).await?;
@@ -268,7 +275,8 @@ impl RegistryClientInner {
         lock(&self.refused).insert(image.host.clone(), (Instant::now(), secret.clone()));
     }
 
-    /// Renews the grant, unless another request did so in the meantime (`turn` has moved).
+    /// Obtains a new `Authorization` header for the repository. If the stored renewal count differs from `turn`, a
+    /// concurrent request has already done so, and its header is returned.
     async fn renew(
         &self,
         image: &ImageRef,
@@ -318,7 +326,7 @@ impl RegistryClientInner {
             (None | Some(Challenge::Basic), None) => Err(LookupError::NoCredentials),
         };
         let header = header.map_err(|why| match (&unread, why) {
-            // Report the unreadable credentials: the registry's refusal only follows from that.
+            // Report the unreadable credentials, since the registry's refusal is only a consequence.
             (Some(unread), LookupError::NoCredentials) => unread.clone(),
             (_, why) => why,
         })?;
@@ -328,8 +336,9 @@ impl RegistryClientInner {
 
     /// Sends a request and follows redirects.
     ///
-    /// The grant goes to the registry's own scheme and authority only, and a 401 from any other host is an error:
-    /// its challenge would name where this registry's credentials are sent (CVE-2020-15157).
+    /// The `Authorization` header, `grant`, is sent only to the registry's own scheme, host and port. A 401 from any
+    /// other host is an error, because its challenge could direct this registry's credentials anywhere
+    /// (CVE-2020-15157).
     async fn follow(
         &self,
         method: &Method,
@@ -360,7 +369,7 @@ impl RegistryClientInner {
                 }
                 return Ok(answer);
             };
-            // Read to its end, so that the connection can be reused; the content does not matter.
+            // Read and discard the body, so that the connection can be reused.
             let _ = answer.whole(MOST).await;
             uri = join(&uri, &location)
                 .ok_or_else(|| LookupError::Other("a redirect to an unusable address".to_owned()))?;
@@ -382,7 +391,8 @@ impl RegistryClientInner {
         HeaderValue::from_str(&self.policy.user_agent).unwrap_or(default)
     }
 
-    /// Returns the manifest with this digest, read once per process.
+    /// Returns the manifest with this digest, from memory, the disk cache or the registry. Each manifest is read once
+    /// per process.
     pub(super) async fn manifest(
         &self,
         image: &ImageRef,
@@ -394,7 +404,8 @@ impl RegistryClientInner {
             let body = if let ManifestAnswer::Body(body) = answer {
                 body
             } else if let Some(text) = self.disk.get(image, digest.as_str()).await
-                // Cleanups of untagged manifests delete those of an index that still has its tag.
+                // Confirm that the registry still has the manifest. A cleanup of untagged manifests can delete those of
+                // an index that still has its tag.
                 && (matches!(answer, ManifestAnswer::Exists) || self.has_manifest(image, digest).await?)
             {
                 return Ok(Arc::new(manifest_parser::read(text.as_bytes())));
@@ -410,14 +421,15 @@ impl RegistryClientInner {
         read.await.cloned()
     }
 
-    /// Returns whether a HEAD confirms a manifest; if it does not, a GET says why.
+    /// True if a HEAD request confirms that the manifest exists. Otherwise the caller should send a GET, which reports
+    /// the reason.
     async fn has_manifest(&self, image: &ImageRef, digest: &Digest) -> Result<bool, LookupError> {
         let head = self.head(image, &format!("manifests/{digest}")).await?;
         Ok(head.status == StatusCode::OK && digest_header(&head).as_ref() == Some(digest))
     }
 
-    /// Returns the image configuration with this digest, read once per process. The disk gets only what was read of it: its
-    /// own text has the values of variables.
+    /// Returns the image configuration with this digest, which is read once per process. Only the parsed form is cached
+    /// on disk, because the original contains the values of environment variables.
     pub(super) async fn configuration(
         &self,
         image: &ImageRef,
@@ -444,8 +456,8 @@ impl RegistryClientInner {
         read.await.cloned()
     }
 
-    /// Sends one `GET /v2/` without credentials. Any answer but a server error shows that the registry is up: most ask
-    /// for a login here.
+    /// Sends one `GET /v2/` without credentials. Any status but a server error shows that the registry is up, since
+    /// most registries answer 401 here.
     pub(super) async fn ping(&self, host: &str) -> Result<(), LookupError> {
         let authority = server_of(host);
         let request = Request::builder()
@@ -470,5 +482,5 @@ pub(super) fn digest_header(answer: &HttpResponse) -> Option<Digest> {
     Digest::parse(answer.headers.get("docker-content-digest")?.to_str().ok()?)
 }
 
-/// The grants by (host, repository).
+/// The authorization state of each repository, by (host, repository).
 pub(super) type AuthCache = HashMap<(String, String), Arc<tokio::sync::Mutex<RepositoryAuth>>>;

@@ -1,4 +1,5 @@
-//! Layers read from the registry as streams: nothing is stored, and nothing has to fit into memory.
+//! Streams an image's layers from the registry in order to list its files. Nothing is stored, and no layer has to fit
+//! into memory.
 
 use std::time::Duration;
 
@@ -15,28 +16,28 @@ use super::decompress::unpack;
 use super::error::{refusal, web_page};
 use super::rootfs::FileTree;
 
-/// The size limit of an error answer, in bytes.
+/// The maximum size of an error response's body, in bytes.
 const REFUSAL: usize = 64 * 1024;
 /// The number of chunks buffered between the download and the decompression.
 const AHEAD: usize = 8;
-/// The number of bytes between two progress reports.
+/// The number of downloaded bytes between two progress reports.
 const STEP: u64 = 1 << 20;
 
-/// The uncompressed size that every image may have, in bytes.
+/// The uncompressed size, in bytes, up to which an image is accepted whatever its compression ratio.
 const USUAL: u64 = 1 << 30;
-/// The largest ratio of uncompressed to compressed size in larger images: real ones stay below 20, and a decompression
-/// bomb must not keep a processor busy for a minute.
+/// The maximum compression ratio for images that unpack to more than [`USUAL`]. Real images stay below 20, and the
+/// limit stops a decompression bomb from keeping a processor busy for a minute.
 const RATIO: u64 = 100;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct LayerLimits {
-    /// The compressed size of all layers together, in bytes.
+    /// The maximum compressed size of all layers together, in bytes.
     pub bytes: u64,
-    /// The uncompressed size of all layers together, in bytes.
+    /// The maximum uncompressed size of all layers together, in bytes.
     pub unpacked: u64,
-    /// The number of tar entries of all layers together.
+    /// The maximum number of tar entries in all layers together.
     pub entries: usize,
-    /// The maximum time between two chunks.
+    /// The timeout for receiving the next chunk of a layer.
     pub silence: Duration,
 }
 
@@ -47,20 +48,21 @@ impl Default for LayerLimits {
 }
 
 impl LayerLimits {
-    /// Returns the limit for the uncompressed size of an image with this compressed size.
+    /// Returns the maximum uncompressed size for an image with the given compressed size.
     fn unpacked_for(&self, compressed: u64) -> u64 {
         self.unpacked.min(compressed.saturating_mul(RATIO).max(USUAL))
     }
 }
 
-/// The state passed on from layer to layer: the tree so far, and the bytes that may still be unpacked.
+/// The state that is passed from layer to layer: the file tree so far, and the number of bytes that may still be
+/// unpacked.
 struct UnpackState {
     tree: FileTree,
     left: u64,
 }
 
 impl RegistryClientInner {
-    /// Reads all layers, the lowest first, and returns the paths of the resulting file system.
+    /// Reads all layers, base layer first, and returns the files of the resulting file system.
     pub(super) async fn unpack(
         &self,
         image: &ImageRef,
@@ -138,7 +140,7 @@ impl RegistryClientInner {
                     progress(*reading);
                 }
                 if to.send(piece).await.is_err() {
-                    // The receiver stopped; its own result holds the reason.
+                    // The decompression has stopped, and its own result holds the reason.
                     return Ok(());
                 }
             }
@@ -259,7 +261,7 @@ mod tests {
         fake.registry(credentials).files(&image("reg.example/pg:1"), &about(layers), bounds, |_| ()).await
     }
 
-    /// Returns the paths of one layer, or the error.
+    /// Returns the paths of the files in an image with a single layer, or the error.
     async fn one(blob: &[u8], media_type: &str, bounds: &LayerLimits) -> Result<Vec<String>, String> {
         let files = read(&serving(&[blob.to_vec()]), vec![layer(blob, media_type)], bounds).await;
         let prefix = format!("layer {}: ", sha(blob));
@@ -339,7 +341,7 @@ mod tests {
         }
     }
 
-    /// Builds a long-name header that announces this size, with its text.
+    /// Builds a GNU long-name header that announces `size` bytes, followed by the name.
     fn long_name(size: usize) -> Vec<u8> {
         let mut header = tar::Header::new_gnu();
         header.set_entry_type(tar::EntryType::GNULongName);
@@ -371,7 +373,7 @@ mod tests {
         }
     }
 
-    /// Builds a zstd frame (RFC 8878) that unpacks to this many blocks of 128 KiB, each from four bytes.
+    /// Builds a zstd frame (RFC 8878) in which each of `blocks` four-byte blocks unpacks to 128 KiB.
     fn zstd_bomb(blocks: usize) -> Vec<u8> {
         let block = |is_last: bool| {
             let head = ((128 * 1024) << 3) | (1 << 1) | u32::from(is_last);

@@ -1,4 +1,4 @@
-//! The manifests of a registry: an index, an image manifest, or another kind (OCI image-spec).
+//! Parses the manifests that a registry serves: image indexes and image manifests (OCI image-spec).
 
 use std::collections::BTreeMap;
 
@@ -14,32 +14,32 @@ use crate::image_config::short;
 
 /// The annotation that marks an attestation's manifest in an index (docs.docker.com, "Image attestation storage").
 const REFERENCE: &str = "vnd.docker.reference.type";
-/// The annotation with the digest of the image that an attestation is about.
+/// The annotation that holds the digest of the image that an attestation describes.
 const SUBJECT: &str = "vnd.docker.reference.digest";
 /// The maximum number of annotations or entries read from one manifest.
 const MANY: usize = 1000;
 
-/// Returns the `Accept` value with all readable media types, indexes first: a registry that has to choose then
-/// serves the object that the tag names.
+/// Returns the `Accept` header with all supported manifest types. Indexes come first, so that a registry with a choice
+/// serves the object that the tag points to.
 pub(super) fn accepted() -> String {
     [OCI_IMAGE_INDEX_MEDIA_TYPE, IMAGE_MANIFEST_LIST_MEDIA_TYPE, OCI_IMAGE_MEDIA_TYPE, IMAGE_MANIFEST_MEDIA_TYPE]
         .join(", ")
 }
 
-/// A parsed manifest, all texts cleaned.
+/// A parsed manifest. All its strings are sanitized, and safe to display.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum Manifest {
-    /// An index: several images and their attestations.
+    /// A list of images, usually one per platform, and their attestations.
     Index(ParsedImageIndex),
     Image(ParsedImageManifest),
-    /// An unreadable kind of manifest, such as a signed manifest of schema 1.
+    /// An invalid or unsupported manifest, such as a signed schema 1 manifest.
     Other,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct ParsedImageIndex {
     pub media_type: String,
-    /// The listed manifests, without those whose digest is of an unknown kind.
+    /// The manifests that the index lists, except those with an unknown digest algorithm.
     pub entries: Vec<IndexEntry>,
     pub annotations: BTreeMap<String, String>,
 }
@@ -47,23 +47,23 @@ pub(super) struct ParsedImageIndex {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct ParsedImageManifest {
     pub media_type: String,
-    /// The digest of the image configuration, which names the platform; `None` if the digest is of an unknown kind.
+    /// The digest of the image configuration, which names the platform. `None` if the digest algorithm is unknown.
     pub config: Option<Digest>,
-    /// The layers, with `diff_id` not set yet; `None` if the digest of any layer is of an unknown kind.
+    /// The layers, with `diff_id` not yet set. `None` if any layer has an unknown digest algorithm.
     pub layers: Option<Vec<ImageLayer>>,
-    /// The compressed size of all layers, in bytes; `None` if the manifest states no valid size.
+    /// The compressed size of all layers, in bytes. `None` if the manifest gives an invalid size.
     pub size: Option<u64>,
     pub annotations: BTreeMap<String, String>,
 }
 
 impl ParsedImageIndex {
-    /// Returns the listed images, without attestations.
+    /// Returns the index entries that are images, skipping attestations and other artifacts.
     pub fn images(&self) -> impl Iterator<Item = &IndexEntry> {
         self.entries.iter().filter(|entry| entry.kind.is_empty())
     }
 
-    /// Returns the platforms of the images, without variants and duplicates; `None` if any image states no platform.
-    /// The engine takes such an image for every platform.
+    /// Returns the distinct platforms of the index's images, ignoring variants. `None` if any image names no platform,
+    /// because Docker uses such an image on every platform.
     pub fn platforms(&self) -> Option<Vec<Platform>> {
         let mut found: Vec<Platform> = Vec::new();
         for entry in self.images() {
@@ -75,14 +75,15 @@ impl ParsedImageIndex {
         (!found.is_empty()).then_some(found)
     }
 
-    /// Returns the image to describe: the one for linux/amd64 if listed, else the first.
+    /// Returns the image whose details are shown for this index: the linux/amd64 image if there is one, or else the
+    /// first image.
     pub fn chosen(&self) -> Option<&IndexEntry> {
         let usual = Platform::new("linux", "amd64");
         self.images().find(|entry| entry.platform.as_ref() == Some(&usual)).or_else(|| self.images().next())
     }
 }
 
-/// Reads a manifest; an unreadable one is [`Manifest::Other`].
+/// Parses a manifest. Returns [`Manifest::Other`] if it is invalid or unsupported.
 pub(super) fn read(body: &[u8]) -> Manifest {
     let media_type = |named: Option<String>, usual: &str| short(named.as_deref().unwrap_or(usual));
     match serde_json::from_slice(body) {
@@ -102,7 +103,7 @@ pub(super) fn read(body: &[u8]) -> Manifest {
     }
 }
 
-/// Explains an answer that is no manifest of an image; `kind` is its media type.
+/// Returns the error for a response that is not an image manifest. `kind` is the response's media type.
 pub(super) fn no_manifest(kind: &str) -> LookupError {
     LookupError::Other(match kind {
         "" => "the response is not an image manifest".to_owned(),

@@ -1,8 +1,21 @@
-//! The client for image registries: whether an image exists, its digest and its platforms (OCI distribution-spec).
+//! The client for image registries (OCI distribution-spec). It resolves references to digests and platforms, and reads
+//! tags, configurations, packages, signatures and layers.
 //!
-//! The types for references, manifests, tokens and errors come from the OCI crate. The requests are our own: the
-//! crate's client requests `/v2/` before each call, keeps the first credentials forever, and does not exchange
-//! refresh tokens.
+//! The types for references, manifests, tokens and errors come from the OCI crate, but the requests are our own. That
+//! crate's client requests `/v2/` before each call, keeps the first credentials forever, and does not exchange refresh
+//! tokens.
+//!
+//! Start at [`RegistryClient::look`], and follow it into `image_requests.rs`, which handles authentication and
+//! redirects.
+//!
+//! - Connections: `http.rs`, `tls.rs`, `connection_policy.rs`, and `host_schemes.rs` for insecure registries.
+//! - Protocol: `auth.rs`, `manifest_parser.rs`, `rate_limit_headers.rs`, `retry_after.rs` and `error.rs`.
+//! - Content: `tags.rs`, `image_info.rs`, and `attachments.rs` for signatures. `layers.rs`, `decompress.rs` and
+//!   `rootfs.rs` list an image's files.
+//! - Saving requests: `single_flight.rs` merges concurrent lookups, `disk_cache.rs` and `dates.rs` cache results, and
+//!   `background.rs` queues the reads of build dates.
+//! - `engine_fallback_resolver.rs` asks the Docker Engine when a registry cannot be reached from this machine.
+//! - `url_downloader.rs` downloads other small files over the same transport.
 
 mod attachments;
 mod auth;
@@ -58,12 +71,12 @@ pub use crate::http::Proxies;
 use crate::image_config::ParsedImageConfig;
 use crate::lock;
 
-/// The longest wait for a list of packages, which can be large.
+/// The timeout for downloading an image's package list, which can be large.
 const PACKAGES: Duration = Duration::from_secs(60);
-/// The number of lookups that share one turn over HTTP/2, where they need no connections of their own.
+/// The factor by which HTTP/2 raises the limit of concurrent lookups per host, since lookups then share a connection.
 const STREAMS: u32 = 4;
 
-/// A client for all registries, with its caches: connections, tokens, manifests by digest. Clones share them.
+/// A client for all registries. Clones share the connections, the tokens and the cached manifests.
 #[derive(Clone)]
 pub struct RegistryClient(Arc<RegistryClientInner>);
 
@@ -76,27 +89,27 @@ struct RegistryClientInner {
     looks: SingleFlight<ResolvedImage>,
     abouts: SingleFlight<ImageInfo>,
     lists: SingleFlight<Tags>,
-    /// The semaphores that limit concurrent requests, by host.
+    /// The semaphores that limit concurrent requests, by registry host.
     turns: Mutex<HashMap<String, Arc<Semaphore>>>,
     manifests: DigestCache<Manifest>,
     configs: DigestCache<ParsedImageConfig>,
     disk: disk_cache::DiskCache,
-    /// The last rate limit that each host reported.
+    /// The last rate limit that each registry reported, by host.
     allowances: Mutex<HashMap<String, RateLimit>>,
     /// The authorization headers in use, by host and repository.
     grants: Mutex<image_requests::AuthCache>,
-    /// The credentials that hosts refused, with the time of the refusal.
+    /// For each host, the last credentials that the registry refused, and when.
     refused: Mutex<HashMap<String, (Instant, RegistryCredential)>>,
     pauses: retry_after::Pauses,
     background: background::BackgroundReads,
 }
 
-/// A cache of parsed objects by digest. They never change, so each is read once.
+/// A cache of parsed manifests or configurations, by digest. Their content never changes, so each is read only once.
 type DigestCache<T> = Mutex<HashMap<Digest, Arc<OnceCell<Arc<T>>>>>;
 
 impl RegistryClient {
-    /// Creates a client that uses the network, and trusts the system's root certificates and Docker's own per
-    /// registry.
+    /// Creates a client that uses the network. It trusts the system's root certificates, and those in Docker's
+    /// `certs.d` folders.
     pub fn new(policy: ConnectionPolicy, credentials: CredentialStore) -> Self {
         let tls = RegistryTls::of_machine();
         Self::over(RegistryTransport::Net(Arc::new(tls.with_policy(policy.clone()))), policy, credentials)
@@ -125,10 +138,11 @@ impl RegistryClient {
         }))
     }
 
-    /// Resolves a reference: a request by tag or digest, and the manifest if its digest is not cached.
+    /// Resolves an image reference to its digest and platforms. The manifest is downloaded only if its digest is not
+    /// cached.
     ///
-    /// Concurrent lookups of the same reference share one request. Platforms are `None` only if the manifest names
-    /// none; a failed request is an error, and can be retried.
+    /// Concurrent lookups of the same reference share one request. The platforms are `None` only if the manifest names
+    /// none. A failed request is an error, and can be retried.
     pub async fn look(&self, image: &ImageRef) -> Result<ResolvedImage, LookupError> {
         let look = |image: ImageRef| {
             let inner = self.0.clone();
@@ -139,7 +153,8 @@ impl RegistryClient {
         self.mirrored(image, look).await
     }
 
-    /// Returns the digest that a reference names and the registry's limit, without a request that counts as a pull.
+    /// Returns the digest that a reference points to, and the registry's rate limit. Uses a HEAD request where
+    /// possible, which does not count as a pull.
     pub(crate) async fn digest(&self, image: &ImageRef) -> Result<(Digest, Option<RateLimit>), LookupError> {
         let ask = |image: ImageRef| async move {
             let digest = self.0.take_turn(&image.host, Box::pin(self.0.digest(&image))).await?;
@@ -148,8 +163,9 @@ impl RegistryClient {
         self.mirrored(image, ask).await
     }
 
-    /// Returns those of these platforms whose images are missing below an index that was looked up. A clean-up of untagged
-    /// manifests deletes them, and leaves the index and its tag.
+    /// Returns the platforms in `needed` whose manifests the index lists but the registry no longer has. A cleanup of
+    /// untagged manifests can delete them while leaving the index and its tag. The index must have been looked up
+    /// before.
     pub(crate) async fn lost_platforms(&self, image: &ImageRef, index: &Digest, needed: &[Platform]) -> Vec<Platform> {
         let manifest = lock(&self.0.manifests).get(index).and_then(|cell| cell.get().cloned());
         let Some(Manifest::Index(index)) = manifest.as_deref() else { return Vec::new() };
@@ -164,7 +180,8 @@ impl RegistryClient {
         lost
     }
 
-    /// Reads the build of one of many images. That of a digest or of a commit's tag is read only once on this machine.
+    /// Reads an image's build time and commit through the background queue. For a digest or a commit tag, the result is
+    /// cached on disk and read only once.
     pub(crate) async fn build(&self, image: &ImageRef) -> Result<Build, LookupError> {
         if let Some(build) = self.0.disk.build(image).await {
             return Ok(build);
@@ -177,7 +194,7 @@ impl RegistryClient {
         Ok(build)
     }
 
-    /// Reads what may be signatures of a digest, from the first mirror that has any, else from the registry.
+    /// Downloads the possible signatures of a digest, from the first mirror that has any, or else from the registry.
     pub(crate) async fn attachments(&self, image: &ImageRef, digest: &Digest) -> attachments::Attachments {
         for mirror in self.mirrors_of(image) {
             let found = Box::pin(self.0.attachments(&mirror, digest)).await;
@@ -188,7 +205,8 @@ impl RegistryClient {
         Box::pin(self.0.attachments(image, digest)).await
     }
 
-    /// Asks the mirrors of an image's registry as the engine does, one after another, and then the registry.
+    /// Runs `ask` against each mirror of the image's registry until one succeeds, and then against the registry itself.
+    /// Docker uses the same order.
     async fn mirrored<T, F>(&self, image: &ImageRef, ask: impl Fn(ImageRef) -> F) -> Result<T, LookupError>
     where
         F: Future<Output = Result<T, LookupError>>,
@@ -210,9 +228,9 @@ impl RegistryClient {
         hosts.map(|host| ImageRef { host: host.clone(), ..image.clone() }).collect()
     }
 
-    /// Describes an image: its index, its manifest and its configuration. Cached parts are not requested again.
+    /// Reads an image's index, manifest and configuration. Cached parts are not requested again.
     ///
-    /// For an index, layers and configuration are those of its image for linux/amd64, else of its first image. A
+    /// For an index, the layers and the configuration are those of the linux/amd64 image, or else of the first image. A
     /// reference without a digest is resolved first.
     pub async fn image_info(&self, image: &ImageRef) -> Result<ImageInfo, LookupError> {
         let describe = |image: ImageRef| {
@@ -224,7 +242,7 @@ impl RegistryClient {
         self.mirrored(image, describe).await
     }
 
-    /// Lists the packages of an image, as its builder attached them.
+    /// Lists the packages of an image, from the SBOM attestation that its builder attached.
     pub async fn packages(&self, image: &ImageRef) -> Result<PackageList, LookupError> {
         self.mirrored(image, |image| self.packages_at(image)).await
     }
@@ -235,7 +253,8 @@ impl RegistryClient {
         timeout(PACKAGES, self.0.list_packages(&image)).await.unwrap_or_else(|_| Err(late()))
     }
 
-    /// Lists the tags of a repository, over all pages up to a limit. Tag and digest of the reference are ignored.
+    /// Lists the tags of a repository, following pagination up to a limit. The reference's own tag and digest are
+    /// ignored.
     pub async fn tags(&self, image: &ImageRef) -> Result<Tags, LookupError> {
         let list = |image: ImageRef| {
             let inner = self.0.clone();
@@ -245,14 +264,14 @@ impl RegistryClient {
         Ok(self.0.disk.with_dates(image, tags).await)
     }
 
-    /// Lists the paths of an image's file system, with all layers applied, sorted. Nothing is stored: layers are
-    /// read as streams, one after another, and each must match its digest.
+    /// Lists the paths in an image's file system, sorted, with all layers applied. The layers are streamed one after
+    /// another and checked against their digests. Nothing is stored.
     ///
-    /// `about` describes the image, with the layers to read; `progress` is called from time to time with the bytes
-    /// read so far.
+    /// `about` names the layers to read. `progress` is called periodically with the number of bytes read so far.
     ///
     /// # Errors
-    /// The reason: a layer that cannot be fetched or read, or a limit that was exceeded.
+    ///
+    /// Fails if a layer cannot be downloaded or unpacked, or if a limit in `bounds` is exceeded.
     pub async fn files(
         &self,
         image: &ImageRef,
@@ -264,7 +283,8 @@ impl RegistryClient {
         self.mirrored(image, |image| async move { self.0.unpack(&image, about, bounds, progress).await }).await
     }
 
-    /// Asks a registry, by its host, whether it answers; without credentials.
+    /// Checks that the registry at `host` is reachable, without sending credentials. For Docker Hub, a reachable mirror
+    /// is enough.
     pub async fn ping(&self, host: &str) -> Result<(), LookupError> {
         for mirror in self.0.policy.mirrors.iter().filter(|_| host == "docker.io") {
             if self.0.ping(mirror).await.is_ok() {
@@ -274,7 +294,8 @@ impl RegistryClient {
         self.0.ping(host).await
     }
 
-    /// Stores credentials for a host in memory, for the life of this process, and discards its grants and refusals.
+    /// Keeps credentials for a registry in memory, for the life of this process. Discards the registry's cached tokens,
+    /// its last refusal and any `Retry-After` pause.
     pub fn login(&self, host: &str, secret: RegistryCredential) {
         self.0.credentials.login(host, secret);
         lock(&self.0.grants).retain(|(at, _), _| at != host);
@@ -282,13 +303,13 @@ impl RegistryClient {
         self.0.pauses.end(host);
     }
 
-    /// Writes no files from now on.
+    /// Makes the client read-only on disk: it stops writing the cache and the list of HTTPS registries.
     pub(crate) fn write_nothing(&self) {
         self.0.insecure.write_nothing();
         self.0.disk.write_nothing();
     }
 
-    /// Returns whether the name of this reference's host did not resolve here at the last attempt.
+    /// True if the DNS lookup for the image's registry failed on this machine at the last attempt.
     pub fn is_unresolved(&self, image: &ImageRef) -> bool {
         self.0.http.is_unresolved(connection_policy::server_of(&image.host))
     }
@@ -299,7 +320,7 @@ impl RegistryClient {
 }
 
 impl RegistryClientInner {
-    /// Runs requests to a host when a slot is free, within the time limit of a call.
+    /// Waits for a free slot for `host`, and then runs `asking` with the timeout for one lookup.
     async fn take_turn<T>(
         &self,
         host: &str,
@@ -325,7 +346,8 @@ impl RegistryClientInner {
         })
     }
 
-    /// Waits for one of the turns that limit concurrent requests to a host; it has [`STREAMS`] permits.
+    /// Waits for one of the slots that limit concurrent requests to a host. A slot consists of [`STREAMS`] permits, of
+    /// which a lookup over HTTP/2 keeps only one.
     async fn turn(&self, host: &str) -> Option<OwnedSemaphorePermit> {
         let all = || Arc::new(Semaphore::new(self.policy.limits.at_once.max(1) * STREAMS as usize));
         let turns = lock(&self.turns).entry(host.to_owned()).or_insert_with(all).clone();
@@ -380,7 +402,7 @@ mod tests {
         assert_eq!(lines[2], "HEAD http://10.1.2.3:5000/v2/pg/manifests/1");
     }
 
-    /// Returns a registry's answers for a single image whose config is on another host.
+    /// Returns the replies of a registry that has a single image, and serves its configuration from another host.
     fn single(config: &'static str) -> impl Fn(&Came) -> ScriptedReply + Send + Sync {
         let body = serde_json::json!({"schemaVersion": 2, "mediaType": "application/vnd.oci.image.manifest.v1+json",
         "config": {"mediaType": "c", "digest": sha(config.as_bytes()), "size": 1},

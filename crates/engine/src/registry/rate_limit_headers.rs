@@ -1,11 +1,11 @@
-//! The rate limit that a registry reports.
+//! Parses the rate limit that a registry reports in its response headers.
 
 use ::http::HeaderMap;
 
 use pinnace_core::image::registry::RateLimit;
 
-/// Reads the rate limit from the headers: `100;w=21600`, the window in seconds
-/// (draft-ietf-httpapi-ratelimit-headers-03).
+/// Parses the `RateLimit-Limit` and `RateLimit-Remaining` headers. A value such as `100;w=21600` gives a count and a
+/// window in seconds (draft-ietf-httpapi-ratelimit-headers-03).
 pub(super) fn allowance(headers: &HeaderMap) -> Option<RateLimit> {
     let read = |name: &str| {
         let text = headers.get(name)?.to_str().ok()?;

@@ -1,9 +1,9 @@
-//! Where the credentials of a registry go when its answers lead elsewhere.
+//! Tests that a registry's credentials are not leaked when the registry redirects to another host.
 
 use crate::registry::test_server::*;
 use crate::registry::*;
 
-/// The requests whose answer leads elsewhere, by a part of their path.
+/// The requests that are redirected, each identified by a part of its path.
 const REQUESTS: [&str; 6] =
     ["/manifests/1", "/manifests/sha256", "/blobs/CONFIG", "/blobs/LAYER", "/tags/list", "/token"];
 
@@ -27,7 +27,7 @@ impl Content {
         Self { manifest: manifest.to_string(), config, layer }
     }
 
-    /// Returns whether a path is the one that leads elsewhere.
+    /// True if `path` belongs to `request`, which is the request to be redirected.
     fn is_at(&self, path: &str, request: &str) -> bool {
         let part = request.replace("CONFIG", &sha(self.config.as_bytes())).replace("LAYER", &sha(&self.layer));
         path.contains(&part)
@@ -46,8 +46,8 @@ impl Content {
     }
 }
 
-/// Returns a registry at `home` that asks for a login with `challenge` and leads one of its requests to `elsewhere`,
-/// which asks for a login too.
+/// Returns a registry at `home` that demands authentication with `challenge`, and redirects `request` to `elsewhere`.
+/// That host demands authentication too.
 fn leading(home: &'static str, challenge: &'static str, elsewhere: &'static str, request: &'static str) -> Fake {
     let content = Content::new();
     Fake::new(move |came| {
@@ -109,7 +109,7 @@ async fn credentials_stay_with_their_registry() {
     assert!(led > 50, "only {led} requests were led elsewhere");
 }
 
-/// A host that had HTTPS gets no password in the clear, whoever made its TLS fail.
+/// A host that has ever used HTTPS gets no password in the clear, whatever made its TLS fail.
 #[tokio::test(start_paused = true)]
 async fn no_password_in_the_clear_where_https_ever_answered() {
     let folder = tempfile::tempdir().unwrap();
@@ -143,7 +143,8 @@ async fn no_password_in_the_clear_where_https_ever_answered() {
     assert!(client(&fake).look(&image).await.is_ok(), "without its line, plain http is allowed again");
 }
 
-/// Another registry can listen on this machine tomorrow, or on the machine of another context.
+/// Loopback hosts are not remembered, because a different registry may listen there tomorrow, or on the machine of
+/// another context.
 #[tokio::test(start_paused = true)]
 async fn what_this_machine_serves_is_not_remembered() {
     let folder = tempfile::tempdir().unwrap();

@@ -1,4 +1,4 @@
-//! The pauses that registries ask for with `Retry-After` (RFC 9110 §10.2.3).
+//! Honours the pauses that registries request with `Retry-After` (RFC 9110 §10.2.3).
 
 use std::collections::HashMap;
 use std::sync::Mutex;
@@ -10,17 +10,18 @@ use tokio::time::{Instant, sleep_until};
 
 use crate::lock;
 
-/// The longest pause that a lookup waits for; a longer one fails it at once.
+/// The longest `Retry-After` pause that a lookup waits out. With a longer pause, the lookup fails immediately.
 const WAITED: Duration = Duration::from_secs(4);
-/// The longest pause that is kept: an operator may have logged in or raised the limit meanwhile.
+/// The cap on a `Retry-After` pause. The operator may have logged in or raised the rate limit in the meantime.
 const KEPT: Duration = Duration::from_secs(60);
 
-/// The times before which hosts get no request.
+/// For each host, the time until which `Retry-After` forbids further requests.
 #[derive(Default)]
 pub(super) struct Pauses(Mutex<HashMap<String, Instant>>);
 
 impl Pauses {
-    /// Notes the pause that an answer asks for; returns whether the request is worth repeating after it.
+    /// Records the pause that a 429 or 503 response requests. Returns true if the pause is short enough to wait out and
+    /// then retry.
     pub fn note(&self, host: &str, status: StatusCode, headers: &HeaderMap) -> bool {
         let is_limit = status == StatusCode::TOO_MANY_REQUESTS;
         let Some(pause) = asked(headers).filter(|_| is_limit || status == StatusCode::SERVICE_UNAVAILABLE) else {
@@ -32,7 +33,7 @@ impl Pauses {
         pause <= WAITED
     }
 
-    /// Waits for the end of a host's pause, unless that is far.
+    /// Waits until a host's pause has ended. Fails with `RateLimited` if that would take longer than a few seconds.
     pub async fn wait(&self, host: &str) -> Result<(), LookupError> {
         let Some(end) = lock(&self.0).get(host).copied().filter(|end| *end > Instant::now()) else { return Ok(()) };
         if end > Instant::now() + WAITED {
@@ -47,7 +48,8 @@ impl Pauses {
     }
 }
 
-/// Reads seconds, or a date, which is compared with the answer's own.
+/// Parses `Retry-After`, which is a number of seconds or a date. A date is compared with the response's own `Date`
+/// header.
 fn asked(headers: &HeaderMap) -> Option<Duration> {
     let text = |name| headers.get(name)?.to_str().ok().map(str::trim);
     let date = |name| jiff::fmt::rfc2822::DateTimeParser::new().parse_timestamp(text(name)?).ok();

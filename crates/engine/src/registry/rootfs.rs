@@ -1,6 +1,7 @@
-//! The file tree of an image, built layer by layer (OCI image-spec, "Image Layer Filesystem Changeset").
+//! Builds the file tree of an image, layer by layer (OCI image-spec, "Image Layer Filesystem Changeset").
 //!
-//! It takes the `tar` crate's raw entries: the crate's own handling of long names reads headers of any size into memory.
+//! The paths come from the `tar` crate's raw entries, because the crate's own handling of long names reads headers of
+//! any size into memory.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -13,12 +14,12 @@ const WHITEOUT: &str = ".wh.";
 const OPAQUE: &str = ".wh..wh..opq";
 /// The name prefix that aufs reserves for its own files.
 const RESERVED: &str = ".wh..wh.";
-/// The longest path, in bytes (Linux, `PATH_MAX`).
+/// The maximum length of a path, in bytes (Linux's `PATH_MAX`).
 const LONGEST: usize = 4096;
-/// The limit for the total length of all paths, in bytes.
+/// The maximum total length of all paths in an image, in bytes.
 const NAMES: usize = 128 << 20;
 
-/// The parts of a path, joined with zero bytes. In this order, the contents of a folder directly follow it.
+/// The components of a path, joined with zero bytes, so that a folder's contents sort directly after the folder.
 type PathKey = String;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -27,30 +28,33 @@ struct TreeEntry {
     size: u64,
 }
 
-/// A file tree, with the layer being read kept apart from the layers below.
+/// The file tree of an image. The current layer's changes are kept apart from the lower layers until the layer is
+/// complete.
 #[derive(Debug, Default)]
 pub(super) struct FileTree {
-    /// The entries after all finished layers.
+    /// The files that result from all completed layers.
     below: BTreeMap<PathKey, TreeEntry>,
-    /// The entries that the layer being read adds.
+    /// The files that the current layer adds.
     fresh: BTreeMap<PathKey, TreeEntry>,
-    /// The lower entries that the layer being read removes.
+    /// The files of lower layers that the current layer removes with whiteouts.
     gone: BTreeSet<PathKey>,
-    /// The folders whose lower entries the layer being read hides; "" is the root.
+    /// The folders whose contents in lower layers the current layer hides with opaque whiteouts. The empty string is
+    /// the root.
     emptied: BTreeSet<PathKey>,
-    /// The number of entries added so far.
+    /// The number of tar entries read so far, over all layers.
     entries: usize,
     names: usize,
     most: usize,
 }
 
 impl FileTree {
-    /// Creates an empty tree that accepts at most this many entries over all layers.
+    /// Creates an empty tree that accepts at most `most` entries over all layers.
     pub fn new(most: usize) -> Self {
         Self { most, ..Self::default() }
     }
 
-    /// Adds an entry of the layer being read.
+    /// Adds a tar entry, which may be a whiteout, to the current layer. Fails if the path is invalid or a limit is
+    /// exceeded.
     pub fn add(&mut self, path: &[u8], kind: FileKind, size: u64) -> Result<(), String> {
         self.entries += 1;
         self.names += path.len();
@@ -89,9 +93,9 @@ impl FileTree {
         Ok(())
     }
 
-    /// Applies the layer that was read to the layers below.
+    /// Applies the current layer on top of the lower layers.
     ///
-    /// Its whiteouts remove only entries of lower layers, wherever in the layer they appear.
+    /// Whiteouts remove only files of lower layers, wherever they appear in the current layer.
     pub fn settle(&mut self) {
         for key in std::mem::take(&mut self.gone) {
             self.below.remove(&key);
@@ -117,7 +121,7 @@ impl FileTree {
         self.below.extract_if(from..to, |_, _| true).for_each(drop);
     }
 
-    /// Returns all paths, sorted.
+    /// Returns the files of all completed layers, sorted by path.
     pub fn files(self) -> Vec<FileEntry> {
         let file =
             |(key, node): (PathKey, TreeEntry)| FileEntry { path: shown(&key), kind: node.kind, size: node.size };
@@ -131,7 +135,7 @@ fn within(folder: &str, name: &str) -> PathKey {
     if folder.is_empty() { name.to_owned() } else { format!("{folder}\0{name}") }
 }
 
-/// Splits a path into its parts from the root; `None` if it leads out of the root.
+/// Splits a path into its components, resolving `.` and `..`. `None` if the path escapes the root.
 fn parts(path: &[u8]) -> Option<Vec<String>> {
     let mut parts = Vec::new();
     for part in String::from_utf8_lossy(path).split('/') {
@@ -162,7 +166,8 @@ fn shown(key: &str) -> String {
 mod tests {
     use super::*;
 
-    /// Returns the paths of layers; a path that ends in `/` is a folder, in `@` a link.
+    /// Applies layers, and returns the resulting paths. A path that ends in `/` is a folder, and a path that ends in
+    /// `@` is a link.
     fn paths(layers: &[&[&str]]) -> Vec<String> {
         let mut tree = FileTree::new(100);
         for layer in layers {
@@ -187,7 +192,7 @@ mod tests {
             // A file, and a folder with its contents; entries with similar names stay.
             (&[&["a/", "a/x", "a/y"], &["a/.wh.x"]], &["/a", "/a/y"]),
             (&[&["a/", "a/x/", "a/x/1", "a/x-1", "a/x.1", "a/xx"], &["a/.wh.x"]], &["/a", "/a/x-1", "/a/x.1", "/a/xx"]),
-            // Only lower entries are removed, wherever the whiteout stands in the layer.
+            // Only files of lower layers are removed, wherever the whiteout appears in the layer.
             (&[&["a/x"], &["a/x", "a/.wh.x"]], &["/a/x"]),
             (&[&["a/x"], &[".wh.a", "a/y"]], &["/a/y"]),
             (&[&["a/x", "a/b/y", "c"], &["a/z", "a/.wh..wh..opq"]], &["/a/z", "/c"]),
@@ -233,7 +238,7 @@ mod tests {
     }
 
     proptest::proptest! {
-        /// Compares with a plain implementation: a list that is searched for every whiteout.
+        /// Compares the tree with a naive implementation, which searches a list for every whiteout.
         #[test]
         fn as_the_plain_way(layers in proptest::collection::vec(proptest::collection::vec("(\\.wh\\.)?[ab](/(\\.wh\\.)?[ab-]|/\\.wh\\.\\.wh\\.\\.opq){0,3}", 0..8), 0..5)) {
             let mut plain: BTreeSet<String> = BTreeSet::new();

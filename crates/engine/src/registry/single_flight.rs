@@ -11,7 +11,7 @@ use pinnace_core::image::registry::LookupError;
 
 type LookupFuture<T> = BoxFuture<'static, Result<T, LookupError>>;
 
-/// The calls of one kind that are in flight, by key. They are dropped when no caller waits for them.
+/// The lookups that are in flight, by key. A lookup is cancelled when no caller waits for it any more.
 pub(super) struct SingleFlight<T: Clone>(Arc<Mutex<HashMap<String, WeakShared<LookupFuture<T>>>>>);
 
 impl<T: Clone> Default for SingleFlight<T> {
@@ -21,7 +21,7 @@ impl<T: Clone> Default for SingleFlight<T> {
 }
 
 impl<T: Clone + Send + Sync + 'static> SingleFlight<T> {
-    /// Returns the call in flight with this key, or makes `ask` that call.
+    /// Joins the lookup that is in flight for `key`. If there is none, starts `ask` as that lookup.
     pub fn join(
         &self,
         key: String,

@@ -1,4 +1,4 @@
-//! The tags of a repository, read page by page (OCI distribution-spec, "Listing Tags").
+//! Lists the tags of a repository, page by page (OCI distribution-spec, "Listing Tags").
 
 use std::collections::HashSet;
 use std::time::Duration;
@@ -13,42 +13,42 @@ use super::RegistryClientInner;
 use super::error::web_page;
 use crate::http::location::join;
 
-/// The requested page size. Registries may return fewer names.
+/// The number of tags requested per page. Registries may return fewer.
 const PAGE: usize = 1000;
-/// The maximum number of pages read: Quay serves 100 names a page.
+/// The maximum number of pages that are read. It allows for Quay, which serves only 100 tags per page.
 const PAGES: usize = NAMES / 100 + 1;
-/// The maximum number of names kept.
+/// The maximum number of tags that are kept for a repository.
 const NAMES: usize = 20_000;
-/// The time after which no further page is requested.
+/// The time budget for listing a repository's tags. After it, no further page is requested.
 const LONGEST: Duration = Duration::from_secs(30);
-/// The size limit of a page, in bytes: some registries return all names at once.
+/// The maximum size of a page, in bytes. It is large because some registries return all tags at once.
 const MOST: usize = 16 << 20;
 
 #[derive(Deserialize)]
 struct TagPage {
-    /// The names; `null` for a repository without tags.
+    /// Registries send `null` for a repository without tags.
     #[serde(default)]
     tags: Option<Vec<String>>,
 }
 
 impl RegistryClientInner {
-    /// Reads page after page; each page waits for a free slot again, so that a long list does not delay other
-    /// requests.
+    /// Reads all pages of a repository's tags. Each page waits for a free slot again, so that a long list does not
+    /// delay other requests.
     ///
-    /// If a later page fails, or a limit is reached, the tags read so far are returned with `cut` set.
+    /// If a later page fails or a limit is reached, returns the tags read so far with `cut` set.
     pub(super) async fn list(&self, image: &ImageRef) -> Result<Tags, LookupError> {
         let mut next = Some(self.uri(image, &format!("tags/list?n={PAGE}")).await?);
         let (mut asked, since) = (HashSet::new(), Instant::now());
         let mut known = HashSet::new();
         let mut tags = Tags::default();
         while let Some(uri) = next.take() {
-            // The registry ignores paging and links to the same page again, or it has too many or too slow pages.
+            // Stop if there are too many pages, if they are too slow, or if the registry links to the same page again.
             if asked.len() == PAGES || since.elapsed() > LONGEST || !asked.insert(uri.clone()) {
                 return Ok(Tags { cut: true, ..tags });
             }
             let (page, headers) = match self.page(image, &uri).await {
                 Ok(page) => page,
-                // The names read so far are useful, and marked as incomplete.
+                // Fail only if nothing was read. A partial list is still useful, and is marked as incomplete.
                 Err(why) if tags.names.is_empty() => return Err(why),
                 Err(_) => return Ok(Tags { cut: true, ..tags }),
             };
@@ -98,10 +98,10 @@ impl RegistryClientInner {
     }
 }
 
-/// Returns the URL of the next page, on the same host and with the same scheme; sets `cut` if the link leads elsewhere
-/// or cannot be read.
+/// Returns the URL of the next page from the `Link` header. Sets `cut` if the link is invalid or points to another
+/// host.
 ///
-/// Registries behind a proxy write the scheme that they see, so only path and query are used.
+/// Only the link's path and query are used, because a registry behind a proxy writes the scheme that it sees itself.
 fn after(from: &Uri, headers: &HeaderMap, cut: &mut bool) -> Option<Uri> {
     let links = headers.get_all(header::LINK).iter().map(|value| value.to_str().map_or(Err(()), next_of));
     let to = match links.collect::<Result<Vec<_>, ()>>() {
@@ -118,8 +118,8 @@ fn after(from: &Uri, headers: &HeaderMap, cut: &mut bool) -> Option<Uri> {
     Uri::from_parts(parts).ok()
 }
 
-/// Returns the URL of `<…>; rel="next"` in a `Link` header (RFC 8288); an error for a text that holds no link, as it may
-/// be meant to name the next page.
+/// Returns the URL of `<…>; rel="next"` in a `Link` header (RFC 8288), or `None` if there is no such link. A malformed
+/// header is an error, because it may have been meant to name the next page.
 pub(super) fn next_of(links: &str) -> Result<Option<String>, ()> {
     let mut rest = links;
     if !rest.trim().is_empty() && !rest.contains('<') {

@@ -1,4 +1,4 @@
-//! A small in-process registry for the tests of the client.
+//! A small in-process registry for testing the registry client.
 
 pub(super) use std::collections::BTreeMap;
 pub(super) use std::convert::Infallible;
@@ -41,15 +41,14 @@ impl Came {
     }
 }
 
-/// An answer of the test registry.
 #[derive(Clone, Default)]
 pub(super) struct ScriptedReply {
     pub status: u16,
     pub headers: Vec<(&'static str, String)>,
     pub body: Vec<u8>,
-    /// Set when the body never ends: the connection stays open.
+    /// If true, the body never ends and the connection stays open.
     pub stalls: bool,
-    /// The delay before the head is sent.
+    /// The delay before the response headers are sent.
     pub after: Duration,
 }
 
@@ -73,7 +72,7 @@ pub(super) fn sha(body: &[u8]) -> String {
     format!("sha256:{}", hex(&Sha256::digest(body)))
 }
 
-/// Returns the answer with a manifest and its digest, for HEAD and GET alike.
+/// Returns a reply with a manifest and its digest header, suitable for both HEAD and GET.
 pub(super) fn manifest(body: &str) -> ScriptedReply {
     status(200).with("docker-content-digest", sha(body.as_bytes())).body(body)
 }
@@ -90,12 +89,12 @@ pub(super) fn index() -> String {
 
 pub(super) type Answerer = Arc<dyn Fn(&Came) -> ScriptedReply + Send + Sync>;
 
-/// The test registry; it records the requests.
+/// A test registry that replies from a closure and records every request.
 #[derive(Clone)]
 pub(super) struct Fake {
     pub(super) answer: Answerer,
     pub(super) came: Arc<Mutex<Vec<Came>>>,
-    /// Set when hosts in 10.0.0.0/8 and loopback hosts accept TLS.
+    /// True if loopback hosts and hosts in 10.0.0.0/8 accept TLS.
     pub(super) has_tls: Arc<AtomicBool>,
 }
 
@@ -104,19 +103,18 @@ impl Fake {
         Self { answer: Arc::new(answer), came: Arc::default(), has_tls: Arc::default() }
     }
 
-    /// Changes whether hosts in 10.0.0.0/8 and loopback hosts accept TLS, for all clients.
     pub fn with_tls(self, has_tls: bool) -> Self {
         self.has_tls.store(has_tls, Ordering::SeqCst);
         self
     }
 
-    /// Returns a client that reaches this registry under every host; hosts in 10.0.0.0/8 and loopback hosts are insecure and
-    /// have no TLS.
+    /// Returns a client that reaches this registry under every host name. Loopback hosts and hosts in 10.0.0.0/8 are
+    /// insecure, and by default have no TLS.
     pub fn registry(&self, credentials: CredentialStore) -> RegistryClient {
         self.client(credentials, ConnectionPolicy::default())
     }
 
-    /// Returns a client that remembers in a file which hosts have TLS.
+    /// Returns a client that records the hosts that accept TLS in the file `with_tls`.
     pub fn remembering(&self, with_tls: Option<PathBuf>) -> RegistryClient {
         self.client(CredentialStore::default(), ConnectionPolicy { with_tls, ..ConnectionPolicy::default() })
     }
@@ -184,7 +182,7 @@ impl Fake {
         response
     }
 
-    /// Returns the requests so far, as lines.
+    /// Returns the requests received so far, each formatted as `METHOD scheme://host/path`.
     pub fn lines(&self) -> Vec<String> {
         lock(&self.came).iter().map(Came::line).collect()
     }

@@ -1,4 +1,5 @@
-//! The TLS settings for registries: the system's authorities, and Docker's own with client certificates for each registry.
+//! The TLS settings for registries. The system's CAs are trusted, and Docker's `certs.d` folders add CAs and client
+//! certificates for each registry.
 
 use std::collections::{HashMap, HashSet};
 use std::path::{Path, PathBuf};
@@ -15,25 +16,27 @@ use crate::docker::EndpointInputs;
 use crate::http::{TlsConfigProvider, Trust, client_config, read_certificates, read_identity};
 use crate::lock;
 
-/// The folder in which Docker keeps certificates, with a subfolder for each registry: `<host[:port]>/*.crt` are authorities,
-/// and `*.cert` with `*.key` is the client's (docs.docker.com, "Verify repository client with certificates").
+/// The folder in which Docker keeps certificates, with a `host[:port]` subfolder for each registry. There, `*.crt`
+/// files are CAs, and a `*.cert` file with its `*.key` is the client certificate (docs.docker.com, "Verify repository
+/// client with certificates").
 pub(super) const DOCKER_CERTS: &str = "/etc/docker/certs.d";
 
 type TlsConfigResult = Result<Arc<ClientConfig>, String>;
 
-/// The TLS settings per registry. They are kept until a file of that registry is added, changed or removed.
+/// Loads the TLS settings for each registry, and caches them until one of the registry's certificate files is added,
+/// changed or removed.
 #[derive(Default)]
 pub struct RegistryTls {
     certs: Vec<PathBuf>,
     pub(super) policy: ConnectionPolicy,
     system: Arc<OnceLock<Trust>>,
     hosts: Arc<Mutex<HashMap<String, (Files, TlsConfigResult)>>>,
-    /// The registries that asked for a client certificate.
+    /// The registries that have requested a client certificate during a handshake.
     asking: Arc<Mutex<HashSet<String>>>,
 }
 
-/// The client's certificate or none, which notes that it was asked for. With TLS 1.3 a refusal comes only after the handshake, and
-/// may be lost when the connection is reset.
+/// Supplies the client certificate, if any, and records that the server requested one. The record is needed to explain
+/// a failure: with TLS 1.3, the refusal comes after the handshake and can be lost in a connection reset.
 #[derive(Debug)]
 struct NotedIdentity {
     own: Arc<dyn ResolvesClientCert>,
@@ -52,17 +55,18 @@ impl ResolvesClientCert for NotedIdentity {
     }
 }
 
-/// The files of a registry's folders, with the times of their last change.
+/// The files in a registry's certificate folders, with their modification times.
 type Files = Vec<(PathBuf, Option<std::time::SystemTime>)>;
 
 impl RegistryTls {
-    /// Creates settings that trust the system's roots and those in the subfolders of `certs`.
+    /// Creates settings that trust the system's root certificates, and the CAs in each registry's subfolder of the
+    /// `certs` folders.
     pub(crate) fn new(certs: impl IntoIterator<Item = PathBuf>) -> Self {
         Self { certs: certs.into_iter().collect(), ..Self::default() }
     }
 
-    /// Creates the settings of this machine: the folders of an engine run by root, of a rootless one and of Docker Desktop, and
-    /// the proxies of the environment.
+    /// Creates the settings for this machine. They use the `certs.d` folders of a regular engine, a rootless engine and
+    /// Docker Desktop, and the proxies from the environment.
     pub fn of_machine() -> Self {
         let rootless = directories::BaseDirs::new().map(|folders| folders.config_dir().join("docker"));
         let own = rootless.into_iter().chain(EndpointInputs::from_env(None, None).config_dir);
@@ -70,18 +74,19 @@ impl RegistryTls {
         Self::new(own.map(|folder| folder.join("certs.d")).chain([DOCKER_CERTS.into()])).with_policy(policy)
     }
 
-    /// Leaves the certificates of the registries unchecked that the policy declares insecure, and uses its proxies.
+    /// Applies a policy: its proxies are used, and the certificates of its insecure registries are not verified.
     #[must_use]
     pub(super) fn with_policy(self, policy: ConnectionPolicy) -> Self {
         Self { policy, ..self }
     }
 
-    /// Returns whether a registry asked for a client certificate.
+    /// True if the registry has requested a client certificate during a handshake.
     pub(super) fn was_asked_by(&self, authority: &str) -> bool {
         lock(&self.asking).contains(authority)
     }
 
-    /// Returns the settings for one registry, `host[:port]`.
+    /// Returns the TLS settings for the registry at `host[:port]`, and reloads them if its certificate files have
+    /// changed.
     async fn of(&self, authority: &str) -> TlsConfigResult {
         let folders: Vec<PathBuf> = self.certs.iter().map(|certs| certs.join(authority)).collect();
         let system = (!self.policy.is_insecure(authority)).then(|| self.system.clone());
@@ -118,8 +123,8 @@ fn files_in(folder: &Path) -> Files {
     files
 }
 
-/// Makes the settings from a registry's files. One that cannot be read is left out: keys are often for root alone, and the
-/// registry may not ask for one.
+/// Builds the TLS settings from a registry's certificate files. An unreadable file is skipped with a warning, because
+/// keys are often readable only by root, and the registry may not require a client certificate.
 fn make(system: Option<&Trust>, files: &Files) -> Result<ClientConfig, String> {
     let ending = |end: &'static str| {
         files.iter().map(|(path, _)| path).filter(move |path| path.extension().is_some_and(|it| it == end))
@@ -233,8 +238,8 @@ mod tests {
         assert_eq!(fact.platforms, Some(linux(&["amd64", "arm64"])));
     }
 
-    /// Serves one index under all tags, over HTTP/2 only. Requests for `many-N` are answered once 29 of them are open on their
-    /// connection. After the first request for `dead`, its connection stays open and silent.
+    /// Serves one index under all tags, over HTTP/2 only. Requests for `many-N` are answered once 29 of them are open
+    /// on their connection. After the first request for `dead`, that connection stays open and silent.
     async fn serve_http2() -> String {
         let (acceptor, has_died) = (acceptor(&[b"h2"]), Arc::new(AtomicBool::new(false)));
         let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
@@ -277,7 +282,7 @@ mod tests {
         let registry = registry(None, &host);
         let look = async |tag: String| registry.look(&image(&format!("{host}/pg:{tag}"))).await.unwrap();
         look("1".to_owned()).await;
-        // Of 32 permits each keeps one, and needs four to begin.
+        // There are 32 permits. Each lookup needs four to start, and keeps one.
         futures_util::future::join_all((0..29).map(|at| look(format!("many-{at}")))).await;
         look("dead".to_owned()).await;
     }

@@ -1,4 +1,5 @@
-//! Download of a small file from a URL, with the registries' HTTP client: no credentials, limits on time and size.
+//! Downloads a small file from a URL with the registry HTTP client. No credentials are sent, and both time and size are
+//! limited.
 
 use std::time::Duration;
 
@@ -14,22 +15,24 @@ use crate::http::location::join;
 /// The maximum number of redirects per download.
 const HOPS: usize = 5;
 
-/// A client that downloads files. Clones share its connections.
+/// Downloads small files without credentials. Clones share the connection pool.
 #[derive(Clone)]
 pub struct UrlDownloader {
     http: RegistryHttpClient,
 }
 
 impl UrlDownloader {
-    /// Creates a client over `dial`, with the connection limits of registries.
+    /// Creates a downloader that connects through `dial`, with the default connection timeout for registries.
     pub fn new(dial: RegistryTransport) -> Self {
         Self { http: RegistryHttpClient::new(dial, RegistryLimits::default().connect) }
     }
 
-    /// Downloads the body of an `http` or `https` URL, of at most `most` bytes, within `limit` in total.
+    /// Downloads an `http` or `https` URL, following redirects. `most` is the maximum size in bytes, and `limit` is the
+    /// total timeout.
     ///
     /// # Errors
-    /// The reason as a sentence that does not repeat the URL.
+    ///
+    /// Returns a message with the reason, which does not repeat the URL.
     pub async fn get(&self, address: &str, most: usize, limit: Duration) -> Result<Bytes, String> {
         let seconds = limit.as_secs();
         timeout(limit, self.follow(address, most))
@@ -64,7 +67,8 @@ impl UrlDownloader {
     }
 }
 
-/// Describes a fault for a URL that a person typed: the hint about the engine's insecure registries does not apply.
+/// Describes a failed download for the user. The usual hint about Docker's insecure registries is replaced, because it
+/// does not apply to a URL.
 fn describe(fault: RegistryHttpError) -> String {
     match fault {
         RegistryHttpError::Dial(RegistryConnectError::PlainHttp(host)) => {

@@ -1,7 +1,10 @@
-//! Whether an image is signed by whom a rule of trust names; offline, but for the registry.
+//! Verifies that an image is signed by a signer that a trust rule names. Only the registry is contacted, and everything
+//! else is checked offline.
 //!
-//! Sigstore's library verifies keys, certificates and logs. It does not look at what a statement says, so that is checked here: an
-//! attestation of a failed scan is signed too.
+//! Sigstore's library verifies keys, certificates and transparency logs, but ignores the content of the signed
+//! statement. This module checks the content, because an attestation of a failed scan is validly signed too.
+//!
+//! Start at `signer`. `provider.rs` supplies the library with cryptographic algorithms.
 
 mod provider;
 
@@ -26,14 +29,15 @@ use sigstore_verify::{VerificationPolicy, Verifier};
 use crate::registry::{Attachment, RegistryClient};
 use crate::text_files::{FileKind, read_text};
 
-/// What a statement is, if it is a signature and no attestation.
+/// The predicate type that marks a statement as a signature, as opposed to an attestation.
 const SIGNATURE: &str = "https://sigstore.dev/cosign/sign/v1";
 const LEGACY_SIGNATURE: &str = "cosign container image signature";
 
-/// Returns who signed an image. One signature that one rule accepts is enough.
+/// Returns who signed an image, or why no signature was accepted. One signature that satisfies one rule is enough.
 ///
 /// # Errors
-/// If none counts, and the registry may have more than it gave.
+///
+/// Fails if no signature was accepted and some signatures could not be downloaded.
 pub(crate) async fn signer(registry: &RegistryClient, query: &SignatureQuery) -> Result<Signed, LookupError> {
     let image = ImageRef::parse(&query.image).map_err(|error| LookupError::Other(error.to_string()))?;
     let digest = image.digest.clone().ok_or(LookupError::NotFound)?;
@@ -64,18 +68,18 @@ pub(crate) async fn signer(registry: &RegistryClient, query: &SignatureQuery) ->
     failure.map_or(Ok(Err(why)), Err)
 }
 
-/// Returns why the key or the root of a rule cannot be used.
+/// Returns the reason why a trust rule's key or trusted root cannot be loaded. `None` if the rule is usable.
 pub fn why_unusable(rule: &TrustRule) -> Option<String> {
     provider::install();
     RuleVerifier::of(rule).err()
 }
 
-/// A rule with its files.
+/// Verifies signatures against one trust rule, with the rule's key and trusted root already loaded.
 struct RuleVerifier<'a> {
     signer: &'a Signer,
     key: Option<DerPublicKey>,
     verifier: Verifier,
-    /// Unset for a private root without a log of certificates.
+    /// False for a private trusted root that has no certificate transparency log.
     has_certificate_log: bool,
 }
 
@@ -143,7 +147,8 @@ impl<'a> RuleVerifier<'a> {
         }
     }
 
-    /// A key needs no log to say when it was valid; the library refuses a whole bundle without one.
+    /// Verifies a signature with the rule's public key. A key needs no transparency log to prove when it was valid, so
+    /// this bypasses the library, which refuses any bundle without a log entry.
     fn by_key(&self, message: &[u8], signature: &SignatureBytes) -> Signed {
         let key = self.key.as_ref().and_then(|key| VerificationKey::from_spki(key).ok());
         let is_valid = key.is_some_and(|key| key.verify(message, signature).is_ok());
@@ -168,7 +173,8 @@ impl<'a> RuleVerifier<'a> {
     }
 }
 
-/// Puts a keyless signature of the legacy form into a bundle of version 0.1, which has the same parts.
+/// Converts a keyless signature in cosign's legacy format into a version 0.1 bundle, which has the same parts. `None`
+/// if the certificate or the log entry is missing or invalid.
 fn legacy_bundle(payload: &[u8], signature: &str, annotations: &BTreeMap<String, String>) -> Option<Bundle> {
     let certificate = DerCertificate::from_pem(annotations.get("dev.sigstore.cosign/certificate")?).ok()?;
     let log: Value = serde_json::from_str(annotations.get("dev.sigstore.cosign/bundle")?).ok()?;

@@ -1,4 +1,5 @@
-//! The algorithms for Sigstore's library. Its own provider is a second C library beside ring.
+//! Supplies Sigstore's library with cryptographic algorithms. The library's own provider would add a second C library
+//! beside ring.
 
 use p256::ecdsa::signature::hazmat::PrehashVerifier as _;
 use p256::ecdsa::{Signature, VerifyingKey};
@@ -11,7 +12,8 @@ struct Ring;
 
 struct Hash(digest::Context);
 
-/// Must be called before the library is used; a second call changes nothing.
+/// Installs the crypto provider for Sigstore's library. Call this before using the library. A second call has no
+/// effect.
 pub(super) fn install() {
     let _ = install_default_provider(&Ring);
 }
@@ -57,7 +59,8 @@ impl CryptoProvider for Ring {
             .map_err(|_| Error::SignatureInvalid { scheme })
     }
 
-    /// Only keyless signatures of the legacy form need this, and their keys are of P-256.
+    /// Supports only P-256. Only keyless signatures in cosign's legacy format need this method, and they use that
+    /// curve.
     fn verify_prehashed(&self, scheme: SigningScheme, key: &[u8], hash: &[u8], signed: &[u8]) -> Result<()> {
         if scheme != SigningScheme::EcdsaP256Sha256 {
             return Err(Error::UnsupportedAlgorithm(scheme.name().to_owned()));

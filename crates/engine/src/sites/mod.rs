@@ -1,4 +1,10 @@
-//! `--verify`: whether the sites of a stack answer, before a deploy and after it.
+//! Implements `--verify`, which checks that a stack's sites answer before and after a deploy.
+//!
+//! A site that has to answer is a step of the plan that only watches. The plan holds just the site's name. The full URL
+//! may contain secrets, so it stays in this process's memory.
+//!
+//! [`NamedSites::propose`] requests the sites before the deploy, and [`SiteCheck`] polls them afterwards. `request.rs`
+//! sends the requests.
 
 mod request;
 
@@ -17,7 +23,7 @@ use self::request::REQUEST_TIMEOUT;
 use crate::docker::Docker;
 pub use crate::http::{NamedSites, Site};
 
-/// The time that a request gets, however little is left.
+/// The minimum timeout for a request to a site, even if the deploy's deadline is closer.
 const SHORTEST_REQUEST: Duration = Duration::from_secs(2);
 
 fn request_limit(available: Option<Duration>) -> Duration {
@@ -25,7 +31,8 @@ fn request_limit(available: Option<Duration>) -> Duration {
 }
 
 impl NamedSites {
-    /// Returns the clearest wrong answer, if there is one, and for each address whether it has a page.
+    /// Requests each URL once. Returns the worst answer, and for each URL whether it returned a non-empty page with a
+    /// 2xx status.
     async fn ask(&self, docker: &Docker, limit: Duration) -> (SiteAnswer, Vec<bool>) {
         let answers = join_all(self.sites.iter().map(|site| request::ask(docker, site, limit))).await;
         let pages = answers.iter().map(|(answer, has_content)| answer.is_proof() && *has_content).collect();
@@ -34,7 +41,9 @@ impl NamedSites {
         (worst.unwrap_or_else(|| SiteAnswer::Silent("no address".to_owned())), pages)
     }
 
-    /// Asks them before a deploy, and keeps their addresses for its steps. A site that hangs leaves most of the time to the deploy.
+    /// Requests the sites before a deploy, and keeps their URLs in memory for the checks afterwards. The timeout is a
+    /// tenth of the time until `deadline`, within fixed bounds, so that a hanging site leaves most of the time to the
+    /// deploy.
     pub async fn propose(all: &[Self], docker: &Docker, deadline: Option<Duration>) -> Vec<ProposedSite> {
         let limit = request_limit(deadline.map(|deadline| deadline.saturating_sub(docker.clock().boottime()) / 10));
         let propose = async |sites: &Self| {
@@ -59,44 +68,46 @@ impl NamedSites {
 }
 
 pub enum SiteStanding {
-    /// With a good answer that has to repeat, or with the wait for a proxy. That takes only seconds, so no timeout ends it.
+    /// The check is waiting for a good answer to repeat, or for a proxy to read new labels. That takes only seconds, so
+    /// the deploy's timeout does not apply. Holds a progress message.
     Confirms(String),
-    /// With what it waits for: old tasks, or an answer that has yet to become good.
+    /// The check is waiting for old tasks to stop, or for the site to answer successfully. Holds a progress message.
     Waits(String),
     Passed(String),
-    /// With the answer, which says nothing about the application.
+    /// The site answered, but the answer, such as a redirect to another host, does not show that the application works.
     Unverified(String),
     Failed(Problem),
 }
 
-/// The check of a site after a deploy.
+/// Polls a site after a deploy, until the site has passed or failed.
 pub struct SiteCheck {
     sites: NamedSites,
-    /// The name of the stack, as a word of a command.
+    /// The stack's name, for the `logs` command that a failure suggests.
     stack: String,
-    /// Those whose old tasks may still answer.
+    /// The services whose old tasks may still be answering requests.
     services: Vec<ServiceId>,
-    /// When labels were last written from which a proxy may take its routes.
+    /// When the deploy last changed labels from which a reverse proxy may take its routes.
     relabelled: Option<Time>,
     began: Option<Duration>,
     verification: Verification,
 }
 
 impl SiteCheck {
-    /// The pause between two looks.
+    /// The pause between two polls of the site.
     pub const PAUSE: Duration = Duration::from_secs(1);
 
     pub fn new(sites: NamedSites, stack: String, services: Vec<ServiceId>, relabelled: Option<Time>) -> Self {
         Self { sites, stack, services, relabelled, began: None, verification: Verification::default() }
     }
 
-    /// Gives up sooner on a site that cannot be reached, because it worked before and nothing behind it is still starting.
+    /// Makes the check give up sooner on an unreachable site. Use this if the site worked before, and no service behind
+    /// it is still starting.
     pub(crate) fn expect_answers(&mut self) {
         self.verification.expects_answers = true;
     }
 
-    /// Looks once. Old tasks get the `stuck` time to end, and so does a site that cannot be reached. No request lasts long beyond the
-    /// `deadline`.
+    /// Polls the site once. `stuck` limits both the wait for old tasks to stop and the wait for an unreachable site.
+    /// Requests are shortened so that they do not run long past `deadline`.
     pub async fn look(&mut self, docker: &Docker, stuck: Duration, deadline: Option<Duration>) -> SiteStanding {
         let now = docker.clock().boottime();
         if now < *self.began.get_or_insert(now) + stuck && self.has_old_tasks(docker).await {
@@ -129,7 +140,8 @@ impl SiteCheck {
         }
     }
 
-    /// What cannot be read may still be there.
+    /// True if an old task of the services is still present on a ready node. Also true if the tasks or the nodes cannot
+    /// be read.
     async fn has_old_tasks(&mut self, docker: &Docker) -> bool {
         while let Some(service) = self.services.last() {
             let Ok(mut tasks) = docker.tasks_of(service).await else { return true };

@@ -1,4 +1,5 @@
-//! The requests to a site, made from this machine as a user would: with the system's certificates and the environment's proxy.
+//! Requests a site from this machine as a user would, with the system's root certificates and the proxy from the
+//! environment.
 
 use std::sync::{Arc, LazyLock};
 use std::time::Duration;
@@ -19,11 +20,10 @@ use crate::docker::{Docker, EngineAddress};
 use crate::http::{ConnectError, Connection, Connector, Proxies, Trust, client_config, deepest, find, pool};
 
 pub(super) const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
-/// The longest wait for the first byte of a page.
+/// The timeout for the first byte of a response's body.
 const FIRST_BYTE: Duration = Duration::from_secs(1);
-/// The most redirects that are followed.
 const REDIRECTS: usize = 10;
-/// The most bytes that are shown of an address to which a site redirects.
+/// The length in bytes to which the target URL of a redirect is shortened for display.
 const LONGEST_NAME: usize = 200;
 
 static TRUST: LazyLock<Trust> = LazyLock::new(Trust::of_system);
@@ -37,7 +37,8 @@ async fn dial(uri: &Uri) -> Result<Connection, ConnectError> {
     }
 }
 
-/// Asks a site, and follows its redirects on the same host, within `limit`. Also returns whether it answered with content.
+/// Requests a site and follows redirects on the same host, all within `limit`. Returns the answer, and true if the
+/// response had a body.
 pub(super) async fn ask(docker: &Docker, site: &Site, limit: Duration) -> (SiteAnswer, bool) {
     let answer = tokio::time::timeout(limit, follow(docker, site.clone())).await;
     match answer.unwrap_or_else(|_| (SiteAnswer::Silent(format!("no answer in {}", span(limit))), false)) {
@@ -69,9 +70,10 @@ async fn follow(docker: &Docker, mut site: Site) -> (SiteAnswer, bool) {
     (SiteAnswer::RedirectLoop, false)
 }
 
-/// Each request has a connection of its own, so that a load balancer may choose another task. Nothing of it is logged.
+/// Sends one request, and returns the response headers and whether there is a body. Each request uses a new connection,
+/// so that a load balancer can choose another task. The request is not logged, because the URL may contain secrets.
 async fn request(docker: &Docker, site: &Site) -> Result<(Parts, bool), String> {
-    // The sites of a swarm in this process are in it too.
+    // A simulated swarm serves its sites within this process too.
     let simulated = if let EngineAddress::Memory(open) = &docker.endpoint().host {
         Some(Connector::Memory(Arc::clone(open)))
     } else {
@@ -113,7 +115,7 @@ async fn request(docker: &Docker, site: &Site) -> Result<(Parts, bool), String> 
     }
 }
 
-/// Reads no more than the first bytes. A page that is slow to begin is not empty.
+/// True if the body is not empty. Reads only the first chunk, and assumes that a slow body has content.
 async fn has_content(mut body: Incoming) -> bool {
     let first = tokio::time::timeout(FIRST_BYTE, body.frame()).await;
     !matches!(first, Ok(None))

@@ -1,6 +1,6 @@
-//! The compiled-in version list: the images that pgEdge built and tested, as of [`AT`].
+//! The compiled-in version manifest, which lists the images that pgEdge had built and tested as of [`AT`].
 //!
-//! Written from the facts of the version manifest of pgEdge's control plane (`github.com/pgEdge/control-plane`,
+//! The data comes from the version manifest of pgEdge's control plane (`github.com/pgEdge/control-plane`,
 //! `server/internal/orchestrator/swarm/version-manifest.json`).
 
 use std::collections::BTreeMap;
@@ -8,10 +8,10 @@ use std::collections::BTreeMap;
 use pinnace_core::image::registry::{POSTGRES, Stability, VersionEntry, VersionManifest, VersionManifestOrigin};
 use pinnace_core::time::Time;
 
-/// The date of the list: 2026-11-23, 00:00 UTC.
+/// The date of the compiled-in list: 2026-11-23, 00:00 UTC.
 pub(super) const AT: Time = Time(1_795_392_000_000);
 
-/// PostgreSQL version, Spock version, and build of the standard image; the last entry is the default.
+/// The stable standard images, as (PostgreSQL version, Spock version, build number). The last entry is the default.
 const BUILDS: [(&str, &str, u8); 21] = [
     ("16.10", "5.0.4", 3),
     ("16.11", "5.0.4", 4),
@@ -36,18 +36,18 @@ const BUILDS: [(&str, &str, u8); 21] = [
     ("18.7", "5.0.14", 1),
 ];
 
-/// Like [`BUILDS`], for the previews.
+/// The preview images, as (PostgreSQL version, Spock version, build number).
 const PREVIEWS: [(&str, &str, u8); 3] =
     [("16.16", "6.0.0-beta2", 1), ("17.12", "6.0.0-beta2", 1), ("18.7", "6.0.0-beta2", 1)];
 
-/// The other components: name, repository, versions, and the default among them.
+/// The components besides PostgreSQL, as (name, repository, versions, default version).
 const OTHERS: [(&str, &str, [&str; 2], &str); 3] = [
     ("postgrest", "postgrest", ["14.5", "14.10"], "14.5"),
     ("mcp", "postgres-mcp", ["1.0.0", "1.1.0"], "1.1.0"),
     ("rag", "rag-server", ["1.0.0", "2.0.0"], "2.0.0"),
 ];
 
-/// Returns the list, with its images at `host` (`ghcr.io/pgedge`).
+/// Returns the compiled-in manifest, with `host` as the prefix of each image. For example, `host` is `ghcr.io/pgedge`.
 pub(super) fn list(host: &str) -> VersionManifest {
     let host = host.trim_end_matches('/');
     let at_host = |image: String| if host.is_empty() { image } else { format!("{host}/{image}") };

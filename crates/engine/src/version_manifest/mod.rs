@@ -1,9 +1,9 @@
-//! The version manifest and its sources: a compiled-in list, a file, or a URL whose last answer is cached on
-//! disk.
+//! Loads the version manifest, which lists the images that pgEdge has built and tested. The source is a compiled-in
+//! list (`built_in.rs`), a file, or a URL whose last response is cached on disk. Start at [`VersionManifestLoader`].
 //!
-//! The rules are those of pgEdge's control plane (`manifest_loader.go` in `github.com/pgEdge/control-plane`): a
-//! file has no fallback. If a URL does not answer, the manifest in memory is used, else the one on disk, and
-//! never the compiled-in list, which may differ.
+//! The rules are those of pgEdge's control plane (`manifest_loader.go` in `github.com/pgEdge/control-plane`). A file
+//! has no fallback. If a URL fails, the manifest in memory is used, or else the copy on disk. The compiled-in list is
+//! never a fallback, because it may differ.
 
 mod built_in;
 
@@ -27,21 +27,21 @@ use crate::private_files::{private_folder, replace};
 use crate::registry::{RegistryTransport, UrlDownloader};
 use crate::text_files::{FileKind, read_text};
 
-/// The time limit of a request, including redirects.
+/// The timeout for downloading the version manifest, including redirects.
 const LIMIT: Duration = Duration::from_secs(10);
-/// The largest size of a manifest, in bytes.
+/// The maximum size of a downloaded version manifest, in bytes.
 const MOST: usize = 4 << 20;
-/// The interval between two requests to a URL.
+/// How long a downloaded version manifest is used before its URL is requested again.
 const AGAIN: Duration = Duration::from_secs(3600);
-/// The interval while there is no manifest, neither in memory nor on disk.
+/// The retry interval after a failed download, if there is no copy of the manifest in memory or on disk.
 const SOON: Duration = Duration::from_secs(60);
 
-/// A source of the version manifest. Clones share it and the manifest that was read.
+/// Loads the version manifest from the compiled-in list, a file or a URL. Clones share the downloaded manifest.
 #[derive(Clone)]
 pub struct VersionManifestLoader(Arc<ManifestLoaderInner>);
 
 struct ManifestLoaderInner {
-    /// The registry and path for images without a registry, such as `ghcr.io/pgedge`.
+    /// The prefix for images that the manifest lists without a registry, such as `ghcr.io/pgedge`.
     host: String,
     source: VersionSource,
 }
@@ -52,7 +52,7 @@ enum VersionSource {
     Url(Box<CachedVersionUrl>),
 }
 
-/// A URL and its last answer.
+/// The URL of a version manifest, with the result of the last download.
 struct CachedVersionUrl {
     url: String,
     keep: CacheFolder,
@@ -61,12 +61,12 @@ struct CachedVersionUrl {
     forgotten: AtomicBool,
 }
 
-/// The place on disk for the answers of a URL, where the next process finds them.
+/// Where a downloaded version manifest is cached on disk for later processes.
 #[derive(Clone, Debug, Default)]
 pub struct CacheFolder {
-    /// The folder (`$XDG_STATE_HOME/pinnace`); none to read and write nothing.
+    /// The state folder, normally `$XDG_STATE_HOME/pinnace`. `None` disables the disk cache.
     pub folder: Option<PathBuf>,
-    /// Set to only read what is on disk, and write nothing.
+    /// If true, the cache is read but never written.
     pub read_only: bool,
 }
 
@@ -81,12 +81,12 @@ impl VersionManifestLoader {
         Self::of(VersionSource::BuiltIn, host)
     }
 
-    /// Makes a source with a file, which is read at each request and has no fallback.
+    /// Creates a loader that reads the file on every call to `get`. There is no fallback if the file is unreadable.
     pub fn file(path: impl Into<PathBuf>, host: &str) -> Self {
         Self::of(VersionSource::File(path.into()), host)
     }
 
-    /// Makes a source with an `http` or `https` URL, which is requested once an hour and after
+    /// Creates a loader for an `http` or `https` URL. The URL is requested at most once an hour, and again after
     /// [`VersionManifestLoader::forget`].
     pub fn url(url: &str, host: &str, keep: CacheFolder, dial: RegistryTransport) -> Self {
         let address = CachedVersionUrl {
@@ -103,10 +103,13 @@ impl VersionManifestLoader {
         Self(Arc::new(ManifestLoaderInner { host: host.to_owned(), source }))
     }
 
-    /// Returns the manifest. If it could not be refreshed, `problem` has the reason.
+    /// Returns the version manifest. If a download failed and an older copy is returned, the manifest's `problem` field
+    /// holds the reason.
     ///
     /// # Errors
-    /// Returns which file or URL gave no manifest and why, in the control plane's words if it has some.
+    ///
+    /// Fails if no manifest is available. The message names the file or URL and the reason, using the control plane's
+    /// wording where it has any.
     pub async fn get(&self) -> Result<VersionManifest, String> {
         match &self.0.source {
             VersionSource::BuiltIn => Ok(built_in::list(&self.0.host)),
@@ -118,12 +121,13 @@ impl VersionManifestLoader {
         }
     }
 
-    /// True unless the configuration names another repository than pgEdge's own.
+    /// True unless the settings name an image repository other than pgEdge's own.
     pub(crate) fn has_default_host(&self) -> bool {
         self.0.host == REPOSITORY_HOST
     }
 
-    /// Reads the manifest if its source is a file; a URL is not requested.
+    /// Checks that the manifest is readable and valid, if it comes from a file. Does nothing for a URL or the
+    /// compiled-in list.
     pub fn check_file(&self) -> Result<(), String> {
         match &self.0.source {
             VersionSource::File(path) => read_file(path, &self.0.host).map(drop),
@@ -131,8 +135,8 @@ impl VersionManifestLoader {
         }
     }
 
-    /// Lets the next [`VersionManifestLoader::get`] request the URL again. The known manifest stays until then, and after it
-    /// if the request fails.
+    /// Makes the next [`VersionManifestLoader::get`] request the URL again. The current manifest is kept as a fallback
+    /// in case that request fails.
     pub fn forget(&self) {
         if let VersionSource::Url(address) = &self.0.source {
             address.forgotten.store(true, Ordering::Relaxed);
@@ -147,7 +151,7 @@ fn read_file(path: &Path, host: &str) -> Result<VersionManifest, String> {
     VersionManifest::parse(&text, host, origin, at).map_err(|error| told(error.to_string()))
 }
 
-/// Reads a file's text and the time it was written.
+/// Returns a manifest file's text and its modification time.
 fn read(path: &Path) -> io::Result<(String, Option<Time>)> {
     Ok((read_text(path, FileKind::VersionManifest)?, fs::metadata(path)?.modified().ok().map(clock::at)))
 }
@@ -157,7 +161,8 @@ async fn off_thread<T: Send + 'static>(work: impl FnOnce() -> Result<T, String> 
 }
 
 impl CachedVersionUrl {
-    /// Returns the manifest; concurrent callers wait for one request.
+    /// Returns the manifest, and downloads it first if the cached result has expired. Concurrent callers share one
+    /// download.
     async fn get(&self, host: &str) -> Result<VersionManifest, String> {
         let mut known = self.known.lock().await;
         let forgotten = self.forgotten.swap(false, Ordering::Relaxed);
@@ -178,7 +183,7 @@ impl CachedVersionUrl {
         answer
     }
 
-    /// Requests the URL; a valid answer is also written to disk.
+    /// Downloads and parses the manifest. A valid manifest is also cached on disk.
     async fn fetch(&self, host: &str) -> Result<VersionManifest, String> {
         let told = |why: String| format!("{}: {}", self.url, clean(&why));
         let body = self.fetch.get(&self.url, MOST, LIMIT).await.map_err(told)?;
@@ -200,8 +205,7 @@ impl CachedVersionUrl {
         Ok(manifest)
     }
 
-    /// Returns the answer that an earlier process wrote to disk; `why` is the reason why the URL does not
-    /// answer now.
+    /// Returns the manifest that an earlier process cached on disk. `why` is the reason why the download failed.
     async fn kept_on_disk(&self, host: &str, why: String) -> Result<VersionManifest, String> {
         let Some(path) = self.path() else { return Err(why) };
         let (origin, host) = (VersionManifestOrigin::Cache(self.url.clone()), host.to_owned());
@@ -220,7 +224,7 @@ impl CachedVersionUrl {
         }
     }
 
-    /// Returns the path for the answer on disk; its name is different for each URL.
+    /// Returns the path of the cache file, whose name contains a hash of the URL. `None` if there is no cache folder.
     fn path(&self) -> Option<PathBuf> {
         let hash = hex(&Sha256::digest(self.url.as_bytes())[..8]);
         let name = format!("version-manifest-cache-{hash}.json");
@@ -246,7 +250,7 @@ mod tests {
 
     const URL: &str = "https://downloads.example/manifest.json";
 
-    /// An answer of the web server: status, `Location` and body, sent after a delay.
+    /// A reply of the test web server: the status, the `Location` header and the body, sent after a delay.
     #[derive(Clone, Default)]
     struct Reply {
         status: u16,
@@ -271,7 +275,7 @@ mod tests {
 
     type Answer = Arc<dyn Fn(&str) -> Reply + Send + Sync>;
 
-    /// A web server of a few pages. Its answers can be changed, and it records the requested addresses.
+    /// A test web server whose replies can be changed. It records the requested URLs.
     #[derive(Clone)]
     struct Web {
         answer: Arc<Lock<Answer>>,
