@@ -1,7 +1,7 @@
-//! Background activity in the demo's cluster `edge`: small, harmless changes at intervals.
+//! Makes small, harmless changes at intervals in the demo cluster `edge`, so that the demo looks alive.
 //!
-//! A till gets its update from another operator, an agent is updated to its next version, a task ends and is replaced. The
-//! other clusters stay as they are, because the guides are followed on them.
+//! For example, another operator updates a `till` service or the metrics agent, or a task exits and is replaced. The
+//! other clusters never change on their own, because readers follow the guides on those clusters.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -11,18 +11,18 @@ use super::demo::HUB;
 use super::scenario::pinned;
 use super::world::{Rng, World, edit_service};
 
-/// A small change in the background.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Activity {
-    /// Another operator updates a service (name) to an image (repository, tag).
+    /// Another operator updates a service. The fields are the service's name, and the new image's repository and tag.
     Update(&'static str, &'static str, &'static str),
-    /// A task of a service exits with code 0 and is replaced.
+    /// A task of the named service exits with code 0 and is replaced.
     Ends(&'static str),
 }
 
 use Activity::{Ends, Update};
 
-/// What happens once: the tills with an old version get that of the others. Then what repeats forever.
+/// The changes in the cluster `edge`. The first list runs once and updates the outdated services. The second list then
+/// repeats forever.
 const EDGE: (&[Activity], &[Activity]) = (
     &[
         Update("till-08", "shop/cart", "0.10.0"),
@@ -40,7 +40,7 @@ const EDGE: (&[Activity], &[Activity]) = (
     ],
 );
 
-/// The background activity of a cluster; deterministic for a given seed.
+/// The sequence of background changes in one demo cluster. The same seed always gives the same timing.
 #[derive(Debug)]
 pub struct BackgroundActivity {
     dice: Rng,
@@ -50,20 +50,22 @@ pub struct BackgroundActivity {
 }
 
 impl BackgroundActivity {
-    /// Returns the activity of the demo cluster with this name.
+    /// Returns the activity of the named demo cluster. Only `edge` has any changes.
     pub fn of(cluster: &str, seed: u64) -> Self {
         let (once, always) = if cluster == "edge" { EDGE } else { Default::default() };
         Self { dice: Rng::new(seed), once, always, next: 0 }
     }
 
-    /// Returns the time until the next change: 20 to 60 seconds of simulated time; later more, because a service that loses tasks
-    /// every few minutes would need attention.
+    /// Returns the simulated time until the next change: 20 to 60 seconds at first, and 140 to 180 once the changes
+    /// repeat.
+    ///
+    /// With shorter intervals, the services would lose tasks so often that pinnace would report a problem.
     pub fn rest(&mut self) -> Duration {
         let least = if self.next < self.once.len() { 20 } else { 140 };
         Duration::from_secs(least + self.dice.roll() % 41)
     }
 
-    /// Makes the next change; returns false if it failed.
+    /// Makes the next background change. Returns false if the change failed.
     pub fn go_on(&mut self, world: &mut World) -> bool {
         let after = self.next.saturating_sub(self.once.len());
         let small = self.once.get(self.next).or_else(|| self.always.get(after % self.always.len().max(1)));
@@ -79,7 +81,7 @@ impl BackgroundActivity {
     }
 }
 
-/// Runs the background activity of a demo cluster until its simulation is dropped. Call it within a tokio runtime.
+/// Spawns the background activity of a demo cluster, which runs until `sim` is dropped. Requires a tokio runtime.
 pub fn keep_moving(sim: &Arc<Sim>, cluster: &str) {
     let sim = Arc::downgrade(sim);
     let mut life = BackgroundActivity::of(cluster, u64::try_from(cluster.len()).unwrap_or(0));

@@ -29,7 +29,7 @@ impl Clock {
         self.epoch + (self.began.elapsed().as_nanos() as f64 * self.scale) as Nanos
     }
 
-    /// Returns the tokio duration until the given simulated time, rounded up by 100 ns.
+    /// Returns how long to sleep on tokio's clock to reach the simulated time `at`, with a margin of 100 ns.
     pub(super) fn until(&self, at: Nanos) -> Duration {
         self.span(at.saturating_sub(self.now())) + Duration::from_nanos(100)
     }

@@ -1,5 +1,13 @@
-//! The HTTP API of pgEdge's control plane, with its traps: an update replaces the whole spec, reading one drops secrets and
-//! rounds `memory`, Azure's key is demanded each time, a version before 0.10 ignores images, one before 0.11 loses omitted secrets, and cancelling is a GET.
+//! Serves the HTTP API of pgEdge's control plane. Start at [`answer`].
+//!
+//! The pitfalls of the real API are reproduced:
+//!
+//! - An update replaces the whole spec.
+//! - A spec is returned without its secrets, and with `memory` rounded.
+//! - Every update has to include the Azure key again.
+//! - Versions before 0.10 ignore images in the spec.
+//! - Versions before 0.11 lose the secrets that an update omits.
+//! - A task is cancelled with a GET request.
 
 use std::collections::BTreeSet;
 
@@ -20,7 +28,7 @@ fn not_found<T>() -> Result<T, (u16, &'static str, String)> {
     Err((404, "not_found", "not found".to_owned()))
 }
 
-/// Answers a request with a status and a body; `None` if the world has no control plane.
+/// Returns the HTTP status and body for a request, or `None` if the world has no control plane.
 pub fn answer(world: &mut World, asked: &HttpRequest) -> Option<(u16, Value)> {
     let plane = world.control_plane.clone()?;
     let parts: Vec<&str> = asked.parts.iter().map(String::as_str).collect();
@@ -95,7 +103,7 @@ fn of_database(world: &mut World, asked: &HttpRequest, id: &str, path: &[&str]) 
     Ok(json!({ "task": begun, "database": database(world, id, false) }))
 }
 
-/// Validates a posted spec, and gives it what the control plane keeps of the stored one.
+/// Validates a posted database spec, and fills in the omitted values that the control plane keeps from the stored spec.
 fn updated(world: &World, stored: &Value, mut spec: Value) -> Answer {
     let plane = world.control_plane.clone().unwrap_or_default();
     if spec["database_name"] != stored["database_name"] || list(&spec["nodes"]).is_empty() {
@@ -109,7 +117,7 @@ fn updated(world: &World, stored: &Value, mut spec: Value) -> Answer {
     if parts().flat_map(|part| list(&part["backup_config"]["repositories"])).any(lacks_key) {
         return invalid("backup_config.repositories: azure_key is required for azure repositories");
     }
-    // The real one waits five minutes for that.
+    // The real control plane returns this error only after five minutes.
     if parts()
         .flat_map(|node| list(&node["host_ids"]))
         .any(|id| plane.unreachable.iter().any(|host| id == host.as_str()))
@@ -162,7 +170,8 @@ fn is_secret(key: &str) -> bool {
     ["password", "secret", "token", "api_key", "azure_key"].iter().any(|word| key.contains(word))
 }
 
-/// Gives a config the stored secrets that it omits or leaves empty. Entries of lists are matched by name, else by position.
+/// Copies secrets from the `old` config wherever the `new` config omits them or leaves them empty. List entries are
+/// matched by name, or else by position.
 fn keep_secrets(new: &mut Value, old: &Value) {
     match new {
         Value::Object(new) => {
@@ -184,7 +193,7 @@ fn keep_secrets(new: &mut Value, old: &Value) {
     }
 }
 
-/// Removes keys at any depth.
+/// Removes every key for which `is_meant` returns true, at any depth of the JSON value.
 fn strip(value: &mut Value, is_meant: &dyn Fn(&str) -> bool) {
     match value {
         Value::Object(object) => {

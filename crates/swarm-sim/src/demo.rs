@@ -1,4 +1,5 @@
-//! The demo clusters: realistic, with a few problems to find. Their scenarios are in `scenarios/`.
+//! Builds the demo clusters, which are realistic and have a few problems to find. The scenario files are in
+//! `scenarios/`.
 
 use super::scenario::Scenario;
 use super::world::World;
@@ -12,24 +13,23 @@ const DATA: &str = include_str!("../scenarios/demo-data.toml");
 const EDGE: &str = include_str!("../scenarios/demo-edge.toml");
 const REGISTRY: &str = include_str!("../scenarios/demo-registry.toml");
 
-/// The names of the demo's clusters.
 pub const DEMO_CLUSTERS: [&str; 3] = ["prod", "edge", "data"];
 
-/// The stack files that the manual deploys to `prod`, by their names.
+/// The name and content of each stack file that the manual deploys to the cluster `prod`.
 pub const DEMO_STACK_FILES: [(&str, &str); 3] = [
     ("earlier.yml", include_str!("../scenarios/stacks/earlier.yml")),
     ("stack.yml", include_str!("../scenarios/stacks/stack.yml")),
     ("broken.yml", include_str!("../scenarios/stacks/broken.yml")),
 ];
 
-/// One of the [`DEMO_CLUSTERS`].
+/// The name and initial state of one of the [`DEMO_CLUSTERS`].
 #[derive(Debug)]
 pub struct DemoCluster {
     pub name: &'static str,
     pub world: World,
 }
 
-/// Builds the demo clusters at the given time. Their registries start with the same images.
+/// Builds the demo clusters as they are at the time `now`. All clusters start with the same images in their registries.
 ///
 /// # Errors
 /// Returns a message if a built-in scenario is invalid.
@@ -96,7 +96,7 @@ mod tests {
         (manifest, serde_json::from_slice(config).unwrap())
     }
 
-    /// Returns the base image digest recorded in an image's annotations, and the digest that the base tag has now.
+    /// Returns the base image digest in an image's annotations, and the digest that the base tag currently points to.
     fn base_of(world: &World, text: &str) -> (String, String) {
         let found = world.registries[HUB].find(&reference(text).unwrap()).unwrap();
         let index: Value = serde_json::from_slice(&found.body).unwrap();

@@ -1,4 +1,7 @@
-//! Faults: from a scenario or at run time (`POST /sim/fault`), applied at once or at a later simulated time.
+//! Injects failures into the simulation, either immediately or at a later simulated time.
+//!
+//! A fault comes from a scenario file or from `POST /sim/fault`. [`Fault`] lists the kinds, [`plan_fault`] applies or
+//! schedules a fault, and [`Faults`] holds the active faults, which the servers check.
 
 use std::collections::BTreeMap;
 
@@ -8,69 +11,73 @@ use super::world::model::NodeDefect;
 use super::world::time::{Nanos, SECOND};
 use super::world::{ApiError, DelayedWrite, World, edit_service};
 
-/// A fault, or the end of one.
+/// An instruction to start or end a simulated failure.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(tag = "kind", rename_all = "kebab-case", rename_all_fields = "snake_case")]
 pub enum Fault {
     /// The daemon is down: open connections break and new ones are refused.
     DaemonGone,
-    /// The daemon is up again.
+    /// Ends `DaemonGone`: the daemon accepts connections again.
     DaemonBack,
-    /// Answers to matching paths stop in the middle of the body.
+    /// The engine stalls in the middle of the response body for matching request paths.
     Stall {
-        /// Substring of the matching paths; empty ends the fault.
+        /// The text that a request path must contain to be affected. An empty string ends the fault.
         path: String,
     },
-    /// Every answer of the engine takes longer.
+    /// The engine delays every response.
     SlowAnswers {
-        /// Seconds that are added to each, in simulated time; 0 ends the fault.
+        /// The delay of each response, in simulated seconds. 0 ends the fault.
         seconds: f64,
     },
     QuorumLost,
     QuorumBack,
-    /// Writes hang and then fail with 500; reads work.
+    /// Write requests hang and then fail with status 500, while reads still work.
     WritesHang {
-        /// Seconds that a write hangs, in simulated time.
+        /// How long a write hangs, in simulated seconds.
         #[serde(default = "twenty")]
         seconds: f64,
-        /// Seconds from the failure until the write is applied after all; `None`: never.
+        /// If set, the failed write is still applied this many seconds after the failure.
         applied_after: Option<f64>,
-        /// Number of writes affected; `None`: all.
+        /// The number of writes that fail. `None` means all writes.
         count: Option<u32>,
     },
-    /// Writes work again.
+    /// Ends `WritesHang`.
     WritesFine,
-    /// All open event streams end now.
+    /// The engine closes all open event streams.
     EventsCut,
     /// Event streams stay open but send nothing.
     EventsSilent,
-    /// Event streams send again.
+    /// Ends `EventsSilent`.
     EventsFine,
-    /// A registry misbehaves, or recovers with `fine`.
+    /// A registry starts to misbehave, or recovers if `how` is `fine`.
     Registry {
-        /// Name of the registry, `host[:port]`.
+        /// The registry, as `host[:port]`.
         host: String,
         how: Misbehaviour,
-        /// Seconds that an answer takes, for `slow`; 0: two seconds.
+        /// The delay of each response in seconds, if `how` is `slow`. 0 selects the default of two seconds.
         #[serde(default)]
         seconds: f64,
     },
-    /// A registry name does not resolve, for the engines and their nodes. A lookup takes until the DNS timeout; older
-    /// engines block other lookups too.
+    /// The engines cannot resolve a registry's host name. Each lookup lasts until the DNS timeout, and on older engines
+    /// also blocks other lookups.
     Unresolvable {
-        /// Name of the registry.
+        /// The registry, as `host[:port]`.
         host: String,
     },
-    /// A node loses its link (`down`), hangs (`frozen`), recovers from both (`up`), or becomes `active`, `pause` or `drain`.
-    /// Until it is `repaired`, its tasks crash (`crashing`) or reach no service (`isolated`),
-    /// or new ones find no room (`full`) or network (`no-network`).
+    /// A node fails, recovers or changes its availability, depending on `to`:
+    ///
+    /// - `down` cuts the network link, `frozen` makes the engine hang, and `up` ends both.
+    /// - `active`, `pause` and `drain` set the availability.
+    /// - `crashing` makes the node's tasks crash, and `isolated` cuts the tasks off from other services.
+    /// - `full` and `no-network` reject new tasks for lack of disk space or of a network.
+    /// - `repaired` ends `crashing`, `isolated`, `full` and `no-network`.
     Node {
         /// Name or id of the node.
         name: String,
         /// One of `down`, `frozen`, `up`, `active`, `pause`, `drain`, `crashing`, `full`, `no-network`, `isolated`, `repaired`.
         to: String,
     },
-    /// Election of another manager as leader.
+    /// The managers elect another leader.
     Elect {
         /// Name or id of the new leader.
         node: String,
@@ -79,19 +86,19 @@ pub enum Fault {
     Meddle {
         /// Name or id of the service.
         service: String,
-        /// The new image.
+        /// The service's new image. `None` leaves the image unchanged.
         image: Option<String>,
-        /// A label to set, `key=value`.
+        /// A label to set on the service, as `key=value`.
         label: Option<String>,
-        /// The number of updates to the service that pass first; the change is then made right before the next
-        /// update. `None`: the change is made at once.
+        /// Lets this many updates of the service pass, and makes the change right before the next update. `None` makes
+        /// the change immediately.
         before_write: Option<u32>,
     },
-    /// The engine is a worker.
+    /// The engine responds as a worker, and refuses requests that need a manager.
     Worker,
     /// The engine is not in a swarm.
     Inactive,
-    /// The engine's swarm is locked.
+    /// The engine reports that the swarm is locked and needs `docker swarm unlock`.
     Locked,
     /// The engine is a manager of an unlocked swarm again.
     Manager,
@@ -101,42 +108,40 @@ fn twenty() -> f64 {
     20.0
 }
 
-/// A way in which a registry misbehaves.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Misbehaviour {
-    /// Normal operation; ends the misbehaviour.
+    /// The registry works normally again.
     Fine,
     /// Connections are refused.
     Down,
-    /// Answers are delayed.
+    /// The registry delays every response.
     Slow,
     /// Requests are accepted and never answered.
     Hang,
-    /// Status 429 with `Retry-After`.
+    /// Every request gets status 429 with a `Retry-After` header.
     Limited,
-    /// Status 500.
+    /// Every request gets status 500.
     Broken,
-    /// Answers are cut off in the body.
+    /// The connection breaks in the middle of each response body.
     Cut,
-    /// Status 403.
+    /// Every request gets status 403.
     Denied,
 }
 
-/// A fault with the time at which it happens.
+/// A fault, and the delay before the fault takes effect.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct PlannedFault {
-    /// Delay in seconds of simulated time; 0: at once.
+    /// The delay in simulated seconds. 0 applies the fault immediately.
     #[serde(default)]
     pub after: f64,
     #[serde(flatten)]
     pub fault: Fault,
 }
 
-/// The engine's role in the swarm when a fault overrides it.
+/// The swarm membership that a fault makes the engine report in place of the real membership.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum SwarmMembership {
-    /// An active worker of the swarm.
     Worker,
     /// An engine outside of any swarm.
     Inactive,
@@ -144,48 +149,50 @@ pub enum SwarmMembership {
     Locked,
 }
 
-/// The active `writes-hang` fault.
+/// The settings of an active `writes-hang` fault.
 #[derive(Clone, Copy, Debug)]
 pub struct WriteFault {
     /// The time that a write hangs before it fails.
     pub hang: Nanos,
-    /// The time from the failure until the write is applied after all; `None`: never.
+    /// If set, the failed write is still applied this long after the failure.
     pub applied_after: Option<Nanos>,
     left: Option<u32>,
 }
 
-/// The faults that are active now.
+/// The currently active faults, which the simulated servers check on each request.
 #[derive(Clone, Debug, Default)]
 pub struct Faults {
     /// True while the daemon is down.
     pub gone: bool,
-    /// Substring of the paths whose answers stop in the middle; empty: none.
+    /// Responses stall halfway if the request path contains this text. Empty if no responses stall.
     pub stall: String,
-    /// The time that is added to each answer.
+    /// The delay that is added to each response of the engine.
     pub answer_delay: Nanos,
     /// True while the managers have no quorum.
     pub quorum_lost: bool,
     writes: Option<WriteFault>,
     /// True while event streams send nothing.
     pub silent: bool,
-    /// Counts how often event streams were cut.
+    /// The number of `events-cut` faults so far. An open event stream ends when this number changes.
     pub cuts: u64,
-    /// Misbehaving registries by host, with the delay of a slow answer.
+    /// The misbehaving registries by host, each with the response delay that applies if the registry is slow.
     pub registries: BTreeMap<String, (Misbehaviour, Nanos)>,
-    /// The end of the running lookup of an unresolvable name, which blocks all others on older engines.
+    /// The time at which the pending DNS lookup of an unresolvable name ends. Until then, older engines block all other
+    /// lookups.
     pub blocked_until: Nanos,
-    /// The engine's role, if a fault overrides it.
+    /// The swarm membership that a fault forces on the engine. `None` if no such fault is active.
     pub part: Option<SwarmMembership>,
     meddlers: Vec<(u32, Fault)>,
 }
 
-/// Converts seconds to nanoseconds.
+/// Converts seconds to nanoseconds. Returns 0 for a negative or out-of-range value.
 pub fn nanos(seconds: f64) -> Nanos {
     std::time::Duration::try_from_secs_f64(seconds).map_or(0, |span| Nanos::try_from(span.as_nanos()).unwrap_or(0))
 }
 
 impl Faults {
-    /// Counts the write that arrives now; returns how it fails, or `None` if it succeeds.
+    /// Counts an incoming write against the `writes-hang` fault. Returns how the write fails, or `None` if the write
+    /// succeeds.
     pub fn write(&mut self) -> Option<WriteFault> {
         let writes = self.writes?;
         match &mut self.writes {
@@ -196,7 +203,7 @@ impl Faults {
         Some(writes)
     }
 
-    /// Applies the external changes that are due before this update of the service.
+    /// Applies the `meddle` faults that are due. Call this right before each update of `service`.
     pub fn meddle(&mut self, world: &mut World, service: &str) {
         let mut due = Vec::new();
         self.meddlers.retain_mut(|(left, fault)| {
@@ -216,10 +223,10 @@ impl Faults {
     }
 }
 
-/// Schedules a fault, or applies it at once.
+/// Schedules a fault, or applies the fault immediately if no delay is set.
 ///
 /// # Errors
-/// Returns the refusal if the fault names an object that does not exist.
+/// Returns the engine's error if the fault names an object that does not exist.
 pub fn plan_fault(world: &mut World, faults: &mut Faults, planned: PlannedFault) -> Result<(), ApiError> {
     if planned.after > 0.0 {
         let text = serde_json::to_string(&planned.fault).unwrap_or_default();
@@ -229,7 +236,7 @@ pub fn plan_fault(world: &mut World, faults: &mut Faults, planned: PlannedFault)
     apply(world, faults, planned.fault)
 }
 
-/// Applies the scheduled faults and late writes that are due.
+/// Applies the scheduled faults and the delayed writes whose time has come.
 pub fn carry_out_due(world: &mut World, faults: &mut Faults) {
     for text in world.take_due() {
         if let Ok(fault) = serde_json::from_str(&text) {
@@ -301,7 +308,7 @@ fn registry(world: &mut World, faults: &mut Faults, host: String, how: Misbehavi
     faults.registries.insert(host, (how, span));
 }
 
-/// Sets a node's link (`down`, `up`) or its availability.
+/// Changes a node's link, availability or defect. `to` takes the same values as in [`Fault::Node`].
 pub(crate) fn set_node(world: &mut World, name: &str, to: &str) -> Result<(), ApiError> {
     match to {
         "down" => world.set_link(name, false),

@@ -1,4 +1,4 @@
-//! HTTP helpers for both servers: parsed requests and kinds of responses.
+//! Request parsing and response bodies, shared by the simulator's HTTP servers.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -13,10 +13,10 @@ use percent_encoding::percent_decode_str;
 use tokio::sync::mpsc;
 
 pub type Body = UnsyncBoxBody<Bytes, io::Error>;
-/// A response; an error breaks the connection.
+/// The result of handling a request. An error breaks the connection instead of sending a response.
 pub type ResponseResult = io::Result<Response<Body>>;
 
-/// A complete request, parsed.
+/// A parsed HTTP request whose body has been read completely.
 #[derive(Clone, Debug)]
 pub struct HttpRequest {
     pub method: Method,
@@ -49,18 +49,19 @@ impl HttpRequest {
         })
     }
 
-    /// Returns a query parameter; empty if it is missing.
+    /// Returns the value of a query parameter, or an empty string if the parameter is missing.
     pub fn value(&self, key: &str) -> &str {
         self.query.get(key).map_or("", String::as_str)
     }
 
-    /// Returns a boolean query parameter, parsed as Go's handlers do.
+    /// Returns a boolean query parameter. As in Docker's handlers, every value is true except "", `0`, `no`, `false`
+    /// and `none`.
     pub fn flag(&self, key: &str) -> bool {
         let value = self.value(key).trim().to_lowercase();
         !["", "0", "no", "false", "none"].contains(&value.as_str())
     }
 
-    /// Returns a header; `None` if it is missing, empty or not valid text.
+    /// Returns a header's value, or `None` if the header is missing, empty or not valid text.
     pub fn header(&self, name: &str) -> Option<&str> {
         self.headers.get(name)?.to_str().ok().filter(|value| !value.is_empty())
     }
@@ -70,7 +71,7 @@ fn decoded(text: &str) -> String {
     percent_decode_str(text).decode_utf8_lossy().into_owned()
 }
 
-/// Reads a form or the query of an address.
+/// Decodes a URL query or a form body, such as `a=1&b=2`.
 pub(crate) fn pairs(query: &str) -> BTreeMap<String, String> {
     query
         .split('&')
@@ -82,12 +83,11 @@ pub(crate) fn pairs(query: &str) -> BTreeMap<String, String> {
         .collect()
 }
 
-/// Returns a body of known content.
 pub fn full_body(bytes: impl Into<Bytes>) -> Body {
     Full::new(bytes.into()).map_err(|never| match never {}).boxed_unsync()
 }
 
-/// Returns a sender and the body that streams what is sent; an error breaks the body off.
+/// Returns a sender and a response body that streams the sent bytes. Sending an error aborts the body.
 pub fn stream() -> (mpsc::UnboundedSender<io::Result<Bytes>>, Body) {
     let (send, receive) = mpsc::unbounded_channel::<io::Result<Bytes>>();
     let frames = stream::unfold(receive, |mut receive| async move {

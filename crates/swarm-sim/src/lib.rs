@@ -1,12 +1,22 @@
 //! A simulated swarm and its registries, served over the same HTTP APIs as the real ones.
 //!
-//! The clients on top of it are the real code. The simulator uses none of the other crates: shared code would hide
-//! its own mistakes. The state of the swarm is in [`world`], which is pure and has its own clock; [`engine_api`] and
-//! [`registry_api`] serve it over HTTP; [`faults`] injects failures; [`scenario`] describes the initial state.
+//! The demo and the tests run pinnace's real client code against this simulator. The simulator uses none of the other
+//! crates, because a mistake in shared code would affect both sides and go unnoticed. Instead, tests compare the
+//! simulator with real engines.
 //!
-//! The clock follows tokio's: while that is paused, a rollout of minutes takes no real time.
+//! Start at [`Sim`], which gives a [`World`] a running clock. The main modules are:
 //!
-//! This crate is internal to pinnace. It is published only so that `cargo install pinnace` works, and any version may change it.
+//! - `world` holds the state of the swarm. It is pure and has its own clock.
+//! - `engine_api`, `registry_api` and `control_plane_api` answer HTTP requests from that state.
+//! - `serve` accepts connections.
+//! - `faults` injects failures.
+//! - `scenario`, `demo` and `synthetic` build the initial state.
+//!
+//! Simulated time follows tokio's clock. While tokio's clock is paused, a rollout of several minutes takes no real
+//! time.
+//!
+//! This crate is internal to pinnace. It is published only so that `cargo install pinnace` works, and any version may
+//! change it.
 
 mod background_activity;
 mod clock;
@@ -44,12 +54,12 @@ pub use world::{
     AfterCrash, ConfigOrSecret, Dependency, Engine, LogStyle, Patroni, ServiceUpdate, Spec, World, edit_service,
 };
 
-/// A world with a running clock and its faults.
+/// A running simulation: a [`World`], the clock that advances the world, and the active faults.
 #[derive(Debug)]
 pub struct Sim {
     state: Mutex<TaskState>,
     clock: Clock,
-    /// Sends the world's index on every change; event streams wait for it.
+    /// Publishes the world's write counter after every change, which wakes the event streams.
     moved: watch::Sender<u64>,
     wake: Arc<Notify>,
     clients: AtomicU32,
@@ -59,12 +69,12 @@ pub struct Sim {
 struct TaskState {
     world: World,
     faults: Faults,
-    /// The simulated time that the driver waits for.
+    /// The simulated time of the next timer, until which the background task `drive` sleeps.
     awaited: Option<Nanos>,
 }
 
 impl Sim {
-    /// Starts the clock of a world, `scale` times as fast as tokio's. Call it within a tokio runtime.
+    /// Starts a simulation whose clock runs `scale` times as fast as tokio's. Requires a tokio runtime.
     pub fn start(world: World, scale: f64) -> Arc<Self> {
         let clock = Clock::start(world.now(), scale);
         let (moved, _) = watch::channel(world.index());
@@ -74,19 +84,21 @@ impl Sim {
         sim
     }
 
-    /// Starts the clock of a world at the present real time. Building a world can take seconds, and its clock would stay behind
-    /// by them: whatever happens then would seem older than it is.
+    /// Advances the world to the current real time, and then starts the simulation.
+    ///
+    /// Building a world can take seconds. Without catching up, the simulated clock would lag, and every event would
+    /// seem older than it is.
     pub fn start_now(mut world: World, scale: f64) -> Arc<Self> {
         world.tick(outside());
         Self::start(world, scale)
     }
 
-    /// Advances the world to the current time and runs `act` on it.
+    /// Advances the world to the current simulated time, and then calls `act` with the world.
     pub fn with<T>(&self, act: impl FnOnce(&mut World) -> T) -> T {
         self.with_faults(|world, _| act(world))
     }
 
-    /// Advances the world to the current time and runs `act` on it and its faults.
+    /// Advances the world to the current simulated time, and then calls `act` with the world and the active faults.
     pub fn with_faults<T>(&self, act: impl FnOnce(&mut World, &mut Faults) -> T) -> T {
         let mut state = self.state.lock().unwrap_or_else(PoisonError::into_inner);
         let now = self.clock.now();
@@ -105,13 +117,14 @@ impl Sim {
         told
     }
 
-    /// Returns the tokio duration until the world's next timer; `None` if no timer is set.
+    /// Returns how long to sleep on tokio's clock until the world's next timer, or `None` if no timer is set.
     fn rest(&self) -> Option<Duration> {
         let next = self.with(|world| world.next());
         next.map(|next| self.clock.until(next))
     }
 
-    /// Returns the number of a new client, from 1: it stands in for a process id, which would differ from run to run.
+    /// Returns a new client number, starting at 1. Clients use the number in place of a process id, which would differ
+    /// from run to run.
     pub fn next_client(&self) -> u32 {
         self.clients.fetch_add(1, Ordering::Relaxed) + 1
     }
@@ -127,9 +140,9 @@ impl Sim {
     }
 }
 
-/// Fires the timers of a world when they are due, until the world is dropped.
+/// Fires the world's timers as they become due, until the simulation is dropped.
 async fn drive(sim: Weak<Sim>) {
-    /// The longest sleep, after which the driver checks whether the world was dropped.
+    /// The longest time to sleep before checking whether the simulation has been dropped.
     const MOST: Duration = Duration::from_secs(3600);
     loop {
         let Some(held) = sim.upgrade() else { return };

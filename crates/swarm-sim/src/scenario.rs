@@ -1,4 +1,9 @@
-//! Scenario files: the objects of a world, its history and its faults. `docs/reference/scenarios.md` describes them.
+//! Builds a world from a scenario: a TOML file that describes a swarm's objects, history and faults.
+//!
+//! `docs/reference/scenarios.md` describes the format. Start at [`Scenario::read`] and [`Scenario::world`].
+//!
+//! `expand` resolves includes, templates and placeholders, and `tables` deserializes the result. `images` and
+//! `services` define the entries, and `step_times` parses their times.
 
 mod expand;
 mod images;
@@ -22,15 +27,15 @@ pub(crate) use services::pinned;
 use services::{ChangeText, ServiceText};
 use step_times::{MomentText, SpanText, StepTime};
 
-/// A scenario file, as parsed.
+/// A parsed scenario file, which describes the objects, history and faults of a simulated swarm.
 #[derive(Clone, Debug, Default, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct Scenario {
     /// The seed of ids and other random values.
     seed: u64,
-    /// The time at which the simulation starts; `None`: now.
+    /// The time at which the simulation starts. `None` means the current time.
     start: Option<MomentText>,
-    /// The time before the start in which the world settles; `None`: 30 seconds.
+    /// How long the world has already been running when the simulation starts. The default is 30 seconds.
     settled: Option<SpanText>,
     engine: Option<EngineText>,
     control_plane: Option<crate::world::control_plane::ControlPlane>,
@@ -77,7 +82,7 @@ struct NodeText {
     clock_ahead: i64,
 }
 
-/// A step of a world's history before the start.
+/// An action in the scenario's history, which is replayed before the simulation starts.
 #[derive(Clone, Copy, Debug)]
 enum Step<'a> {
     Push(&'a ImageText),
@@ -91,15 +96,15 @@ fn wrong(what: impl std::fmt::Display) -> String {
 }
 
 impl Scenario {
-    /// Parses a scenario without included files.
+    /// Parses a scenario that includes no other files.
     ///
     /// # Errors
-    /// Returns a message if it is invalid.
+    /// Returns a message if the scenario is invalid.
     pub fn read(text: &str) -> Result<Self, String> {
         Self::read_with(text, &|_| Err("only a file can include another one".to_owned()))
     }
 
-    /// Parses a scenario; `files` returns the text of an included file.
+    /// Parses a scenario, and calls `files` to read each included file.
     pub(crate) fn read_with(text: &str, files: IncludeReader<'_>) -> Result<Self, String> {
         let table = expand::table(text, files).map_err(wrong)?;
         let expanded = expand::expand(table).map_err(wrong)?;
@@ -107,7 +112,8 @@ impl Scenario {
         tables::typed(table).map_err(wrong)
     }
 
-    /// Builds the world. `now` is its start unless the scenario sets one. The returned faults are not scheduled yet.
+    /// Builds the world, and returns the scenario's faults for the caller to schedule. The simulation starts at `now`
+    /// unless the scenario sets a start time.
     ///
     /// # Errors
     /// Returns a message if an entry is inconsistent.
@@ -157,7 +163,8 @@ impl Scenario {
         Ok((world, self.faults.clone()))
     }
 
-    /// Returns the steps in order with their times; `None`: before the services are created.
+    /// Returns the steps of the scenario's history, sorted by time. A step without a time runs before the services are
+    /// created.
     fn steps(&self, start: Nanos) -> Result<Vec<(Option<Nanos>, Step<'_>)>, String> {
         let mut images: Vec<&ImageText> = self.images.iter().collect();
         images.sort_by_key(|image| image.age().map(Reverse));
@@ -233,7 +240,7 @@ mod tests {
 
     pub(super) const HOST: &str = "r.example:5000";
 
-    /// Builds the world of a scenario, extended by one node and one registry.
+    /// Builds the world of a scenario, after adding one node and one registry to the text.
     pub(super) fn world(text: &str) -> Result<World, String> {
         let text = format!("[[node]]\nname = \"a\"\nmanager = true\n[[registry]]\nname = \"{HOST}\"\n{text}");
         let text = text.replace("HOST", HOST);
@@ -456,7 +463,7 @@ mod tests {
         }
     }
 
-    /// A history: a moved tag, a rebuilt base image, a drained node and two service changes.
+    /// A scenario whose history has a retagged image, a rebuilt base image, a drained node and two service changes.
     const PAST: &str = r#"
         [[node]]
         name = "b"

@@ -1,4 +1,4 @@
-//! Listeners of the simulator: in memory, on a unix socket, on a TCP address.
+//! Accepts connections to the simulated servers: in memory, on a Unix socket or on a TCP address.
 
 use std::io;
 use std::os::unix::fs::FileTypeExt as _;
@@ -15,14 +15,14 @@ use super::Sim;
 use super::http::{HttpRequest, ResponseResult};
 use super::{engine_api, registry_api};
 
-/// The server that answers on a connection.
+/// Selects which simulated server handles a connection.
 #[derive(Clone, Debug)]
 pub enum ServerKind {
-    /// The engine of the named node; `None`: the leader.
+    /// The Docker engine of the named node, or of the leader for `None`.
     Engine(Option<String>),
-    /// The registry of this name; `None`: the one in the `Host` header.
+    /// The named registry. With `None`, each request's `Host` header selects the registry.
     Registry(Option<String>),
-    /// The control plane of pgEdge.
+    /// The HTTP API of pgEdge's control plane.
     ControlPlane,
 }
 
@@ -37,11 +37,11 @@ async fn respond(sim: Arc<Sim>, seat: ServerKind, request: http::Request<hyper::
     }
 }
 
-/// A connection of any kind: the HTTP server is made once, and not once for each kind.
+/// Erases the type of a connection, so that the HTTP server is compiled once instead of once per transport.
 trait Connection: AsyncRead + AsyncWrite + Unpin + Send {}
 impl<T: AsyncRead + AsyncWrite + Unpin + Send> Connection for T {}
 
-/// Serves one connection until it closes, or its engine goes down.
+/// Serves HTTP on a connection until the connection closes, or until a fault takes the engine down.
 async fn connection(sim: Arc<Sim>, seat: ServerKind, io: Box<dyn Connection>) {
     let mut moved = sim.follow();
     let is_gone = {
@@ -84,7 +84,7 @@ pub fn connect(sim: &Arc<Sim>, seat: ServerKind) -> io::Result<DuplexStream> {
     Ok(near)
 }
 
-/// Listens on a unix socket; an existing socket file is replaced.
+/// Listens on a Unix socket, replacing an existing socket file.
 ///
 /// # Errors
 /// Returns an error if the socket cannot be created.
@@ -100,7 +100,7 @@ pub fn listen_unix(sim: Arc<Sim>, seat: ServerKind, path: &Path) -> io::Result<t
     }))
 }
 
-/// Listens on a TCP address; returns the actual address, with the port chosen for port 0.
+/// Listens on a TCP address. Returns the bound address, which shows the chosen port if port 0 was requested.
 ///
 /// # Errors
 /// Returns an error if the address is in use or invalid.

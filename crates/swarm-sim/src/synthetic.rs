@@ -9,13 +9,13 @@ use super::world::time::{Nanos, SECOND};
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct WorldSize {
     pub services: u64,
-    /// Number of nodes; the first three are managers.
+    /// The number of nodes, of which the first three are managers.
     pub nodes: u64,
-    /// Number of tasks over all services.
+    /// The total number of tasks, which are spread evenly over the services.
     pub tasks: u64,
 }
 
-/// Builds a world of the given size in which all tasks run.
+/// Builds a world of the given size in which all tasks are running.
 pub fn world(size: WorldSize, now: Nanos) -> World {
     let mut world = World::new(1, now.saturating_sub(60 * SECOND));
     for node in 1..=size.nodes.max(1) {

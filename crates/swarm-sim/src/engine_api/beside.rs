@@ -1,4 +1,4 @@
-//! What a client reaches beside the swarm's objects: commands in containers, and servers at the ports of nodes.
+//! Handles requests that are not about swarm objects: exec in containers, and HTTP requests to the ports of nodes.
 
 use std::io;
 
@@ -11,7 +11,8 @@ use crate::http::{Body, HttpRequest, ResponseResult, full_body, respond};
 use crate::world::{ApiError, World};
 use crate::{Sim, control_plane_api};
 
-/// Answers a request for a port of a node; `None` if it is for the engine. The control plane has port 3000.
+/// Answers a request that is addressed to a port on a node, such as the control plane's port 3000. Returns `None` if
+/// the request is meant for the engine.
 pub(super) fn at_port(sim: &Sim, asked: &HttpRequest) -> Option<ResponseResult> {
     let authority = asked.header("host")?;
     let (host, port) = authority.rsplit_once(':')?;
@@ -35,7 +36,7 @@ pub(crate) fn json_or_refusal(answer: Option<(u16, Value)>) -> ResponseResult {
     Ok(respond(status, "application/json", full_body(body.to_string())))
 }
 
-/// Creates an exec. It runs only in a container of this engine.
+/// Creates an exec instance. As in Docker, the container must run on the node that receives the request.
 pub(super) fn create_exec(world: &mut World, call: &EngineCall) -> Response<Body> {
     let made = call.json().and_then(|order| world.create_exec(call.node.as_deref(), call.subject(), order));
     told(made.map(|id| (201, json!({ "Id": id }).to_string())))

@@ -1,4 +1,4 @@
-//! The endpoints `/distribution` and `/auth`: the engine's requests to registries.
+//! The endpoints `/distribution` and `/auth`, for which the engine contacts a registry.
 
 use std::sync::Arc;
 
@@ -39,8 +39,8 @@ pub(super) async fn look(sim: &Arc<Sim>, call: &EngineCall) -> Response<Body> {
         };
         return told(Err(ApiError::new(400, why)));
     };
-    // A lookup of a name that does not resolve takes until the DNS timeout. Up to API 1.41 it
-    // also blocks all other lookups.
+    // Looking up an unresolvable name lasts until the DNS timeout. Up to API 1.41, such a lookup also blocks all other
+    // lookups.
     let wait = sim.with_faults(|world, faults| {
         let slow = world.unreachable.get(&named.host).is_some_and(|why| why.contains("i/o timeout"));
         let blocked = if world.engine.minor < 43 { faults.blocked_until.saturating_sub(world.now()) } else { 0 };

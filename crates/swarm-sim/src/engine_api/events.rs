@@ -1,4 +1,4 @@
-//! The endpoint `/events`: first the stored events, then new ones.
+//! The endpoint `/events`, which sends the stored events and then streams new events.
 
 use std::sync::Arc;
 
@@ -29,7 +29,7 @@ const KNOWN: &[&str] = &[
     "volume",
 ];
 
-/// Parses `seconds`, `seconds.nanoseconds` or RFC 3339.
+/// Parses a time given as Unix `seconds`, as `seconds.nanoseconds` or in RFC 3339.
 fn moment(text: &str) -> Option<Nanos> {
     if text.is_empty() {
         return None;

@@ -1,4 +1,4 @@
-//! The `filters` parameter of list calls: values of one key are alternatives, several keys must all match.
+//! The `filters` parameter of list requests. An object has to match every key, and at least one value of each key.
 
 use std::collections::BTreeMap;
 
@@ -7,14 +7,14 @@ use serde_json::Value;
 use super::EngineCall;
 use crate::world::ApiError;
 
-/// Parsed filters: values by key.
+/// The `filters` parameter of a request, as a list of accepted values for each key.
 pub(super) struct Filters(BTreeMap<String, Vec<String>>);
 
 impl Filters {
-    /// Parses the filters of a call.
+    /// Parses the `filters` query parameter of a request.
     ///
     /// # Errors
-    /// Returns 400 for invalid JSON and for a key that is not in `known`.
+    /// Returns status 400 for invalid JSON, and for a key that is not in `known`.
     pub(super) fn read(call: &EngineCall, known: &[&str]) -> Result<Self, ApiError> {
         let text = call.asked.value("filters");
         if text.is_empty() {
@@ -40,18 +40,19 @@ impl Filters {
         Ok(Self(read))
     }
 
-    /// Returns the values of a key; empty if the key was not given.
+    /// Returns the filter values for `key`, or an empty slice if the request has no such filter.
     pub(super) fn of(&self, key: &str) -> &[String] {
         self.0.get(key).map_or(&[], Vec::as_slice)
     }
 
-    /// Returns true if the key was not given, or if one of its values fits.
+    /// True if the request has no filter for `key`, or if `fits` accepts one of the filter's values.
     pub(super) fn any(&self, key: &str, fits: impl Fn(&str) -> bool) -> bool {
         let values = self.of(key);
         values.is_empty() || values.iter().any(|value| fits(value))
     }
 
-    /// Returns true if all requested labels match; a request is `key` or `key=value`.
+    /// True if an object has every label that the filter `key` asks for, as `name` or `name=value`. `label` looks up
+    /// the object's labels.
     pub(super) fn labels<'a>(&self, key: &str, label: impl Fn(&str) -> Option<&'a str>) -> bool {
         self.of(key).iter().all(|wanted| match wanted.split_once('=') {
             Some((key, value)) => label(key) == Some(value),

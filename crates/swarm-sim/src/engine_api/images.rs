@@ -10,7 +10,9 @@ use crate::world::{ApiError, World};
 /// The simulator keeps no layers on its nodes, so every image has this size.
 const SIZE: u64 = 48_000_000;
 
-/// As in containerd's store, the id of an image is its digest. A filter asks for local builds, of which there are none.
+/// Lists the images that the node has pulled. As in containerd's image store, an image's id is its digest.
+///
+/// With a filter the list is empty, because pinnace filters only to find local builds, and the simulator has none.
 pub(super) fn list(world: &World, call: &EngineCall) -> String {
     let mut names: BTreeMap<&str, Vec<String>> = BTreeMap::new();
     let held =

@@ -18,7 +18,7 @@ pub(super) const LOCKED: &str = "Swarm is encrypted and needs to be unlocked bef
 pub(super) const NO_LEADER: &str = "The swarm does not have a leader. It's possible that too few managers are online. \
                                     Make sure more than half of the managers are online.";
 
-/// Returns the node whose engine answers: the named one, else the leader, else any manager.
+/// Returns the node that receives a request: the node named in `call`, or else the leader, or else any manager.
 pub(super) fn own<'a>(world: &'a World, call: &EngineCall) -> Option<&'a Node> {
     let named = call.node.as_deref().and_then(|name| world.find_node(name).ok());
     let leader = || world.nodes().find(|node| node.leader);
@@ -83,7 +83,7 @@ pub(super) fn info(world: &World, faults: &Faults, call: &EngineCall) -> String 
     .to_string()
 }
 
-/// Returns the member `Swarm` of `/info`: the engine's role and state in the swarm.
+/// Returns the `Swarm` field of `/info`, which describes the engine's role and state in the swarm.
 fn part(world: &World, faults: &Faults, node: Option<&Node>) -> Value {
     let managers: Vec<Value> = world
         .nodes()
@@ -136,7 +136,7 @@ pub(super) fn swarm(world: &World) -> String {
     cluster.to_string()
 }
 
-/// Lists the running containers of the node that answers.
+/// Lists the running containers on the node that receives the request.
 pub(super) fn containers(world: &World, call: &EngineCall) -> String {
     let Some(node) = own(world, call).filter(|node| node.state != NodeState::Down) else { return "[]".to_owned() };
     let tasks = node.tasks.iter().filter_map(|id| world.find_task(id).ok());
@@ -153,7 +153,8 @@ pub(super) fn containers(world: &World, call: &EngineCall) -> String {
     array(all)
 }
 
-/// Describes the image of a container on this node, by its id. As in containerd's store, that is its digest.
+/// Inspects an image by id, or returns `None` if no container on the node uses the image. As in containerd's image
+/// store, the id is the digest.
 pub(super) fn image(world: &World, call: &EngineCall, id: &str) -> Option<String> {
     let tasks = own(world, call)?.tasks.iter().filter_map(|task| world.find_task(task).ok());
     let images = tasks.filter(|task| task.runs.as_deref() == Some(id)).filter_map(|task| task.spec.named.as_ref());
@@ -162,7 +163,7 @@ pub(super) fn image(world: &World, call: &EngineCall, id: &str) -> Option<String
     (!names.is_empty()).then(|| json!({ "Id": id, "RepoDigests": names }).to_string())
 }
 
-/// Describes an image that this node has pulled, by its reference.
+/// Inspects an image by reference. Fails with status 404 unless the node has pulled the image.
 pub(super) fn named_image(world: &World, call: &EngineCall, name: &str) -> HandlerResult {
     let find = || {
         let wanted = crate::reference(name)?;

@@ -1,4 +1,5 @@
-//! The endpoints `/containers/{id}/json`, `/containers/{id}/stats` and `/volumes/{name}`, which know only the node that answers.
+//! The endpoints `/containers/{id}/json`, `/containers/{id}/stats` and `/volumes/{name}`. Each finds only objects on
+//! the node that receives the request.
 
 use serde_json::json;
 

@@ -15,27 +15,26 @@ use crate::world::model::{Id, NodeState, Task};
 use crate::world::time::{Nanos, SECOND, rfc3339};
 use crate::world::{ApiError, LogLine, World};
 
-/// The query parameters of a log request.
 #[derive(Clone, Copy)]
 struct LogsQuery {
-    /// The wanted streams: standard output, standard error.
+    /// Whether the client wants standard output and standard error, in that order.
     streams: [bool; 2],
     timestamps: bool,
     details: bool,
     tail: usize,
     follow: bool,
-    /// The time of the first line.
+    /// Lines that are older than this time are skipped.
     since: Nanos,
 }
 
-/// The lines that a stream has sent.
+/// Tracks what a log stream has already sent, so that no line is sent twice.
 #[derive(Default)]
 struct SentLines {
-    /// The time of the last line, by task.
+    /// The time of the last line that was sent, for each task.
     last: BTreeMap<Id, Nanos>,
-    /// The tasks whose nodes were reported as unavailable.
+    /// The tasks for which the stream has already reported that the node is unavailable.
     unavailable: BTreeSet<Id>,
-    /// Set while a node does not answer, so that the stream does not end.
+    /// True while a node does not respond, which keeps the stream open.
     is_waiting: bool,
 }
 
@@ -68,7 +67,7 @@ fn written(world: &World, wish: LogsQuery, task: &Task, line: &LogLine) -> Bytes
     frame(line.stream, &text)
 }
 
-/// Returns the frames that are not sent yet.
+/// Returns the log frames that the stream has not sent yet, and records them in `sent`.
 fn fresh(world: &World, wish: LogsQuery, service: &str, task: Option<&str>, sent: &mut SentLines) -> Vec<Bytes> {
     sent.is_waiting = false;
     let mut frames = Vec::new();
@@ -78,7 +77,8 @@ fn fresh(world: &World, wish: LogsQuery, service: &str, task: Option<&str>, sent
     };
     for task in tasks {
         let node = task.node.as_ref().and_then(|node| world.find_node(node).ok());
-        // A node that was cut off is waited for until it counts as down, and one that hangs for ever (28.5).
+        // Docker 28.5 waits for a disconnected node until the node is marked down, and waits forever for a hanging
+        // node.
         if node.is_some_and(|node| node.is_frozen || (!node.link && node.state == NodeState::Ready)) {
             sent.is_waiting = true;
             continue;
@@ -101,7 +101,7 @@ fn fresh(world: &World, wish: LogsQuery, service: &str, task: Option<&str>, sent
         if seen.is_some() && !wish.follow {
             continue;
         }
-        // The node compares `since` with its own stamps.
+        // The node compares `since` with timestamps from its own clock.
         let since = (wish.since + world.now()).saturating_sub(world.clock_of(task, world.now()));
         let (from, most) = seen.map_or((since, wish.tail), |seen| (seen + 1, usize::MAX));
         let lines = world.lines(task, from, most);
@@ -117,7 +117,7 @@ fn fresh(world: &World, wish: LogsQuery, service: &str, task: Option<&str>, sent
     frames
 }
 
-/// Reads seconds with a fraction, as `since` has them.
+/// Parses the `since` parameter, which is Unix seconds with an optional fraction. Returns 0 for an empty value.
 fn seconds(text: &str) -> Nanos {
     let (whole, part) = text.split_once('.').unwrap_or((text, ""));
     let part = format!("{part:0<9.9}");

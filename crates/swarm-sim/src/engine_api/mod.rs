@@ -1,4 +1,8 @@
-//! The Docker Engine's HTTP API, answered from a world.
+//! Serves the Docker Engine API from a simulated world.
+//!
+//! Start at [`answer_as_engine`], which checks the API version, applies the active faults and routes the request. Most
+//! files handle the endpoint that they are named after. `local` inspects a node's containers and volumes, `beside`
+//! handles exec and the ports of nodes, and `filters` parses the `filters` parameter.
 
 pub(crate) mod beside;
 mod configs;
@@ -26,10 +30,11 @@ use super::faults::{PlannedFault, SwarmMembership, plan_fault};
 use super::http::{Body, HttpRequest, ResponseResult, full_body, respond, stream};
 use super::world::{ApiError, ConfigOrSecret, DelayedWrite, World};
 
-/// A handler's result: an HTTP status and a JSON body, or a refusal.
+/// An HTTP status with a JSON body, or the error that the engine returns.
 type HandlerResult = Result<(u16, String), ApiError>;
 
-/// A request with its API version (the minor number), that of the engine, and the node that receives it.
+/// A request to an engine. `minor` is the request's API version and `engine` is the engine's highest version, both as
+/// the number after `1.`. `node` names the node that receives the request.
 struct EngineCall {
     asked: HttpRequest,
     minor: u32,
@@ -38,12 +43,12 @@ struct EngineCall {
 }
 
 impl EngineCall {
-    /// Returns the second part of the path: the id or name that the call is about.
+    /// Returns the id or name in the request path, such as `web` in `/services/web/update`.
     fn subject(&self) -> &str {
         self.asked.parts.get(1).map_or("", String::as_str)
     }
 
-    /// Returns the body as JSON, or an error in the words of Go's decoder.
+    /// Parses the request body as JSON. Errors are worded as Go's JSON decoder words them.
     fn json(&self) -> Result<Value, ApiError> {
         let old = self.engine < 44;
         if self.asked.body.trim_ascii().is_empty() {
@@ -55,7 +60,8 @@ impl EngineCall {
         })
     }
 
-    /// Returns the object version index from the query of an update.
+    /// Returns the `version` query parameter of an update. `of` is the object type to name in an error, such as
+    /// `service`.
     fn version(&self, of: &str) -> Result<u64, ApiError> {
         let text = self.asked.value("version");
         text.parse().map_err(|_| {
@@ -70,7 +76,7 @@ impl EngineCall {
     }
 }
 
-/// Returns the error text of Go's decoder for invalid JSON.
+/// Returns the message that Go's JSON decoder would give for an invalid request body.
 fn go_error(body: &[u8], error: &serde_json::Error) -> String {
     if error.is_eof() {
         return "unexpected EOF".to_owned();
@@ -82,7 +88,7 @@ fn go_error(body: &[u8], error: &serde_json::Error) -> String {
     format!("invalid character '{at}' looking for beginning of {wanted}")
 }
 
-/// Answers a request as the engine of the given node, or of the leader.
+/// Answers an Engine API request as the engine of `node` would. `None` selects the leader.
 pub async fn answer_as_engine(sim: Arc<Sim>, node: Option<&str>, mut asked: HttpRequest) -> ResponseResult {
     if let Some(answer) = beside::at_port(&sim, &asked) {
         return answer;
@@ -126,7 +132,7 @@ pub async fn answer_as_engine(sim: Arc<Sim>, node: Option<&str>, mut asked: Http
     if stalls { Ok(stalled(response).await) } else { Ok(response) }
 }
 
-/// Sends half of the body and then nothing more, until the client gives up.
+/// Sends the first half of a response body, and then hangs until the client disconnects.
 async fn stalled(response: Response<Body>) -> Response<Body> {
     use http_body_util::BodyExt as _;
     let (head, body) = response.into_parts();
@@ -175,7 +181,7 @@ fn told(told: HandlerResult) -> Response<Body> {
     }
 }
 
-/// Schedules or applies a fault: `POST /sim/fault`.
+/// Handles `POST /sim/fault`, which schedules or applies a fault.
 fn control(sim: &Sim, asked: &HttpRequest) -> Response<Body> {
     let planned = match serde_json::from_slice::<PlannedFault>(&asked.body) {
         Ok(planned) => planned,
@@ -233,7 +239,7 @@ async fn route_to_manager(sim: &Arc<Sim>, call: &EngineCall, parts: &[&str]) -> 
     }
 }
 
-/// Checks that this engine is a manager of a swarm with a quorum; returns the engine's error if not.
+/// Returns Docker's error unless the engine is a manager of an unlocked swarm that has a quorum.
 fn manager(sim: &Sim, call: &EngineCall) -> Result<(), ApiError> {
     let (part, lost, worker) = sim.with_faults(|world, faults| {
         let node = call.node.as_deref().and_then(|node| world.find_node(node).ok());
@@ -256,7 +262,7 @@ fn manager(sim: &Sim, call: &EngineCall) -> Result<(), ApiError> {
 const WORKER: &str = "This node is not a swarm manager. Worker nodes can't be used to view or modify cluster state. \
                       Please run this command on a manager node or promote the current node to a manager.";
 
-/// Applies the fault `writes-hang`: waits, fails the write and, if configured, schedules it to be applied later.
+/// Delays and then fails a write if the `writes-hang` fault is active. The fault can also have the write applied later.
 async fn hang(sim: &Sim, call: &EngineCall, parts: &[&str]) -> Result<(), ApiError> {
     let Some(writes) = sim.with_faults(|_, faults| faults.write()) else { return Ok(()) };
     tokio::time::sleep(sim.span(writes.hang)).await;
@@ -315,7 +321,7 @@ fn write(world: &mut World, call: &EngineCall, parts: &[&str]) -> HandlerResult 
     }
 }
 
-/// Joins JSON values into a JSON array.
+/// Joins already serialized JSON values into a JSON array.
 fn array(entries: impl IntoIterator<Item = String>) -> String {
     let mut out = String::from("[");
     for (at, entry) in entries.into_iter().enumerate() {

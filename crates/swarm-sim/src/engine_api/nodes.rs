@@ -8,7 +8,7 @@ use crate::world::{ApiError, World};
 
 const KNOWN: &[&str] = &["id", "label", "membership", "name", "node.label", "role"];
 
-/// Finds a node by name or id; `self` is the node that answers.
+/// Finds a node by name or id. The name `self` means the node that receives the request.
 pub(super) fn find<'a>(world: &'a World, call: &EngineCall, name: &str) -> Result<&'a Node, ApiError> {
     if name == "self" {
         super::info::own(world, call).ok_or_else(|| ApiError::new(404, "node self not found"))

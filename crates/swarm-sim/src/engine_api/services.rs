@@ -32,7 +32,7 @@ pub(super) fn one(world: &World, call: &EngineCall, name: &str) -> HandlerResult
     Ok((200, world.service_json(service, view)))
 }
 
-/// Returns the posted spec without the members that the call's API version does not know.
+/// Returns the posted service spec, without the fields that are newer than the request's API version.
 fn spec(call: &EngineCall) -> Result<Value, ApiError> {
     let value = call.json()?;
     if value.pointer("/TaskTemplate/ContainerSpec").is_none_or(Value::is_null) {
@@ -61,7 +61,7 @@ pub(super) fn create(world: &mut World, call: &EngineCall) -> HandlerResult {
 }
 
 pub(super) fn update(world: &mut World, call: &EngineCall, name: &str) -> HandlerResult {
-    // Go decodes the body before it checks anything else.
+    // The engine decodes the body before checking anything else.
     call.json()?;
     let version = call.version("service")?;
     let mut spec = spec(call)?;
@@ -88,8 +88,8 @@ pub(super) fn update(world: &mut World, call: &EngineCall, name: &str) -> Handle
     ))
 }
 
-/// Resolves the tag to a digest, as the engine does below API 1.30; newer clients do it themselves. Returns the
-/// warning if the registry cannot be reached.
+/// Adds the digest to the spec's image, as the engine does for clients below API 1.30. Newer clients resolve the tag
+/// themselves. Returns the engine's warning if the registry lookup fails.
 fn pin_for_old_clients(world: &World, call: &EngineCall, spec: &mut Value) -> Option<String> {
     if call.minor >= 30 {
         return None;

@@ -1,4 +1,4 @@
-//! Manifests, referrers and the pull rate limit.
+//! Serves a registry's manifests and referrers, and enforces the pull rate limit.
 
 use bytes::Bytes;
 use http::{Method, Response};
@@ -20,7 +20,7 @@ fn accepts(asked: &HttpRequest, media_type: &str) -> bool {
         .any(|part| part.split(';').next().unwrap_or_default().trim() == media_type)
 }
 
-/// Serves a manifest, subject to the rate limit.
+/// Serves a manifest, or responds with status 429 if a GET request exceeds the pull rate limit.
 pub(super) fn manifest(
     registry: &mut Registry,
     name: &str,
@@ -82,7 +82,7 @@ fn told(found: &Manifest, asked: &HttpRequest) -> Response<Body> {
     response
 }
 
-/// Returns a schema 1 manifest, the format before image manifest v2; it has another digest.
+/// Responds with a stand-in for a legacy schema 1 manifest, whose digest differs from that of the stored manifest.
 fn old(found: &Manifest) -> Response<Body> {
     let body = json!({ "schemaVersion": 1, "of": found.digest.as_ref() }).to_string();
     let digest = digest_of(body.as_bytes());
@@ -91,7 +91,7 @@ fn old(found: &Manifest) -> Response<Body> {
     response
 }
 
-/// Returns a response with the bytes; for HEAD with the headers only.
+/// Returns a 200 response with `bytes` as the body, or with only the headers for a HEAD request.
 pub(super) fn body_of(bytes: &Bytes, kind: &str, asked: &HttpRequest) -> Response<Body> {
     let head = asked.method == Method::HEAD;
     let mut response = respond(200, kind, full_body(if head { Bytes::new() } else { bytes.clone() }));
@@ -116,7 +116,8 @@ pub(super) fn referrers(registry: &Registry, name: &str, digest: &str, asked: &H
     response
 }
 
-/// Returns a referrer's descriptor. Its artifact type is the configuration's media type if the manifest names none.
+/// Returns the OCI descriptor of a referrer. If the manifest has no artifact type, the media type of its configuration
+/// is used.
 fn descriptor(manifest: &Manifest) -> Value {
     let body: Value = serde_json::from_slice(&manifest.body).unwrap_or_default();
     let mut about =

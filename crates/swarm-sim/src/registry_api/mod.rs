@@ -1,4 +1,8 @@
-//! The OCI distribution API, answered from a world's registries.
+//! Serves the OCI distribution API from the registries of a simulated world.
+//!
+//! Start at [`answer`], which selects the host, applies the active faults and routes the request. `manifests` serves
+//! manifests and referrers, `tokens` issues and verifies bearer tokens, and `static_files` serves blob stores and plain
+//! files.
 
 mod manifests;
 mod static_files;
@@ -22,21 +26,20 @@ use super::world::World;
 use super::world::images::Registry;
 use super::world::time::Nanos;
 
-/// The page size of tag lists without the parameter `n`.
+/// The number of tags per page, unless the request sets the parameter `n`.
 const PAGE: usize = 100;
 
-/// A server of registry content.
+/// The kind of server that runs at a host. Each variant holds the host name.
 enum ServedHost {
-    /// The registry of this name.
     Registry(String),
-    /// A host that stores the blobs of another registry.
+    /// An object store to which a registry redirects blob requests.
     Blobs(String),
     /// A host that serves plain files.
     Files(String),
 }
 
 impl ServedHost {
-    /// Returns the server for a host and path; `None` if the host is unknown.
+    /// Returns the server that handles a host and path, or `None` if the host is unknown.
     fn of(world: &World, host: &str, path: &str) -> Option<Self> {
         let host = canonical(host);
         if world.documents.contains_key(&(host.to_owned(), path.to_owned())) {
@@ -68,7 +71,7 @@ impl ServedHost {
     }
 }
 
-/// Returns the name of a registry for one of its hosts: Docker Hub answers at another host than `docker.io`.
+/// Maps Docker Hub's API host, `registry-1.docker.io`, to the registry name `docker.io`. Other hosts are unchanged.
 fn canonical(host: &str) -> &str {
     if host == "registry-1.docker.io" { "docker.io" } else { host }
 }
@@ -94,13 +97,13 @@ pub fn reach(sim: &Sim, name: &str) -> io::Result<()> {
     Ok(())
 }
 
-/// Answers as the registry of the given name, or as the host that the request is addressed to.
+/// Answers a request as the registry `name`. With `None`, the request's `Host` header selects the server.
 pub async fn answer(sim: Arc<Sim>, name: Option<&str>, asked: HttpRequest) -> ResponseResult {
     let host = asked.header("host").unwrap_or_default().to_owned();
     let place = sim.with(|world| {
         let named = name.and_then(|name| ServedHost::of(world, name, &asked.path));
         let addressed = || ServedHost::of(world, &host, &asked.path);
-        // A single registry answers at any address.
+        // If the world has only one registry, that registry answers at any address.
         let only = || world.registries.keys().next().filter(|_| world.registries.len() == 1).cloned();
         named.or_else(addressed).or_else(|| only().map(ServedHost::Registry))
     });
@@ -124,7 +127,7 @@ pub async fn answer(sim: Arc<Sim>, name: Option<&str>, asked: HttpRequest) -> Re
     Ok(sim.with(|world| place.serve(world, &host, &asked)))
 }
 
-/// Returns a response with the original status and a body that breaks off.
+/// Returns a response with the status of `whole`, but whose body ends early with a connection reset.
 fn cut(whole: &Response<Body>) -> Response<Body> {
     let (send, body) = stream();
     let _ = send.send(Ok(Bytes::from_static(b"{")));
@@ -154,7 +157,8 @@ fn basic(asked: &HttpRequest) -> Option<(String, String)> {
     text.split_once(':').map(|(user, password)| (user.to_owned(), password.to_owned()))
 }
 
-/// Checks the credentials; returns the 401 response with its challenge if they are missing or wrong.
+/// Returns a 401 response with an authentication challenge if the registry credentials are missing or wrong. Returns
+/// `None` if the request may proceed.
 fn refused(registry: &Registry, host: &str, asked: &HttpRequest, now: Nanos) -> Option<Response<Body>> {
     let login = registry.login.as_ref()?;
     let how = if registry.tokens {
@@ -178,7 +182,8 @@ fn refused(registry: &Registry, host: &str, asked: &HttpRequest, now: Nanos) -> 
     Some(response)
 }
 
-/// Splits a path into repository, kind (`manifests`, `tags`, `blobs`, `referrers`) and last segment.
+/// Splits a `/v2/` path into the repository, the kind (`manifests`, `tags`, `blobs` or `referrers`) and the last
+/// segment.
 fn repository(parts: &[String]) -> Option<(String, &str, &str)> {
     let inner = parts.get(1..)?;
     let (last, rest) = inner.split_last()?;

@@ -1,4 +1,4 @@
-//! Other hosts: the blob store that a registry redirects to, and servers of plain files.
+//! Serves the hosts that are not registries: blob stores that a registry redirects to, and servers of plain files.
 
 use bytes::Bytes;
 use http::{Method, Response};
@@ -12,8 +12,8 @@ use super::{error, header};
 /// The signature in redirect URLs to a blob store.
 pub(super) const SIGNED: &str = "1";
 
-/// Serves a blob from the host that a registry redirects to. The URL's signature authorizes; a request that also has
-/// registry credentials is refused, as object stores do.
+/// Serves a blob from the store that a registry redirects to. The signature in the URL authorizes the request. Like
+/// real object stores, this store refuses a request that also carries registry credentials.
 pub(super) fn blob(world: &World, host: &str, asked: &HttpRequest) -> Response<Body> {
     if asked.header("authorization").is_some() {
         return error(400, "InvalidArgument", "Only one auth mechanism allowed");

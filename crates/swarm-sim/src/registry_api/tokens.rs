@@ -1,4 +1,4 @@
-//! Bearer tokens: issued for a password or a refresh token, and verified.
+//! Issues a registry's bearer tokens in exchange for a password or a refresh token, and verifies them.
 
 use http::{Method, Response};
 use serde_json::json;
@@ -10,10 +10,11 @@ use super::super::world::time::{Nanos, SECOND, rfc3339};
 /// Lifetime of a token, in seconds.
 const GOOD: u64 = 300;
 
-/// Separator of the repositories in a token; it cannot occur in a repository name.
+/// Separates the repositories in a token. The character cannot occur in a repository name.
 const JOIN: &str = "~";
 
-/// Returns a token that holds its issue time and repositories, and a proof that only this registry can make.
+/// Builds a bearer token from the issue time, the permitted repositories, and a hash that depends on the registry's
+/// credentials.
 fn token(login: &(String, String), repositories: &str, made: Nanos) -> String {
     let (user, password) = login;
     let proof = digest(format!("{user}:{password}:{made}:{repositories}").as_bytes()).replace(':', ".");
@@ -24,7 +25,7 @@ fn refresh_token(user: &str, password: &str) -> String {
     digest(format!("refresh {user}:{password}").as_bytes()).replace(':', ".")
 }
 
-/// Verifies a token: its proof, its lifetime and its repositories.
+/// Checks that a bearer token is authentic, has not expired, and grants access to `repository`.
 ///
 /// # Errors
 /// Returns the error code of RFC 6750: `invalid_token` or `insufficient_scope`.
@@ -44,7 +45,8 @@ pub(super) fn judge(
     if opens { Ok(()) } else { Err("insufficient_scope") }
 }
 
-/// Returns the repositories of the scopes that allow pull; scopes are `repository:NAME:ACTIONS`, separated by spaces.
+/// Returns the repositories for which `scopes` requests pull access, joined with [`JOIN`]. Scopes are separated by
+/// spaces, and have the form `repository:NAME:ACTIONS`.
 fn repositories(scopes: &str) -> String {
     let name = |scope: &str| {
         let (name, actions) = scope.strip_prefix("repository:")?.rsplit_once(':')?;

@@ -1,4 +1,7 @@
-//! Expansion of included files, templates, compact entries and placeholders into plain entries.
+//! Expands a scenario's includes, templates, compact entries and placeholders into plain entries.
+//!
+//! A compact entry stands for several images (with `tags`) or several services (with `each`). [`table`] resolves the
+//! includes, and [`expand()`] does the rest.
 
 use std::collections::BTreeMap;
 
@@ -6,22 +9,23 @@ use toml::{Table, Value};
 
 use crate::world::images::{digest, reference};
 
-/// Texts of placeholders, by name.
+/// The replacement text for each `{name}` placeholder.
 type Values = BTreeMap<String, String>;
-/// Templates of one kind of entry, by name.
+/// The image templates or the service templates of a scenario, by name.
 type Templates = BTreeMap<String, Table>;
 
 /// A function that returns the text of an included file.
 pub(super) type IncludeReader<'a> = &'a dyn Fn(&str) -> Result<String, String>;
 
-/// Parses a file with its includes. Included entries come first; the file's own keys replace included ones.
+/// Parses a scenario file and merges in the included files. Included entries come first, and the file's own keys
+/// override included keys.
 pub(super) fn table(text: &str, files: IncludeReader<'_>) -> Result<Table, String> {
     let own: Table = toml::from_str(text).map_err(|error| error.to_string())?;
     included(own, files, 0)
 }
 
 fn included(mut own: Table, files: IncludeReader<'_>, depth: usize) -> Result<Table, String> {
-    /// The deepest nesting of includes; more is taken for a cycle.
+    /// The maximum nesting depth of includes. Deeper nesting is reported as a cycle.
     const DEEPEST: usize = 8;
     let names = own.remove("include").map(names).transpose()?.unwrap_or_default();
     if depth > DEEPEST {
@@ -37,7 +41,8 @@ fn included(mut own: Table, files: IncludeReader<'_>, depth: usize) -> Result<Ta
     Ok(all)
 }
 
-/// Appends a file to another: entries are added at the end, other keys are replaced.
+/// Merges the file `over` into `under`. Top-level arrays are concatenated, tables are merged, and other values are
+/// replaced.
 fn append(under: &mut Table, over: Table) {
     for (key, value) in over {
         match (under.get_mut(&key), value) {
@@ -48,7 +53,7 @@ fn append(under: &mut Table, over: Table) {
     }
 }
 
-/// Merges keys into a table: nested tables are merged, everything else is replaced.
+/// Merges `over` into `under`. Nested tables are merged, and all other values are replaced.
 fn lay(under: &mut Table, over: Table) {
     for (key, value) in over {
         match (under.get_mut(&key), value) {
@@ -58,7 +63,7 @@ fn lay(under: &mut Table, over: Table) {
     }
 }
 
-/// Expands the compact entries of a file.
+/// Applies a scenario's templates and placeholders, and expands each entry that stands for several images or services.
 pub(super) fn expand(mut file: Table) -> Result<Table, String> {
     let values = taken(&mut file, "values")?;
     let images = templates(&mut file, "image_template")?;
@@ -81,7 +86,7 @@ pub(super) fn expand(mut file: Table) -> Result<Table, String> {
     Ok(all)
 }
 
-/// Expands an image entry: to one image, or to one for each of its `tags`.
+/// Expands an `[[image]]` entry into one image, or into one image per tag if the entry has `tags`.
 fn image(entry: Value, templates: &Templates, values: &Values) -> Result<Vec<Value>, String> {
     let mut entry = laid(entry, "image", templates)?;
     let Some(tags) = entry.remove("tags") else { return Ok(vec![one_image(entry, values)?]) };
@@ -96,7 +101,7 @@ fn image(entry: Value, templates: &Templates, values: &Values) -> Result<Vec<Val
             Value::Table(own) => lay(&mut image, own),
             created => drop(image.insert("created".to_owned(), created)),
         }
-        // Each tag gets another size.
+        // Give each tag a different size.
         if let Some(Value::Integer(claimed)) = image.get_mut("claimed") {
             *claimed += tag.bytes().map(i64::from).sum::<i64>() * 977;
         }
@@ -133,7 +138,7 @@ fn words(list: Option<&Value>) -> String {
     format!("{:?}", words.iter().filter_map(Value::as_str).collect::<Vec<_>>())
 }
 
-/// Expands a service entry: to one service, or to one for each table of its `each`.
+/// Expands a `[[service]]` entry into one service, or into one service per table if the entry has `each`.
 fn service(entry: Value, templates: &Templates, values: &Values) -> Result<Vec<Value>, String> {
     let mut entry = laid(entry, "service", templates)?;
     let each = match entry.remove("each") {
@@ -152,7 +157,7 @@ fn service(entry: Value, templates: &Templates, values: &Values) -> Result<Vec<V
     each.into_iter().map(one).collect()
 }
 
-/// Merges an entry over the templates that it names with `like`.
+/// Returns an entry merged over the template that its `like` key names. A template can name another template in turn.
 fn laid(entry: Value, kind: &str, templates: &Templates) -> Result<Table, String> {
     let Value::Table(mut entry) = entry else { return Err(format!("{kind}: is no table")) };
     for _ in 0..=templates.len() {
@@ -176,7 +181,7 @@ fn templates(file: &mut Table, key: &str) -> Result<Templates, String> {
     content.into_iter().map(table).collect()
 }
 
-/// Removes a table of strings from an entry and returns it.
+/// Removes the table of strings at `key` from an entry, and returns that table. A missing key gives an empty table.
 fn taken(entry: &mut Table, key: &str) -> Result<Values, String> {
     let Some(content) = entry.remove(key) else { return Ok(Values::new()) };
     let bad = || format!("`{key}` is no table of texts");
@@ -201,7 +206,7 @@ fn filled(value: Value, values: &Values) -> Value {
     }
 }
 
-/// Replaces `{name}` with the value of that name; unknown placeholders stay.
+/// Replaces each `{name}` in `text` with the value of that name. Unknown placeholders are left unchanged.
 fn with(text: &str, values: &Values) -> String {
     let mut made = String::new();
     let mut rest = text;

@@ -1,4 +1,4 @@
-//! Registries, images, tags and removals of a scenario.
+//! The scenario entries that describe registries, images, tags, removed manifests and served files.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -23,7 +23,7 @@ pub(super) struct RegistryText {
     user: Option<String>,
     password: Option<String>,
     tokens: bool,
-    /// Pull rate limit, `100;w=21600`: manifests per seconds.
+    /// The pull rate limit. For example, `100;w=21600` allows 100 manifest requests in 21,600 seconds.
     allowance: Option<String>,
     /// The host that the registry redirects to for blobs.
     blobs_at: Option<String>,
@@ -45,7 +45,7 @@ impl RegistryText {
     }
 }
 
-/// The files of a layer: paths with content, or paths alone.
+/// The files of an image layer, given as a list of paths or as a map from path to content.
 #[derive(Clone, Debug, Deserialize)]
 #[serde(untagged)]
 enum FilesText {
@@ -87,18 +87,19 @@ impl FilesText {
 pub(super) struct ImageText {
     #[serde(rename = "ref")]
     pub(super) reference: String,
-    /// Further tags; `{date}` is replaced by the creation date.
+    /// Additional tags for the image. `{date}` in a tag is replaced by the image's creation date.
     also: Vec<String>,
-    /// The time of the push; `None`: before the services are created.
+    /// When the image is pushed. By default, the push happens before the services are created.
     at: Option<MomentText>,
-    /// Pushes the image at the start, after the world has settled.
+    /// If true and `at` is not set, the image is pushed when the simulation starts, after the services are already
+    /// running.
     later: bool,
     behaviour: Option<String>,
     platforms: Vec<String>,
     index: Option<String>,
     oci: bool,
     attestation: bool,
-    /// Packages with their versions, listed in an attestation.
+    /// The version of each package that the image's attestation lists.
     packages: BTreeMap<String, String>,
     labels: BTreeMap<String, String>,
     annotations: BTreeMap<String, String>,
@@ -106,7 +107,8 @@ pub(super) struct ImageText {
     created: Option<MomentText>,
     salt: Option<String>,
     entrypoint: Vec<String>,
-    /// The command; `None`: the default one, empty: none.
+    /// The image's `Cmd`. `None` selects the simulator's default command, and an empty list gives an image without a
+    /// command.
     cmd: Option<Vec<String>>,
     user: String,
     ports: Vec<String>,
@@ -128,12 +130,13 @@ pub(super) struct ImageText {
 }
 
 impl ImageText {
-    /// Returns the time of the push.
+    /// Returns when the scenario pushes the image.
     pub(super) fn when(&self) -> StepTime<'_> {
         StepTime::of(self.at.as_ref(), self.later)
     }
 
-    /// Returns the image's age at the start, if `created` is relative.
+    /// Returns the image's age when the simulation starts, or `None` unless `created` is a relative time such as
+    /// `3d ago`.
     pub(super) fn age(&self) -> Option<Nanos> {
         self.created.as_ref()?.ago()
     }
@@ -207,7 +210,7 @@ impl ImageText {
     }
 }
 
-/// A tag that points to an existing image.
+/// A `[[tag]]` entry, which points a tag to an existing image.
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(super) struct TagText {
@@ -215,17 +218,17 @@ pub(super) struct TagText {
     pub(super) reference: String,
     /// The image that the tag points to, in the same repository.
     of: String,
-    /// Selects one platform's image out of an index.
+    /// If set, the tag points to the manifest for this platform instead of the whole index.
     platform: Option<String>,
-    /// The time at which the tag is set; `None`: before the services are created.
+    /// When the tag is set. By default, the tag is set before the services are created.
     at: Option<MomentText>,
-    /// Sets the tag at the start, after the world has settled.
+    /// If true and `at` is not set, the tag is set when the simulation starts, after the services are already running.
     #[serde(default)]
     later: bool,
 }
 
 impl TagText {
-    /// Returns the time at which the tag is set.
+    /// Returns when the scenario sets the tag.
     pub(super) fn when(&self) -> StepTime<'_> {
         StepTime::of(self.at.as_ref(), self.later)
     }
@@ -243,15 +246,15 @@ impl TagText {
     }
 }
 
-/// A manifest that is removed from a registry, with all its tags.
+/// A `[[gone]]` entry, which removes a manifest and all its tags from a registry.
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(super) struct RemovedManifestText {
     #[serde(rename = "ref")]
     pub(super) reference: String,
-    /// The time of the removal; `None`: at the start.
+    /// When the manifest is removed. `None` means when the simulation starts.
     pub(super) at: Option<MomentText>,
-    /// Removes the tag alone.
+    /// If true, only the tag is removed, and the manifest stays available by digest.
     #[serde(default)]
     only_tag: bool,
 }
@@ -266,16 +269,16 @@ impl RemovedManifestText {
     }
 }
 
-/// An image that looks different to the engine and the nodes than to other clients.
+/// An `[[engine_sees]]` entry, which gives the engines a different result for an image than other registry clients get.
 #[derive(Clone, Debug, Default, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub(super) struct SeesText {
     #[serde(rename = "ref")]
     reference: String,
-    /// Another image that the engine gets.
+    /// The image that the engines get in place of the requested image.
     instead: Option<String>,
-    /// An error that the engine gets: `not-found`, `no-credentials`, `denied`, or its text
-    /// for an unreachable registry.
+    /// The error that the engines get: `not-found`, `no-credentials` or `denied`. Any other text is reported as the
+    /// error of an unreachable registry.
     nothing: Option<String>,
 }
 
@@ -296,14 +299,14 @@ impl SeesText {
     }
 }
 
-/// A file that a host serves.
+/// A `[[document]]` entry, which makes a host serve a plain file over HTTP.
 #[derive(Clone, Debug, Default, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub(super) struct DocumentText {
     host: String,
     path: String,
     body: String,
-    /// Media type; `None`: `application/json`.
+    /// The file's media type. The default is `application/json`.
     r#type: Option<String>,
 }
 

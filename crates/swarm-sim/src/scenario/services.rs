@@ -1,4 +1,4 @@
-//! Services, and the changes made to services and nodes before the start.
+//! The scenario entries that create services, and those that change services and nodes before the simulation starts.
 
 use std::collections::BTreeMap;
 
@@ -19,25 +19,26 @@ use crate::world::{ApiError, Dependency, ServiceUpdate, World, edit_service};
 pub(super) struct ServiceText {
     name: String,
     image: String,
-    /// Adds the digest to the image reference.
+    /// If true, the image's digest is added to the image reference.
     pinned: bool,
-    /// Creates the service without the credentials that its registry requires.
+    /// If true, the service is created without the credentials that its registry requires.
     without_credentials: bool,
     replicas: Option<u64>,
     global: bool,
     constraints: Vec<String>,
-    /// Name of the only node for its tasks; becomes a constraint on the node's id.
+    /// Restricts the service's tasks to the named node, through a constraint on the node's id.
     on_node: Option<String>,
-    /// Name of a stack; adds the labels of `docker stack deploy`.
+    /// The stack that the service belongs to. The service gets the labels that `docker stack deploy` would add.
     stack: Option<String>,
     labels: BTreeMap<String, String>,
-    /// Copies the service's labels to its containers.
+    /// If true, the service's labels are also set on its containers.
     container_labels: bool,
-    /// Overlay networks, which are created if they are missing. In a stack, the service's short name is its alias there.
+    /// The service's overlay networks, which are created if necessary. In a stack, the service gets its short name as
+    /// an alias on each network.
     networks: Vec<String>,
     env: Vec<String>,
     uses: Option<Dependency>,
-    /// Further members of the spec, merged over it.
+    /// Additional fields to merge into the generated service spec.
     spec: Option<Value>,
 }
 
@@ -56,7 +57,7 @@ impl ServiceText {
         made.map(drop).map_err(|refusal| wrong(format!("service {}: {}", self.name, refusal.message)))
     }
 
-    /// Returns the spec and, if its registry requires a login, the encoded credentials.
+    /// Returns the service spec, and the encoded registry credentials if the image's registry requires any.
     fn spec(&self, world: &World) -> Result<(Value, Option<String>), String> {
         let image = if self.pinned { pinned(world, &self.image)? } else { self.image.clone() };
         let registry = reference(&image).and_then(|named| world.registries.get(&named.host));
@@ -101,14 +102,14 @@ impl ServiceText {
     }
 }
 
-/// Returns an image reference with the digest that its tag has now.
+/// Appends the digest that an image's tag currently points to, as in `app:1.0@sha256:…`.
 pub(crate) fn pinned(world: &World, image: &str) -> Result<String, String> {
     let named = reference(image);
     let found = named.and_then(|named| world.registries.get(&named.host)?.find(&named));
     found.map(|found| format!("{image}@{}", found.digest)).ok_or_else(|| "no such image".to_owned())
 }
 
-/// Merges members into a JSON object.
+/// Merges `over` into `under`. JSON objects are merged recursively, and all other values are replaced.
 pub(super) fn lay(under: &mut Value, over: &Value) {
     match (under, over) {
         (Value::Object(under), Value::Object(over)) => {
@@ -120,10 +121,10 @@ pub(super) fn lay(under: &mut Value, over: &Value) {
     }
 }
 
-/// Merges members into a service's spec, as another tool would.
+/// Updates a service by merging the fields of `over` into its spec, as another tool would.
 ///
 /// # Errors
-/// Returns the refusal if the service does not exist or cannot have that spec.
+/// Returns the engine's error if the service does not exist or the resulting spec is invalid.
 pub fn merge_spec(world: &mut World, service: &str, over: &Value) -> Result<(), ApiError> {
     let found = world.find_service(service)?;
     let (mut spec, version) = (found.spec.value.clone(), found.index);
@@ -131,23 +132,24 @@ pub fn merge_spec(world: &mut World, service: &str, over: &Value) -> Result<(), 
     world.update_service(service, ServiceUpdate { version, spec, ..ServiceUpdate::default() })
 }
 
-/// A change that an operator made to a service or a node.
+/// A `[[change]]` entry: a change that an operator made to a service or a node before the simulation starts.
 #[derive(Clone, Debug, Default, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub(super) struct ChangeText {
-    /// The time of the change; `None`: at the start.
+    /// When the change is made. `None` means when the simulation starts.
     pub(super) at: Option<MomentText>,
     service: Option<String>,
     /// The service's new image.
     image: Option<String>,
-    /// Adds the digest to the image reference.
+    /// If true, the image's digest is added to the image reference.
     pinned: bool,
     /// A label to set on the service, `key=value`.
     label: Option<String>,
-    /// Members to merge into the service's spec, instead of `label`.
+    /// Fields to merge into the service's spec. Cannot be combined with `label`.
     spec: Option<Value>,
     node: Option<String>,
-    /// Availability (`active`, `pause`, `drain`), or another state that the fault `node` knows.
+    /// The node's new availability (`active`, `pause` or `drain`), or any other state that the `node` fault accepts,
+    /// such as `down`.
     availability: Option<String>,
 }
 

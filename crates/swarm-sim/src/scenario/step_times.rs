@@ -7,7 +7,7 @@ use crate::faults::nanos;
 use crate::world::time;
 use crate::world::time::Nanos;
 
-/// A time: RFC 3339, a date, or relative to the start, `40m ago`.
+/// A time in a scenario: RFC 3339, a date, or a time relative to the start of the simulation, such as `40m ago`.
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
 #[serde(transparent)]
 pub(super) struct MomentText(String);
@@ -19,36 +19,38 @@ impl MomentText {
         at.ok_or_else(|| format!("{text} is no moment"))
     }
 
-    /// Returns the time before the start; `None` if the time is absolute.
+    /// Returns how long before the start of the simulation this time is, or `None` for an absolute time.
     pub(super) fn ago(&self) -> Option<Nanos> {
         let span = span(&self.0)?;
         span.is_negative().then(|| Nanos::try_from(span.as_nanos().unsigned_abs()).ok())?
     }
 }
 
-/// The moment at which a scenario applies a step.
+/// When a step in a scenario's history, such as an image push, is applied.
 #[derive(Clone, Copy, Debug)]
 pub(super) enum StepTime<'a> {
-    /// First, ahead of all services.
+    /// Before any service is created.
     First,
     At(&'a MomentText),
-    /// The start, after the world has settled.
+    /// When the simulation starts, after the services are already running.
     Start,
 }
 
 impl<'a> StepTime<'a> {
-    /// Returns the time of a step that needs services; without a time it happens at the start.
+    /// Returns the time of a step that must come after the services are created. The default is the start of the
+    /// simulation.
     pub(super) fn past(at: Option<&'a MomentText>) -> Self {
         at.map_or(Self::Start, Self::At)
     }
 
-    /// Returns the time of a step; without a time and `later` it happens first.
+    /// Returns the time `at` if one is given. Otherwise the step runs before the services are created or, with `later`,
+    /// when the simulation starts.
     pub(super) fn of(at: Option<&'a MomentText>, later: bool) -> Self {
         if later { Self::past(at) } else { at.map_or(Self::First, Self::At) }
     }
 }
 
-/// A duration: seconds, or a text such as `3d`.
+/// A duration in a scenario, given as a number of seconds or as text such as `3d`.
 #[derive(Clone, Debug, PartialEq, Deserialize)]
 #[serde(untagged)]
 pub(super) enum SpanText {

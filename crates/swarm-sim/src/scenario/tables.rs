@@ -1,4 +1,5 @@
-//! The tables of a scenario as typed values. Errors name the entry and the key: after expansion, a line would say nothing.
+//! Deserializes the tables of an expanded scenario. Errors name the entry and the key, because line numbers are
+//! meaningless after expansion.
 
 use std::cell::RefCell;
 
@@ -12,7 +13,7 @@ pub(super) fn typed<T: DeserializeOwned>(table: Map<String, Value>) -> Result<T,
     T::deserialize(MapAccessDeserializer::new(members)).map_err(|error| format!("{}{error}", place.borrow()))
 }
 
-/// Returns the members of a table, and notes the one that is being read.
+/// Iterates over a table's entries, and stores the current key in `place` for use in error messages.
 fn noted(table: Map<String, Value>, place: &RefCell<String>) -> impl Iterator<Item = (String, Value)> {
     let mut members = table.into_iter();
     std::iter::from_fn(move || {
@@ -22,7 +23,7 @@ fn noted(table: Map<String, Value>, place: &RefCell<String>) -> impl Iterator<It
     })
 }
 
-/// Reads an array of tables.
+/// Deserializes an array of tables. An error includes the number of the invalid entry.
 pub(super) fn each<'de, D: Deserializer<'de>, T: DeserializeOwned>(source: D) -> Result<Vec<T>, D::Error> {
     let mut all = Vec::new();
     for table in Vec::deserialize(source)? {

@@ -5,15 +5,15 @@ use super::model::{Container, Id, NodeDefect, NodeState, Task, TaskState};
 use super::time::{MILLI, Nanos, SECOND};
 use super::{Timer, World};
 
-/// The time from the stop order until a container that obeys at once is reported as stopped.
+/// How long after a stop request a task is reported as stopped, if the container exits on the stop signal.
 const STOP: Nanos = 3 * SECOND;
-/// The time from the stop order until a task that never started is reported as stopped.
+/// How long after a stop request a task is reported as stopped, if the task never started.
 const DROP: Nanos = 2 * SECOND;
-/// The time from starting to running.
+/// How long a task stays in the state `starting`, unless a health check delays the start.
 const START: Nanos = 150 * MILLI;
 
 impl World {
-    /// Schedules the next step of a task on its node.
+    /// Schedules the next state change that the node's agent makes to a task.
     pub(super) fn plan_step(&mut self, id: &Id) {
         let Some(task) = self.tasks.get(id) else { return };
         let Some(node) = task.node.as_ref().and_then(|node| self.nodes.get(node)) else { return };
@@ -47,7 +47,7 @@ impl World {
         }
     }
 
-    /// Returns the time until a task leaves its state; `None` if it stays there.
+    /// Returns how long a task stays in its current state, or `None` if the task stays there indefinitely.
     fn goes_on_after(&self, task: &Task) -> Option<Nanos> {
         match task.state {
             TaskState::Assigned | TaskState::Accepted => Some(60 * MILLI),
@@ -68,7 +68,7 @@ impl World {
         }
     }
 
-    /// Carries out a scheduled step, unless it was superseded.
+    /// Moves a task to its next state, unless a newer scheduled change has superseded `step`.
     pub(super) fn node_steps(&mut self, id: &Id, step: u32) {
         let Some(task) = self.tasks.get(id).filter(|task| task.step == step) else { return };
         let Some(node) = task.node.as_ref().and_then(|node| self.nodes.get(node)) else { return };
@@ -173,7 +173,7 @@ impl World {
             return;
         }
         if behaviour == Behaviour::Unhealthy && Self::has_health_check(task) {
-            // The engine names the health check only beside an exit code other than 0.
+            // The engine mentions the failed health check only if the exit code is not 0.
             if task.spec.stop_signal() == "SIGTERM" {
                 self.exits(id, 0);
                 self.set_state(id, TaskState::Complete, "finished", "");
@@ -193,7 +193,8 @@ impl World {
         self.set_state(id, TaskState::Running, "started", "");
     }
 
-    /// Makes a service's longest running task exit with code 0; the swarm replaces it. Returns false if no task runs.
+    /// Makes a service's longest-running task exit with code 0, so that the swarm replaces the task. Returns false if
+    /// no task is running.
     pub fn end_a_task(&mut self, service: &str) -> bool {
         let Ok(found) = self.find_service(service) else { return false };
         let running = self.tasks_of(&found.id).filter(|task| task.state == TaskState::Running);
@@ -206,7 +207,7 @@ impl World {
         true
     }
 
-    /// Makes all running tasks of a service exit with code 1, as when something that they need is gone.
+    /// Makes all running tasks of a service exit with code 1, as if a dependency had disappeared.
     pub fn crash_tasks(&mut self, service: &str) {
         let Ok(found) = self.find_service(service) else { return };
         let running = self.tasks_of(&found.id).filter(|task| task.state == TaskState::Running);
@@ -259,8 +260,8 @@ impl World {
         }
     }
 
-    /// Returns true if the task runs only once its health check passes: images have a check
-    /// unless the spec disables it.
+    /// True if the task must pass a health check to reach `running`. Every simulated image has a check, unless the spec
+    /// disables it.
     fn has_health_check(task: &Task) -> bool {
         let test = task.spec.container("Healthcheck").and_then(|check| check.get("Test")?.get(0)?.as_str());
         test != Some("NONE")

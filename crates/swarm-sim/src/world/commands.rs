@@ -1,6 +1,8 @@
-//! Commands in containers, by exec or as a job: pinnace's helper, and those in the labels of a cluster's members.
+//! Simulates the commands that pinnace runs in containers, through exec or as a job.
 //!
-//! A member's command is `sim-ready`, `sim-ready majority`, `sim-step-down` or `exit CODE`; what follows a `#` is ignored.
+//! These are pinnace's Patroni helper, its probe, and the commands that the members of a cluster declare in their
+//! labels. A member's command is `sim-ready`, `sim-ready majority`, `sim-step-down` or `exit CODE`. Anything after a
+//! `#` is ignored.
 
 use serde_json::Value;
 
@@ -10,18 +12,18 @@ use super::patroni::order_in;
 use super::time::{Nanos, SECOND};
 use super::{ApiError, World, list};
 
-/// The time from the start of a member until it has joined.
+/// How long a cluster member's task has to run before `sim-ready` reports that the member has joined.
 const JOINS: Nanos = 3 * SECOND;
 
 #[derive(Clone, Debug)]
 pub(super) enum Exec {
-    /// The body of its creation, and what its node's clock showed then.
+    /// An exec instance that has not started yet, with the body of the create request and the node's time at creation.
     Made(Value, Nanos),
     Ended(i64),
 }
 
 impl World {
-    /// Prepares a command in a container of a node, or of the leader; returns the id of the exec.
+    /// Creates an exec instance and returns its id. The container must run on `node`, or on the leader for `None`.
     pub fn create_exec(&mut self, node: Option<&str>, container: &str, order: Value) -> Result<String, ApiError> {
         let here = node.map_or_else(|| self.nodes.values().find(|node| node.leader), |node| self.find_node(node).ok());
         let is_it = |task: &Task| task.is_alive() && task.container.as_ref().is_some_and(|own| own.id == container);
@@ -34,7 +36,8 @@ impl World {
         Ok(id)
     }
 
-    /// Runs an exec, once; returns its output.
+    /// Runs an exec instance and returns the output. Returns `None` if the id is unknown or the instance has already
+    /// run.
     pub fn start_exec(&mut self, id: &str) -> Option<String> {
         let Exec::Made(order, clock) = self.execs.get(id)?.clone() else { return None };
         let (output, code) =
@@ -47,7 +50,8 @@ impl World {
         if let Exec::Ended(code) = self.execs.get(id)? { Some(*code) } else { None }
     }
 
-    /// Returns the output and the exit code of a command; `None` for one that the image's behaviour stands for.
+    /// Runs a command that the simulator knows, and returns the output and exit code. Returns `None` for other
+    /// commands, which the image's `Behaviour` simulates instead.
     pub(super) fn run_command(&mut self, command: &Value, variables: &[Value], clock: Nanos) -> Option<(String, i64)> {
         if let Some(order) = order_in(command) {
             return Some((self.run_helper(&order, clock), 0));
@@ -80,7 +84,8 @@ impl World {
         works && task.state == TaskState::Running && task.is_wanted() && self.now >= task.since + JOINS
     }
 
-    /// Returns whether most of the services with the same label as a task's have a task that has joined.
+    /// True if more than half of the members of a task's cluster have joined. The members are the services with the
+    /// same `pinnace.ready` label.
     fn has_majority(&self, task: &Task) -> bool {
         let label = &task.spec.value["Labels"]["pinnace.ready"];
         let members = self.services.values().filter(|member| member.spec.value["Labels"]["pinnace.ready"] == *label);

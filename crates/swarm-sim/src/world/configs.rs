@@ -1,4 +1,4 @@
-//! Configs and secrets: unique names, immutable data, labels changed by compare-and-swap.
+//! Stores configs and secrets. Names are unique, data is immutable, and labels are updated by compare-and-swap.
 
 use std::collections::BTreeMap;
 
@@ -9,16 +9,16 @@ use serde_json::Value;
 use super::model::{Config, Id};
 use super::{ApiError, World, validate};
 
-/// One of the two object stores.
+/// Selects whether an operation applies to the swarm's configs or to its secrets.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ConfigOrSecret {
     Configs,
-    /// Secrets; their data is never returned.
+    /// Unlike a config, a secret is returned by the API without its data.
     Secrets,
 }
 
 impl ConfigOrSecret {
-    /// Returns the engine's name for one object.
+    /// Returns `config` or `secret`, for use in the engine's errors and events.
     pub const fn word(self) -> &'static str {
         match self {
             Self::Configs => "config",
@@ -94,7 +94,8 @@ impl World {
         Ok(id)
     }
 
-    /// Replaces the labels if the object still has the given version.
+    /// Replaces the labels of a config or secret. Fails if `version` is outdated, or if `spec` changes the name or the
+    /// data.
     pub fn update_config(
         &mut self,
         store: ConfigOrSecret,
@@ -120,7 +121,7 @@ impl World {
         Ok(())
     }
 
-    /// Removes a config or secret that no service uses.
+    /// Removes a config or secret. Fails if a service still uses the object.
     pub fn remove_config(&mut self, store: ConfigOrSecret, name: &str) -> Result<(), ApiError> {
         let config = self.find_config(store, name)?;
         let (id, name) = (Id::clone(&config.id), config.name.clone());

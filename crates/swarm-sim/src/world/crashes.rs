@@ -1,4 +1,5 @@
-//! Crashes that come from a task's surroundings: a service that it uses, its node, its memory limit.
+//! Simulates crashes that are caused by a task's environment: an unavailable dependency, a defective node or a memory
+//! limit.
 
 use super::dependencies::{Dependency, LogStyle};
 use super::images::Behaviour;
@@ -6,7 +7,8 @@ use super::model::{Id, NodeDefect, Task, TaskState};
 use super::time::{Nanos, SECOND};
 use super::{ApiError, Timer, World};
 
-/// How long a program retries. It outlasts the gap of an update, but not the default delay of a restart.
+/// How long a simulated program retries before crashing. This outlasts the downtime of a dependency's update, but not
+/// the default restart delay.
 const RETRY_TIME: Nanos = 2 * SECOND;
 
 impl World {
@@ -22,7 +24,8 @@ impl World {
         Ok(())
     }
 
-    /// Lets the tasks of a service fail with these words from now on, whatever its spec is: as for bad data, or a provider's outage.
+    /// Makes all current and future tasks of a service crash and log `words`, regardless of the spec. This simulates
+    /// bad data or an outage at a provider.
     pub fn spoil(&mut self, name: &str, words: &str) -> Result<(), ApiError> {
         let tasks: Vec<Id> = self.tasks_of(&self.find_service(name)?.id).map(|task| Id::clone(&task.id)).collect();
         self.spoiled.insert(name.to_owned(), words.to_owned());
@@ -32,12 +35,12 @@ impl World {
         Ok(())
     }
 
-    /// Lets the next tasks of a spoiled service run again.
+    /// Undoes [`World::spoil`], so that the service's next tasks run normally.
     pub fn mend(&mut self, name: &str) {
         self.spoiled.remove(name);
     }
 
-    /// Ends the running tasks of a service with an error, which their successors do not have.
+    /// Makes the running tasks of a service exit with code 1. The replacement tasks are not affected.
     pub fn crash_once(&mut self, name: &str) -> Result<(), ApiError> {
         let running = self.tasks_of(&self.find_service(name)?.id).filter(|task| task.state == TaskState::Running);
         for id in running.map(|task| Id::clone(&task.id)).collect::<Vec<_>>() {
@@ -52,7 +55,8 @@ impl World {
         self.nodes.get(task.node.as_ref()?)?.defect
     }
 
-    /// Returns what a task logs if its surroundings do not let it run.
+    /// Returns the error that a task logs if its node, dependencies or data prevent it from running. `None` means the
+    /// task can run.
     fn obstacle(&self, task: &Task) -> Option<String> {
         if self.defect_under(task) == Some(NodeDefect::Crashing) {
             return Some("FATAL open /tmp/app.lock: input/output error".to_owned());
@@ -65,7 +69,8 @@ impl World {
             .or_else(|| self.data_error(task))
     }
 
-    /// Lets a task that started or ended, and all tasks that use a service, notice their surroundings.
+    /// Reacts to a task that has started or ended, by checking whether that task and all tasks with a dependency can
+    /// still run.
     pub(super) fn clients_see(&mut self, id: &Id) {
         let Some(task) = self.tasks.get(id).filter(|task| task.state >= TaskState::Running) else { return };
         if super::dependencies::names_dependency(&task.spec) {
@@ -111,7 +116,7 @@ impl World {
         }
     }
 
-    /// Returns the time from a task's start until it exceeds its memory limit.
+    /// Returns how long a task runs before exceeding its memory limit, or `None` if the task never exceeds a limit.
     pub(super) fn out_of_memory_after(&self, task: &Task) -> Option<Nanos> {
         let Behaviour::Memory { mebibytes, growth } = self.behaviour(task) else { return None };
         let limit = task.spec.value.pointer("/TaskTemplate/Resources/Limits/MemoryBytes")?.as_u64()? >> 20;

@@ -1,10 +1,16 @@
-//! Services that use another one: whether a task reaches it, and what the task logs if not.
+//! Simulates dependencies between services: whether a task can reach the service that it needs, and what the task logs
+//! otherwise.
 //!
-//! A stack file says the same with variables. `SIM_USES` has the address, and `SIM_STARTS` has the seconds until a
-//! server listens. With `SIM_SCHEMA=JOB:N`, a task needs a completed run of that service whose `SIM_MIGRATES` is N or more.
-//! If that service is a server, its task migrates while it starts. With `SIM_SCHEMA=N`, any service will do, and the spec names none.
-//! With `SIM_KNOWS=N`, a task refuses to start once its own service has migrated further.
-//! With `SIM_DATA_FORMAT=N`, a task converts its service's data as it starts, and tasks with a lower N no longer start after that.
+//! A scenario declares a [`Dependency`] with the key `uses`. A stack file uses environment variables instead:
+//!
+//! - `SIM_USES` is the address of the dependency.
+//! - `SIM_STARTS` is the number of seconds until a task accepts connections.
+//! - With `SIM_SCHEMA=JOB:N`, a task needs a completed run of the service `JOB` with a `SIM_MIGRATES` of at least N. If
+//!   `JOB` is a long-running service, its task migrates during startup.
+//! - With `SIM_SCHEMA=N`, a migration by any service is enough, so the spec names no service.
+//! - With `SIM_KNOWS=N`, a task refuses to start once its own service has migrated beyond N.
+//! - With `SIM_DATA_FORMAT=N`, a task converts the service's data during startup. Afterwards, tasks with a lower N fail
+//!   to start.
 
 use serde::Deserialize;
 use serde_json::json;
@@ -14,28 +20,28 @@ use super::images::Behaviour;
 use super::model::{NodeDefect, Service, Task, TaskState};
 use super::spec::{Spec, list};
 
-/// What the program of a service cannot run without.
+/// Another service that a service has to reach. The tasks crash if the connection fails.
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Dependency {
-    /// The variable with the address: `HOST:PORT`, or a URL with both.
+    /// The environment variable that holds the dependency's address, as `HOST:PORT` or as a URL with a host and port.
     pub variable: String,
     #[serde(default)]
     pub logs: LogStyle,
 }
 
-/// How a program reports that it cannot connect.
+/// The format in which a simulated program logs a failed connection.
 #[derive(Clone, Copy, Debug, Default, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum LogStyle {
-    /// A line with the variable's whole value.
+    /// A plain line that includes the full address from the environment variable.
     #[default]
     Plain,
-    /// The error, then a stack trace. A refusal names only the virtual IP.
+    /// The error, followed by a Node.js stack trace. A refused connection names only the virtual IP, not the host.
     Node,
-    /// A stack trace, then the error.
+    /// A Python traceback, followed by the error.
     Python,
-    /// Go's error in a JSON line, and one more line after it.
+    /// A JSON line with a Go error, followed by a JSON line about the shutdown.
     Json,
     /// An error that names neither the service nor a connection.
     Vague,
@@ -54,7 +60,8 @@ pub(super) fn names_dependency(spec: &Spec) -> bool {
 }
 
 impl World {
-    /// Returns a variable of a task's container: that in its spec, or else that of its image.
+    /// Returns the value of an environment variable in a task's container. The service spec takes precedence over the
+    /// image.
     pub(super) fn variable_of<'a>(&'a self, task: &'a Task, name: &str) -> Option<&'a str> {
         variable(&task.spec, name).or_else(|| {
             let image = self.image_of(task, task.runs.as_ref()?)?;
@@ -66,13 +73,13 @@ impl World {
         self.variable_of(task, "SIM_DATA_FORMAT")?.parse().ok()
     }
 
-    /// Returns what a task logs because a newer version has converted its data.
+    /// Returns the error that a task logs if a newer version has converted the service's data (`SIM_DATA_FORMAT`).
     pub(super) fn data_error(&self, task: &Task) -> Option<String> {
         let newest = self.data_formats.get(&task.spec.name)?;
         (self.data_format(task)? < *newest).then(|| format!("FATAL unknown data format {newest}"))
     }
 
-    /// Returns what a task logs because its migration has not completed.
+    /// Returns the error that a task logs if the database schema is too old (`SIM_SCHEMA`) or too new (`SIM_KNOWS`).
     pub(super) fn schema_error(&self, task: &Task) -> Option<String> {
         if let Some(known) = number(&task.spec, "SIM_KNOWS") {
             let mut earlier = self
@@ -99,7 +106,8 @@ impl World {
         is_server && done.is_some_and(|(started, seconds)| end >= started + seconds * super::time::SECOND)
     }
 
-    /// Returns what a task logs because it cannot reach the service that it uses; `None` if it can, or uses none.
+    /// Returns the error that a task logs if its dependency is unreachable. `None` if the connection works, or the task
+    /// has no dependency.
     pub(super) fn connection_error(&self, task: &Task) -> Option<String> {
         let dependency = self.dependencies.get(&task.spec.name)?;
         let url = variable(&task.spec, &dependency.variable)?;
@@ -122,7 +130,8 @@ impl World {
         Some(dependency.logs.error(url, host, port, refused_at))
     }
 
-    /// Returns the service with this name or alias in a network of the task, and its address there.
+    /// Resolves a service name or alias on the task's networks. Returns the service and its address on the shared
+    /// network.
     fn resolve<'a>(&'a self, task: &Task, host: &'a str) -> Option<(&'a Service, &'a str)> {
         let own = list(&task.spec.value["TaskTemplate"]["Networks"]);
         for service in self.services.values() {
@@ -139,7 +148,8 @@ impl World {
 }
 
 impl LogStyle {
-    /// Without `refused_at`, the name did not resolve.
+    /// Formats a connection error in this style. `refused_at` is the address that refused the connection, or `None` if
+    /// the name did not resolve.
     fn error(self, url: &str, host: &str, port: &str, refused_at: Option<&str>) -> String {
         let error = match (self, refused_at) {
             (Self::Plain, Some(_)) => "Connection refused".to_owned(),

@@ -1,4 +1,4 @@
-//! The event log; it keeps 256 events, as the engine does.
+//! The swarm's event log, which keeps the last 256 events, as the engine does.
 
 use std::collections::{BTreeMap, VecDeque};
 
@@ -7,12 +7,12 @@ use serde_json::json;
 use super::model::Id;
 use super::time::{Nanos, SECOND};
 
-/// Number of events kept.
+/// The number of recent events that the Docker engine keeps.
 const KEPT: usize = 256;
 
 #[derive(Clone, Debug)]
 pub struct Event {
-    /// Sequence number; events are sent in this order.
+    /// The sequence number, which determines the order in which events are sent.
     pub number: u64,
     pub at: Nanos,
     /// Object type: `service`, `node`, `config`, `secret` or `network`.
@@ -20,12 +20,12 @@ pub struct Event {
     /// Action: `create`, `update` or `remove`.
     pub action: &'static str,
     pub id: Id,
-    /// Attributes of the actor, as in the Engine API.
+    /// The event's `Actor.Attributes` in the Engine API, such as `name` or `image.new`.
     pub attributes: BTreeMap<&'static str, String>,
 }
 
 impl Event {
-    /// Returns the event as a line of JSON, as a client reads it.
+    /// Formats the event as one JSON line of the `/events` stream.
     pub fn line(&self) -> String {
         let value = json!({ "Type": self.kind, "Action": self.action,
             "Actor": { "ID": self.id.as_ref(), "Attributes": self.attributes }, "scope": "swarm",
@@ -34,7 +34,7 @@ impl Event {
     }
 }
 
-/// The newest events.
+/// A ring buffer of the swarm's most recent events.
 #[derive(Clone, Debug, Default)]
 pub struct EventLog {
     events: VecDeque<Event>,
@@ -58,12 +58,12 @@ impl EventLog {
         }
     }
 
-    /// Returns the number of the newest event.
+    /// Returns the sequence number of the newest event, or 0 if there has been no event.
     pub fn newest(&self) -> u64 {
         self.told
     }
 
-    /// Returns the stored events after the given number.
+    /// Returns the stored events whose sequence number is greater than `number`, oldest first.
     pub fn after(&self, number: u64) -> impl Iterator<Item = &Event> {
         self.events.iter().filter(move |event| event.number > number)
     }

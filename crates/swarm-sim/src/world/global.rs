@@ -16,7 +16,7 @@ impl World {
             let slot = TaskSlot::On(Id::clone(&node.id));
             let good = Self::meets(node, &spec.constraints);
             match counted.get(&slot) {
-                // A node that is paused or down keeps its tasks until it is back.
+                // A node that is paused or down keeps its tasks until the node is available again.
                 _ if !good || node.availability != "active" || node.state != NodeState::Ready => {}
                 Some(tasks) => slots.push((slot, tasks.clone())),
                 None => missing.push(slot),

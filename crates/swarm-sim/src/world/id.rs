@@ -1,4 +1,4 @@
-//! Ids and other random values; the same seed makes the same world.
+//! Generates ids and other random values. The same seed always produces the same world.
 
 use std::fmt::Write as _;
 
@@ -13,7 +13,7 @@ impl Rng {
         Self(seed)
     }
 
-    /// Returns the next number.
+    /// Returns the next pseudo-random number.
     pub fn roll(&mut self) -> u64 {
         self.0 = self.0.wrapping_add(0x9e37_79b9_7f4a_7c15);
         let mut mixed = self.0;
@@ -26,7 +26,7 @@ impl Rng {
     pub fn id(&mut self) -> Id {
         const DIGITS: &[u8; 36] = b"0123456789abcdefghijklmnopqrstuvwxyz";
         let mut text = String::with_capacity(25);
-        // One number has twelve digits.
+        // One `u64` provides twelve base-36 digits.
         for count in [12, 12, 1] {
             let mut rest = self.roll();
             for _ in 0..count {

@@ -1,10 +1,11 @@
-//! The orchestrators of jobs: tasks that run to completion; every update of the service starts a new iteration.
+//! The orchestrators of replicated and global jobs, whose tasks run to completion. Every update of the service starts a
+//! new iteration.
 
 use super::World;
 use super::model::{Id, NodeState, Task, TaskSlot, TaskState};
 
 impl World {
-    /// Returns the job's current iteration, after marking the live tasks of older ones for removal.
+    /// Marks the unfinished tasks of a job's earlier iterations for removal, and returns the current iteration.
     fn run_of(&mut self, id: &Id) -> Option<u64> {
         let iteration = self.services.get(id)?.job?.iteration;
         // Tasks that have ended stay as history.
@@ -16,7 +17,8 @@ impl World {
         Some(iteration)
     }
 
-    /// A manager that loses the lead keeps its job orchestrator. Once it leads again it has two, and each makes the task (moby#53632).
+    /// Creates a job's task, or two tasks if the current leader has lost the leadership before. Docker keeps the job
+    /// orchestrator of a former leader running, so a re-elected leader has two (moby#53632).
     fn make_job_task(&mut self, id: &Id, slot: &TaskSlot) {
         self.make_task(id, slot, TaskState::Complete);
         if self.nodes.values().any(|node| node.leader && self.former_leaders.contains(&node.id)) {
@@ -46,7 +48,8 @@ impl World {
         }
         let of_run = || self.tasks_of(id).filter(|task| task.iteration == Some(iteration));
         let completed = of_run().filter(|task| task.state == TaskState::Complete).count() as u64;
-        // The engine subtracts unsigned numbers, so one completion too many leaves it endlessly many to make.
+        // The engine subtracts unsigned numbers. One completion too many underflows, so the engine keeps creating tasks
+        // forever.
         if completed > total {
             if !of_run().any(Task::is_alive) {
                 let slot = used.iter().max().map_or(0, |last| last + 1);
@@ -62,7 +65,8 @@ impl World {
         }
     }
 
-    /// A new leader starts a replicated job that has failed for good once more.
+    /// Starts one more task for each replicated job slot that has failed and would not be restarted, as a newly elected
+    /// leader does.
     pub(super) fn rerun_failed_jobs(&mut self) {
         let mut due = Vec::new();
         for service in self.services.values() {
@@ -104,7 +108,8 @@ impl World {
         }
     }
 
-    /// Schedules a job's orchestrator when one of its tasks ended; after a failure it waits for the restart delay.
+    /// Schedules a job's orchestrator if one of the job's tasks has ended. After a failure, the orchestrator runs only
+    /// after the restart delay.
     pub(super) fn job_sees(&mut self, id: &Id) {
         let Some(task) = self.tasks.get(id) else { return };
         let failed = task.state > TaskState::Complete;

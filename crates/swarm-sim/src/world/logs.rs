@@ -1,26 +1,26 @@
-//! Task logs: generated from the behaviour of a task, and so the same on every read.
+//! Generates task logs from each task's behaviour. Nothing is stored, and every read produces the same lines.
 
 use super::World;
 use super::images::Behaviour;
 use super::model::{Id, Task, TaskSlot, TaskState};
 use super::time::{Nanos, SECOND};
 
-/// The length at which the engine cuts a line into pieces, in bytes.
+/// The engine splits longer log lines into pieces of this many bytes.
 const PIECE: usize = 16 << 10;
 
-/// A line of a task's log, or a piece of a long one.
+/// A line of a task's log, or one piece of a line that the engine has split.
 #[derive(Clone, Debug)]
 pub struct LogLine {
     pub at: Nanos,
     /// The stream: 1 is standard output, 2 is standard error.
     pub stream: u8,
     pub text: String,
-    /// Set if the line goes on in the next piece.
+    /// True if the line continues in the next piece.
     pub is_partial: bool,
 }
 
 impl World {
-    /// Returns the lines that a task has written since a time, oldest first, and at most the last `most` of them.
+    /// Returns the last `most` lines that a task has logged since the time `from`, oldest first.
     pub fn lines(&self, task: &Task, from: Nanos, most: usize) -> Vec<LogLine> {
         let mut lines = self.written(task, from, most);
         lines.retain(|line| line.at >= from);
@@ -48,12 +48,12 @@ impl World {
             Behaviour::Exit { .. } if task.state == TaskState::Complete => {
                 lines.push(line(ended, 1, "done".to_owned()));
             }
-            // It ends without a word if it is stopped before.
+            // A task that is stopped before its own exit logs nothing more.
             Behaviour::Exit { .. } => {}
             Behaviour::Chatty(every) if every > 0 => {
                 let count = ended.saturating_sub(began) / every;
                 let most = Nanos::try_from(most).unwrap_or(Nanos::MAX);
-                // One with thousands of lines writes those that nobody asks for neither.
+                // The log may have thousands of lines, so generate only the requested ones.
                 let first = count.saturating_sub(most).max(from.saturating_sub(began) / every).saturating_sub(1);
                 lines.extend((first..count).map(|nth| line(began + (nth + 1) * every, 1, format!("line {nth}"))));
             }
@@ -66,7 +66,7 @@ impl World {
                 let text = format!("{}end", "x".repeat(length.saturating_sub(3)));
                 let times = (1..=ended.saturating_sub(began) / (10 * SECOND)).map(|nth| began + nth * 10 * SECOND);
                 for at in times.filter(|at| *at >= from) {
-                    // A line that fills its last piece ends with an empty one.
+                    // A line that exactly fills its last piece is followed by an empty piece.
                     lines.extend((0..=text.len()).step_by(PIECE).map(|start| {
                         let piece = &text[start..text.len().min(start + PIECE)];
                         LogLine { is_partial: piece.len() == PIECE, ..line(at, 1, piece.to_owned()) }
@@ -82,13 +82,14 @@ impl World {
             }
             _ => lines.push(line(began, 1, "ready to serve".to_owned())),
         }
-        // With `SIM_LOGS`, it writes that line once a second, until the time of `SIM_LOGS_LATER` has come.
+        // The task logs the line in `SIM_LOGS` once a second. `SIM_LOGS_LATER=SECONDS LINE` replaces that line after
+        // the given time.
         let variable = |name| self.variable_of(task, name);
         let later = variable("SIM_LOGS_LATER").and_then(|text| text.split_once(' '));
         let later = later.and_then(|(seconds, text)| Some((seconds.parse::<Nanos>().ok()?, text)));
         if variable("SIM_LOGS").is_some() || later.is_some() {
             let first = variable("SIM_LOGS");
-            // Without a later line, it falls silent.
+            // If the later line is empty, the task stops logging.
             let silent_from = later.filter(|(_, text)| text.is_empty()).map_or(Nanos::MAX, |(from, _)| from);
             for nth in (1..=(ended.saturating_sub(began) / SECOND).min(silent_from)).rev().take(most) {
                 let text = later.filter(|(from, _)| nth >= *from).map(|(_, text)| text).or(first);
@@ -97,7 +98,8 @@ impl World {
                 );
             }
         }
-        // Each variable `SIM_LOGS_EVERY…` has an interval in milliseconds, perhaps a time of the task's life, and a line.
+        // Each `SIM_LOGS_EVERY…` variable has the form `MILLISECONDS[@FROM..TO] LINE`, where the range is in seconds
+        // since the task started.
         let variables = task.spec.container_list("Env").iter().filter_map(|entry| entry.as_str()?.split_once('='));
         for (_, value) in variables.filter(|(name, _)| name.starts_with("SIM_LOGS_EVERY")) {
             let Some((every, text)) = value.split_once(' ') else { continue };
@@ -134,7 +136,7 @@ impl World {
         slots.filter_map(|id| self.tasks.get(id))
     }
 
-    /// Returns true if a task matches its service's current spec.
+    /// True if a task matches its service's current spec, so that a rollout would not replace the task.
     pub fn is_up_to_date(&self, task: &Task) -> bool {
         self.services.get(&task.service).is_some_and(|service| !self.is_dirty(&service.spec, &task.id))
     }
@@ -149,7 +151,7 @@ mod tests {
     use super::super::time::SECOND;
     use super::*;
 
-    /// Runs a crashing image, replaces it with a good one, and returns the log of each task, oldest task first.
+    /// Runs a crashing image, updates to a working image, and returns the log of each task, oldest task first.
     fn replaced(after: Nanos) -> Vec<(TaskState, Nanos, Vec<LogLine>)> {
         let mut world = World::new(3, 1_795_000_000 * SECOND);
         world.add_node("node-1", true, "x86_64");

@@ -1,10 +1,21 @@
-//! The swarm: a pure discrete-event simulation with its own clock.
+//! A pure discrete-event simulation of a swarm, with its own clock. Nothing here waits, sleeps or speaks HTTP.
 //!
-//! [`World::tick`] advances the clock and fires all events that are due; the commands (`create_service`, …) are the
-//! requests of clients. Nothing here waits, sleeps or speaks HTTP. The parts are those of the engine's orchestrator:
-//! the replicated, global and job orchestrators, the updater, the restart supervisor, the reaper, the scheduler and
-//! the node agent. They react to changes with different delays; the delays are simulated, because they cause the
-//! unusual intermediate states of a rollout.
+//! Start at [`World`]. [`World::tick`] advances the clock and fires the timers that are due. Methods such as
+//! `create_service` carry out the requests of clients.
+//!
+//! The modules mirror the components of Docker's orchestrator:
+//!
+//! - `replicated`, `global` and `jobs` decide which tasks a service needs.
+//! - `rollout` is the updater, and `restart` is the restart supervisor.
+//! - `tasks` creates tasks and reaps the task history.
+//! - `schedule` assigns tasks to nodes, where `agent` runs them and `pull` fetches their images.
+//!
+//! Each component reacts to a change after its own delay. These delays are simulated because they cause the unusual
+//! intermediate states of a rollout.
+//!
+//! `model` and `spec` define the swarm's objects, and `render` writes them as JSON. `services`, `nodes`, `configs` and
+//! `networks` handle client requests. What happens inside containers is simulated by `logs`, `crashes`, `dependencies`,
+//! `commands`, `probes`, `usage`, `patroni` and `control_plane`.
 
 mod agent;
 mod commands;
@@ -60,11 +71,11 @@ pub use services_change::{DelayedWrite, edit_service};
 pub use spec::{ServiceMode, Spec, list};
 use time::{MILLI, Nanos};
 
-/// A refused command: the engine's HTTP status and message.
+/// The HTTP status and message with which the engine refuses a request.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ApiError {
     pub status: u16,
-    /// The member `message` of the response body.
+    /// The `message` field of the response body.
     pub message: String,
 }
 
@@ -73,7 +84,7 @@ impl ApiError {
         Self { status, message: message.into() }
     }
 
-    /// Returns an error of the swarm's gRPC API, as the engine forwards it.
+    /// Builds the error that the engine returns when Swarm's internal gRPC API fails with `code`, such as `NotFound`.
     pub fn rpc(code: &str, message: impl std::fmt::Display) -> Self {
         let status = match code {
             "InvalidArgument" | "FailedPrecondition" | "OutOfRange" => 400,
@@ -86,14 +97,14 @@ impl ApiError {
     }
 }
 
-/// The engine version of the managers.
+/// The Docker version of the simulated managers, and the range of API versions that they accept.
 #[derive(Clone, Debug, Default)]
 pub struct Engine {
-    /// The engine's version, as in `26.1.5`.
+    /// The Docker release, such as `26.1.5`.
     pub version: String,
-    /// The highest API version, as the minor number after `1.`.
+    /// The minor number of the highest supported API version: 45 means API 1.45.
     pub minor: u32,
-    /// The lowest API version that is accepted, as the minor number.
+    /// The minor number of the lowest supported API version: 24 means API 1.24.
     pub least: u32,
 }
 
@@ -112,7 +123,7 @@ impl Engine {
     }
 }
 
-/// A scheduled event.
+/// An action that is scheduled for a later simulated time.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum Timer {
     AllocateService(Id),
@@ -130,7 +141,7 @@ enum Timer {
     Later(String),
 }
 
-/// A change whose observers have not been notified yet.
+/// A change to an object that the orchestrator's components have not been notified of yet.
 #[derive(Clone, Debug)]
 enum PendingEvent {
     Task(Id),
@@ -138,39 +149,39 @@ enum PendingEvent {
     Node(Id),
 }
 
-/// A swarm and the registries that it pulls from.
+/// The complete state of a simulated swarm and of the registries that the swarm pulls from.
 #[derive(Debug, Default)]
 pub struct World {
     pub engine: Engine,
-    /// The registries by host.
     pub registries: Registries,
     /// Unreachable registries by host, with the error text that the engine reports.
     pub unreachable: BTreeMap<String, String>,
-    /// Images that the engine and the nodes see differently than other clients, by full reference.
+    /// Images for which the engines get a different result than other registry clients, keyed by full reference.
     pub engine_sees: BTreeMap<String, pull::PullOverride>,
-    /// Files that hosts serve, by host and path.
+    /// Plain files that are served over HTTP, keyed by host and path.
     pub documents: BTreeMap<(String, String), model::ServedFile>,
-    /// How many of the next tasks are rejected because their node breaks off their start, as engine 28.5 does with the
-    /// containerd image store when a task is updated while it is prepared.
+    /// The number of upcoming tasks that are rejected because their node aborts the start. Docker 28.5 with the
+    /// containerd image store does this when a task is updated while preparing.
     pub interrupted_starts: u32,
-    /// The number of tasks for which a network has addresses, by its name; other networks have enough.
+    /// Limits how many tasks can get an address on a network, keyed by network name. Networks that are not listed have
+    /// no limit.
     pub addresses: BTreeMap<String, usize>,
-    /// What services use, by the name of the client.
+    /// The dependency that each client service needs in order to run, keyed by the client's name.
     pub dependencies: BTreeMap<String, Dependency>,
-    /// What the tasks of a service log as they fail, by its name.
+    /// The services whose tasks are forced to crash, keyed by name, with the message that the tasks log.
     spoiled: BTreeMap<String, String>,
-    /// The newest data format that a task of each service has written, by the name of the service.
+    /// The highest `SIM_DATA_FORMAT` that any task of a service has written, keyed by service name.
     data_formats: BTreeMap<String, u64>,
-    /// Paths that no node has, beside those that begin with `/nosuch`.
+    /// Host paths that exist on no node. Paths that begin with `/nosuch` are always missing too.
     pub missing_paths: BTreeSet<String>,
-    /// The control plane of pgEdge, if one runs.
     pub control_plane: Option<control_plane::ControlPlane>,
-    /// The Patroni clusters by scope.
+    /// The state of each Patroni cluster, keyed by the cluster's scope (its name in Patroni).
     patroni: BTreeMap<String, Patroni>,
     execs: BTreeMap<String, commands::Exec>,
-    /// The services that were told to step down, in that order.
+    /// The names of the services for which the `sim-step-down` command has run, oldest first.
     pub stepped_down: Vec<String>,
-    /// The managers that have lost the lead at some time.
+    /// The managers that have lost the leadership at some point. If such a manager leads again, job tasks are created
+    /// twice.
     former_leaders: Vec<Id>,
     pub swarm: Id,
     now: Nanos,
@@ -193,15 +204,15 @@ pub struct World {
     ends: HashMap<(Id, TaskSlot), RestartCount>,
     rollouts: HashMap<Id, Rollout>,
     log: EventLog,
-    /// The scheduled items that are due, until [`World::take_due`] returns them.
+    /// Items from [`World::later`] that have become due, and that [`World::take_due`] has not returned yet.
     due: Vec<String>,
 }
 
-/// The time from a service update until its orchestrator has acted on it.
+/// The delay between a service update and the orchestrator's reaction to that update.
 const REACTS: Nanos = 30 * MILLI;
 
 impl World {
-    /// Creates an empty swarm at the given time.
+    /// Creates a swarm that has only the default networks. `seed` determines all ids and other random values.
     pub fn new(seed: u64, now: Nanos) -> Self {
         let mut dice = Rng::new(seed);
         let swarm = dice.id();
@@ -236,12 +247,12 @@ impl World {
         self.now = self.now.max(to);
     }
 
-    /// Returns the items that are due, scheduled with [`World::later`].
+    /// Removes and returns the items that were scheduled with [`World::later`] and have become due.
     pub fn take_due(&mut self) -> Vec<String> {
         std::mem::take(&mut self.due)
     }
 
-    /// Schedules an item that the caller interprets; [`World::take_due`] returns it once it is due.
+    /// Schedules an opaque item, which [`World::take_due`] returns once the delay `after` has passed.
     pub fn later(&mut self, after: Nanos, what: String) {
         self.plant(after, Timer::Later(what));
     }
@@ -250,12 +261,13 @@ impl World {
         &self.log
     }
 
-    /// Returns the number of writes so far; an equal number means an unchanged world.
+    /// Returns the number of writes so far. If the number has not changed, neither has the world.
     pub fn index(&self) -> u64 {
         self.index
     }
 
-    /// Counts as a write, so that followers check the world again.
+    /// Increments the write counter without changing an object, so that waiting streams and connections check the world
+    /// again.
     pub fn touch(&mut self) {
         self.bump();
     }
@@ -283,7 +295,8 @@ impl World {
         }
     }
 
-    /// Notifies the observers of all changes until there are no further ones.
+    /// Notifies the orchestrator's components of all pending changes, including any changes that the components make in
+    /// response.
     fn settle(&mut self) {
         while let Some(note) = self.notes.pop_front() {
             match note {
@@ -303,7 +316,7 @@ impl World {
         self.index
     }
 
-    /// Runs the orchestrator of a service.
+    /// Runs the orchestrator for the service's mode, which creates and stops tasks to match the spec.
     fn reconcile(&mut self, id: &Id) {
         let Some(service) = self.services.get(id) else { return };
         match service.spec.mode {
@@ -412,7 +425,7 @@ mod tests {
         assert!(world.find_node("node-2").unwrap().leader && !world.find_node("node-1").unwrap().leader);
     }
 
-    /// A tag is moved: only the task that starts afterwards runs the new image.
+    /// When a tag gets a new digest, only a task that starts afterwards runs the new image.
     #[test]
     fn a_moved_tag_reaches_only_what_restarts() {
         let mut world = world();
@@ -432,7 +445,8 @@ mod tests {
         assert!(world.find_service("app").unwrap().update.is_none());
     }
 
-    /// Restart policies at a drain, and a global task on a paused node, as observed on 28.5.2.
+    /// Checks restart policies during a drain, and a global task on a paused node. The behaviour was observed on Docker
+    /// 28.5.2.
     #[test]
     fn what_a_drain_and_a_pause_do_not_replace() {
         let mut world = world();

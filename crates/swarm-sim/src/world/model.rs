@@ -9,36 +9,36 @@ use serde_json::Value;
 use super::spec::Spec;
 use super::time::Nanos;
 
-/// Id of an object, as the engine formats it.
+/// The id of a swarm object, in Docker's format of 25 lowercase letters and digits.
 pub type Id = Arc<str>;
 
-/// The state of a task, in the engine's order.
+/// The state of a task. The variants are ordered as in Docker, so a later stage of the life cycle compares as greater.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum TaskState {
-    /// Created, without its networks.
+    /// The task has been created, but has no network addresses yet.
     New,
     /// Waiting for the scheduler.
     Pending,
     Assigned,
     /// Accepted by the node's agent.
     Accepted,
-    /// Preparing: the node pulls the image.
+    /// The node is pulling the image.
     Preparing,
     Ready,
-    /// Starting, or not healthy yet.
+    /// The container is starting, or has not passed its health check yet.
     Starting,
     Running,
     /// Exited with code 0.
     Complete,
     /// Stopped by the swarm.
     Shutdown,
-    /// Exited with another code.
+    /// The container failed to start, or exited with a code other than 0.
     Failed,
-    /// Rejected by the node.
+    /// The node could not run the task, for example because the image is missing.
     Rejected,
-    /// Marked for removal; a desired state only.
+    /// The task is marked for removal. This is only ever a desired state.
     Remove,
-    /// Lost: the node was down for too long.
+    /// The task's node is gone, because the node was removed or was down for too long.
     Orphaned,
 }
 
@@ -88,9 +88,9 @@ pub enum TaskSlot {
 
 #[derive(Clone, Debug, Default)]
 pub struct Container {
-    /// Id; empty if no container was created.
+    /// The container id, or an empty string if no container was created.
     pub id: String,
-    /// Process id while it runs, else 0.
+    /// The process id, or 0 if the container is not running.
     pub pid: u32,
     pub exit: i64,
 }
@@ -98,44 +98,44 @@ pub struct Container {
 #[derive(Clone, Debug)]
 pub struct Task {
     pub id: Id,
-    /// The version index of its last write.
+    /// The task's `Version.Index`, which grows with every write.
     pub index: u64,
     pub created: Nanos,
-    /// Time of the last write.
     pub updated: Nanos,
     pub service: Id,
-    /// Position in the service.
     pub slot: TaskSlot,
-    /// Id of its node; `None` until it is assigned.
+    /// The id of the task's node, or `None` until the task is assigned.
     pub node: Option<Id>,
-    /// The service spec that it was created from.
+    /// The service spec that the task was created from.
     pub spec: Arc<Spec>,
-    /// The observed state.
+    /// The state that the task is actually in, as opposed to the desired state.
     pub state: TaskState,
     pub desired: TaskState,
-    /// The member `Message` of its status.
+    /// The task's `Status.Message`.
     pub message: Cow<'static, str>,
-    /// The error of its status; empty: none.
+    /// The task's `Status.Err`, or an empty string if there is no error.
     pub err: String,
-    /// Timestamp of its status.
+    /// When the task entered its current state.
     pub since: Nanos,
-    /// The container; `None` until the task was prepared.
+    /// `None` until the node has prepared the task.
     pub container: Option<Container>,
-    /// The time at which the program in the container started; `None` if it never did.
+    /// When the program in the container started, or `None` if the program never started.
     pub started: Option<Nanos>,
-    /// Digest of the manifest that the node pulled for it.
+    /// The digest of the manifest that the node pulled for this task.
     pub runs: Option<Arc<str>>,
-    /// Iteration of the job that it belongs to; `None` unless its service is a job.
+    /// The job iteration that the task belongs to, or `None` if the service is not a job.
     pub iteration: Option<u64>,
-    /// Counts the steps scheduled on the node, so that superseded ones are dropped.
+    /// The number of the latest state change that the node's agent has scheduled. Timers with an older number are
+    /// ignored.
     pub step: u32,
-    /// The observed and desired state for which the next step on the node was scheduled.
+    /// The task's state and desired state when the agent last scheduled a state change. Prevents scheduling the same
+    /// change twice.
     pub planned: Option<(TaskState, TaskState)>,
-    /// What its command printed, and its exit code, if the simulator runs that itself.
+    /// The output and exit code of the task's command, if the simulator implements that command itself.
     pub output: Option<(String, i64)>,
-    /// Set once its program has reached what it needs, and accepts connections.
+    /// True once the task's program has reached its dependencies and accepts connections.
     pub is_listening: bool,
-    /// What it logged when its surroundings made it crash.
+    /// The error that the task logged when its node, dependencies or data caused a crash. Empty otherwise.
     pub last_words: String,
 }
 
@@ -145,13 +145,14 @@ impl Task {
         self.desired <= TaskState::Running || self.desired == TaskState::Complete
     }
 
-    /// Returns the address that the task has in a network.
+    /// Returns the task's IP address, which is derived from the task id and is the same on every network.
     pub(super) fn address(&self) -> Option<String> {
         let [first, .., third, fourth] = self.id.as_bytes() else { return None };
         Some(format!("10.{first}.{third}.{fourth}"))
     }
 
-    /// Returns the node that the engine names: that of a global task already before the scheduler confirms it.
+    /// Returns the `NodeID` that the API reports. A global task has a node id even before the scheduler confirms the
+    /// node.
     pub fn named_node(&self) -> Option<&Id> {
         match &self.slot {
             TaskSlot::On(node) => Some(node),
@@ -169,11 +170,9 @@ impl Task {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum RolloutPhase {
     Updating,
-    /// The update was paused by a failure.
     Paused,
     Completed,
     RollbackStarted,
-    /// The rollback was paused by a failure.
     RollbackPaused,
     RollbackCompleted,
 }
@@ -192,39 +191,38 @@ impl RolloutPhase {
     }
 }
 
-/// The member `UpdateStatus` of a service.
+/// A service's `UpdateStatus` in the Engine API.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Update {
     pub phase: RolloutPhase,
     pub started: Nanos,
-    /// Time of completion; `None` while it runs or is paused.
+    /// When the rollout completed, or `None` while the rollout is in progress or paused.
     pub completed: Option<Nanos>,
     pub message: String,
 }
 
-/// The member `JobStatus` of a service.
+/// A service's `JobStatus` in the Engine API.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct JobRun {
-    /// Counts the updates of the job; each starts a new iteration.
+    /// The number of times that the job has been updated. Each update starts a new iteration.
     pub iteration: u64,
-    /// Start time of the iteration.
+    /// When the job's current iteration started.
     pub last: Nanos,
 }
 
 #[derive(Clone, Debug)]
 pub struct Service {
     pub id: Id,
-    /// The version index of its last write.
+    /// The service's `Version.Index`, which grows with every write.
     pub index: u64,
     pub created: Nanos,
-    /// Time of the last write.
     pub updated: Nanos,
     pub spec: Arc<Spec>,
-    /// The member `PreviousSpec`, the target of a rollback.
+    /// The service's `PreviousSpec`, which a rollback restores.
     pub previous: Option<Arc<Spec>>,
-    /// Status of the last rollout; `None` before the first one, and right after an update.
+    /// The status of the last rollout. `None` before the first rollout, and for a moment after each service update.
     pub update: Option<Update>,
-    /// Job status; `None` unless the service is a job.
+    /// `None` unless the service is a job.
     pub job: Option<JobRun>,
     /// Virtual IP addresses as `(network id, address)`.
     pub vips: Vec<(String, String)>,
@@ -239,7 +237,7 @@ pub enum NodeState {
     Ready,
     /// Heartbeats have been missing for too long.
     Down,
-    /// Unknown since an election.
+    /// The managers have not heard from the node since a leader election.
     Unknown,
 }
 
@@ -258,11 +256,10 @@ impl NodeState {
 #[expect(clippy::struct_excessive_bools, reason = "each is a fact of its own")]
 pub struct Node {
     pub id: Id,
-    /// The version index of its last write.
+    /// The node's `Version.Index`, which grows with every write.
     pub index: u64,
-    /// The time at which it joined.
+    /// When the node joined the swarm.
     pub created: Nanos,
-    /// Time of the last write.
     pub updated: Nanos,
     pub hostname: String,
     pub address: String,
@@ -270,71 +267,68 @@ pub struct Node {
     pub role: String,
     /// One of `active`, `pause` and `drain`.
     pub availability: String,
-    /// Labels of its spec.
     pub labels: BTreeMap<String, String>,
-    /// Architecture as the kernel names it, `x86_64`.
+    /// The architecture as the kernel names it, such as `x86_64`.
     pub architecture: String,
-    /// Version of its engine.
+    /// The node's Docker version, such as `28.5.2`.
     pub engine: String,
-    /// CPUs, in billionths (`NanoCPUs`).
+    /// The CPU capacity, in billionths of a CPU (`NanoCPUs`).
     pub cpus: u64,
     /// Memory in bytes.
     pub memory: u64,
-    /// True while it is one of the managers. Its role runs ahead of that.
+    /// True while the node acts as a manager. After a promotion or demotion, this changes a moment later than `role`.
     pub member: bool,
-    /// True for the leader of the managers.
     pub leader: bool,
-    /// State as the managers see it.
+    /// The node's state as the managers see it, which lags behind `link`.
     pub state: NodeState,
-    /// The member `Message` of its status.
+    /// The node's `Status.Message`, such as `heartbeat failure`.
     pub message: String,
-    /// True while its network link is up. The managers notice a change only later.
+    /// True while the node's network link is up. The managers notice a change only after a delay.
     pub link: bool,
-    /// True while its engine hangs: it accepts requests and never answers.
+    /// True while the node's engine hangs, accepting requests but never answering.
     pub is_frozen: bool,
-    /// Each change of its clock: the time, and by how many seconds it is ahead of the leader's from then on.
+    /// The adjustments of the node's clock. Each entry has the time of the adjustment, and the new offset from the
+    /// leader's clock in seconds.
     pub clock_changes: Vec<(Nanos, i64)>,
-    /// Counts the changes of its link.
+    /// The number of times that the node's link has gone up or down. Timers from an earlier change are ignored.
     pub flips: u32,
-    /// Pulled images: manifest digests by requested reference.
+    /// The images that the node has pulled, as a map from the requested reference to the manifest digest.
     pub images: BTreeMap<String, Arc<str>>,
-    /// Tasks on it that have not ended.
+    /// The node's tasks that have not ended yet.
     pub tasks: BTreeSet<Id>,
-    /// The options of its local volumes, by name.
+    /// The driver options of the node's local volumes, keyed by volume name.
     pub volumes: BTreeMap<String, Value>,
     pub defect: Option<NodeDefect>,
 }
 
-/// What is wrong with a node that the managers take for ready.
+/// A problem on a node that the managers still report as `ready`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum NodeDefect {
-    /// Every task crashes on it.
+    /// Every task on the node crashes.
     Crashing,
-    /// It rejects new tasks.
+    /// The node rejects new tasks with "no space left on device".
     DiskFull,
-    /// It cannot join new tasks to their networks.
+    /// The node rejects new tasks because attaching them to their networks fails.
     NoNetwork,
-    /// Its tasks start, but reach no other service.
+    /// Tasks on the node start, but cannot reach any other service.
     Isolated,
 }
 
 #[derive(Clone, Debug)]
 pub struct Config {
     pub id: Id,
-    /// The version index of its last write.
+    /// The object's `Version.Index`, which grows with every write.
     pub index: u64,
     pub created: Nanos,
-    /// Time of the last write.
     pub updated: Nanos,
     pub name: String,
     pub labels: BTreeMap<String, String>,
     /// Data in base64, as received.
     pub data: String,
-    /// The member `Templating` of its spec, as received.
+    /// The `Templating` field of the spec, as the client sent it.
     pub templating: Option<Value>,
 }
 
-/// A network that services can refer to.
 #[derive(Clone, Debug)]
 pub struct Network {
     pub id: Id,
@@ -342,14 +336,14 @@ pub struct Network {
     /// Driver: `overlay`, `host` or `bridge`.
     pub driver: String,
     pub created: Nanos,
-    /// The other members of the request that created it, such as `Internal` and `Labels`.
+    /// The remaining fields of the request that created the network, such as `Internal` and `Labels`.
     pub settings: serde_json::Map<String, Value>,
 }
 
-/// A file that a host serves.
+/// A plain file that a simulated host serves over HTTP.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct ServedFile {
-    /// Media type.
+    /// The file's media type, such as `application/json`.
     pub kind: String,
     pub body: String,
 }

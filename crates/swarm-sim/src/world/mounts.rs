@@ -1,4 +1,4 @@
-//! The paths and local volumes of nodes.
+//! Simulates the host paths and local volumes that tasks mount.
 
 use serde_json::Value;
 
@@ -15,7 +15,7 @@ impl World {
         path.starts_with("/nosuch") || self.missing_paths.contains(path)
     }
 
-    /// Creates the volumes of a task on its node. One that exists keeps its options.
+    /// Creates a task's volumes on its node. A volume that already exists keeps its old options.
     pub(super) fn create_volumes(&mut self, id: &Id) {
         let Some(task) = self.tasks.get(id) else { return };
         let Some(node) = task.node.as_ref().and_then(|node| self.nodes.get_mut(node)) else { return };

@@ -1,11 +1,11 @@
-//! The networks of the swarm.
+//! Creates, finds and removes the swarm's networks.
 
 use serde_json::{Map, Value, json};
 
 use super::model::{Id, Network};
 use super::{ApiError, World};
 
-/// The members of a request that the engine shows again.
+/// The fields of a network create request that the engine stores and returns on inspection.
 const SETTINGS: [&str; 6] = ["Attachable", "EnableIPv6", "IPAM", "Internal", "Labels", "Options"];
 
 impl World {
@@ -18,13 +18,13 @@ impl World {
         self.networks().find(|network| network.name == name || network.id.as_ref() == name)
     }
 
-    /// Adds a network of a scenario. One named `shop_default` belongs to the stack `shop`.
+    /// Adds a network for a scenario. A name such as `shop_default` labels the network as part of the stack `shop`.
     pub fn add_network(&mut self, name: &str, driver: &str) -> Id {
         let labels = name.rsplit_once('_').map(|(stack, _)| json!({ "com.docker.stack.namespace": stack }));
         self.insert_network(name, driver, labels.map(|labels| ("Labels".to_owned(), labels)).into_iter().collect())
     }
 
-    /// Answers `POST /networks/create`.
+    /// Creates a network from the body of `POST /networks/create`. Fails if the name is taken.
     pub fn create_network(&mut self, request: &Value) -> Result<Id, ApiError> {
         let name = request["Name"].as_str().unwrap_or_default();
         if self.find_network(name).is_some() {

@@ -1,4 +1,4 @@
-//! Nodes: updates by clients, links that fail, elections.
+//! Adds, updates and removes nodes, and simulates network failures and leader elections.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -8,9 +8,9 @@ use super::model::{Id, Node, NodeState, TaskState};
 use super::time::{MILLI, Nanos, SECOND};
 use super::{ApiError, PendingEvent, ServiceMode, Timer, World, configs};
 
-/// The time from a lost link until the managers report `down`.
+/// How long after a node loses its network link the managers report the node as `down`.
 const MISSED: Nanos = 14_200 * MILLI;
-/// The time from a restored link until the managers report `ready`.
+/// How long after a node regains its network link the managers report the node as `ready`.
 const BACK: Nanos = 3_100 * MILLI;
 
 impl World {
@@ -62,7 +62,7 @@ impl World {
         id
     }
 
-    /// Replaces a node's whole spec.
+    /// Replaces a node's whole spec: the role, the availability and the labels. Fails if `version` is outdated.
     pub fn update_node(&mut self, name: &str, version: u64, spec: &Value) -> Result<(), ApiError> {
         let text = |key: &str| spec.get(key).and_then(Value::as_str).unwrap_or_default();
         let (role, availability) = (text("Role"), text("Availability"));
@@ -94,7 +94,7 @@ impl World {
         Ok(())
     }
 
-    /// Changes a node, logs the event and notifies its observers.
+    /// Applies `change` to a node, logs an update event, and notifies the orchestrator's components.
     pub(super) fn write_node(&mut self, id: &Id, change: impl FnOnce(&mut Node)) {
         let Some(node) = self.nodes.get_mut(id) else { return };
         let old = (node.state, node.availability.clone(), node.role.clone());
@@ -146,7 +146,7 @@ impl World {
         tasks.map(|task| Id::clone(&task.id)).collect()
     }
 
-    /// Cuts or restores a node's link; the managers notice later.
+    /// Cuts or restores a node's network link. The managers notice the change only after a delay.
     pub fn set_link(&mut self, name: &str, up: bool) -> Result<(), ApiError> {
         let id = Id::clone(&self.find_node(name)?.id);
         let Some(node) = self.nodes.get_mut(&id).filter(|node| node.link != up) else { return Ok(()) };
@@ -157,7 +157,8 @@ impl World {
         Ok(())
     }
 
-    /// Makes the engine of a node hang, or answer again. The managers miss one that hangs as if its link was lost.
+    /// Makes a node's engine hang or recover. To the managers, a hanging node looks like a node that has lost its
+    /// network link.
     pub fn freeze(&mut self, name: &str, is_frozen: bool) -> Result<(), ApiError> {
         let id = Id::clone(&self.find_node(name)?.id);
         if let Some(node) = self.nodes.get_mut(&id) {
@@ -175,7 +176,8 @@ impl World {
         });
     }
 
-    /// Makes another manager the leader. The versions of nodes and services move although no client changed them.
+    /// Makes the named manager the leader. As in Docker, the election raises the version index of nodes and services
+    /// although no client changed them.
     pub fn elect(&mut self, name: &str) -> Result<(), ApiError> {
         let id = Id::clone(&self.find_node(name)?.id);
         let deposed = self.nodes.values().find(|node| node.leader && node.id != id);
@@ -189,7 +191,7 @@ impl World {
         for service in moved {
             self.write_service(&service, |_| ());
         }
-        // Each node reconnects, and reports its tasks again with their old stamps (seen on 28.5).
+        // Each node reconnects and reports its tasks again, with their old status timestamps (observed on Docker 28.5).
         for task in self.tasks.values_mut().filter(|task| task.is_stamped_by_node()) {
             task.updated = self.now;
         }
@@ -199,7 +201,8 @@ impl World {
         Ok(())
     }
 
-    /// Notifies all observers of a node: enforcer, restart supervisor, agent, scheduler and global services.
+    /// Passes a node's change on to the constraint enforcer, the restart supervisor, the agent, the scheduler and the
+    /// global orchestrators.
     pub(super) fn node_changed(&mut self, id: &Id) {
         let Some(node) = self.nodes.get(id).cloned() else { return };
         let on_it = self.alive_on(id);
@@ -226,10 +229,10 @@ impl World {
         }
     }
 
-    /// Rejects a task whose node no longer meets its constraints (the constraint enforcer).
+    /// Rejects a task if its node no longer meets the placement constraints, as Docker's constraint enforcer does.
     fn enforce(&mut self, node: &Node, id: &Id) {
         let Some(task) = self.tasks.get(id) else { return };
-        // A task that outlived an edit of the constraints is held to the new ones.
+        // A task that survived a change of the constraints must meet the new constraints.
         let constraints =
             self.services.get(&task.service).map_or(&task.spec.constraints, |service| &service.spec.constraints);
         let bad = task.desired <= TaskState::Running

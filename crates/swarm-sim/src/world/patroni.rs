@@ -1,6 +1,12 @@
-//! Patroni clusters. A service is a member by its variable `PATRONI_SCOPE`, or as an instance of pgEdge whose command is `patroni`.
-//! `SIM_NOFAILOVER`, `SIM_PRIORITY`, `SIM_NOSTREAM`, `SIM_DELAYED`, `SIM_PORT` and `SIM_PASSWORD` stand for its configuration.
-//! Like the real one, it promotes a replica that does not stream, and rows are lost then.
+//! Simulates Patroni clusters: leader elections, replication, switchovers and the REST API.
+//!
+//! A service is a cluster member if it has the environment variable `PATRONI_SCOPE`, or if it is a pgEdge instance
+//! whose command is `patroni`. The variables `SIM_NOFAILOVER`, `SIM_PRIORITY`, `SIM_NOSTREAM`, `SIM_DELAYED`,
+//! `SIM_PORT` and `SIM_PASSWORD` stand in for the member's Patroni configuration.
+//!
+//! Like the real Patroni, the simulation can promote a replica that is not streaming, which loses rows.
+//!
+//! Start at [`Patroni`] for a cluster's state, and at `World::patroni_sees` for elections.
 
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
@@ -12,62 +18,64 @@ use super::images::Behaviour;
 use super::model::{Id, Service, Task, TaskState};
 use super::time::{MILLI, Nanos, SECOND};
 
-/// The time from the start of a replica until it streams.
+/// How long a replica takes to start streaming after its task has started.
 const CONNECTS: Nanos = 3 * SECOND;
-/// The same for a delayed one, which first replays what it has.
+/// How long a delayed replica (`SIM_DELAYED`) takes to start streaming, because the replica first replays its backlog.
 const DELAY: Nanos = 300 * SECOND;
-/// The time for which a stopped member is still listed.
+/// How long Patroni keeps listing a member that has stopped.
 const TTL: Nanos = 30 * SECOND;
-/// One round of Patroni's loop.
+/// The duration of one iteration of Patroni's main loop.
 const ROUND: Nanos = 10 * SECOND;
 
-/// What becomes of a primary whose server has crashed.
+/// How a Patroni primary behaves after its PostgreSQL server has crashed.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum AfterCrash {
-    /// It is down for a round, only reads for the next, and so on.
+    /// The server alternates between being down and being read-only, switching on each iteration of Patroni's loop.
     #[default]
     Reads,
     StaysDown,
-    /// It takes writes again at once, and crashes every two seconds; no replica gets to stream.
+    /// The server accepts writes again immediately, but crashes every two seconds, so no replica can stream.
     Flaps,
 }
 
-/// The server of the member that holds the lock.
+/// The state of the PostgreSQL server on the member that holds Patroni's leader lock.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Server {
     Writes,
-    /// It takes writes, and has started at this time after a crash.
+    /// The server restarted at the given time after a crash, and accepts writes.
     Restarted(Nanos),
     Reads,
     Down,
 }
 
-/// The state of a cluster. Members are named by their services.
+/// The state of a Patroni cluster. Each member is identified by the name of its service.
 #[derive(Clone, Debug, Default)]
 pub struct Patroni {
     pub leader: Option<String>,
-    /// How often another member became the leader.
+    /// The number of times that the leadership has passed to a different member.
     pub leader_changes: u64,
-    /// How often that one lacked acknowledged rows.
+    /// The number of leader changes in which the new leader lacked rows that had already been acknowledged.
     pub losses: u64,
     pub is_paused: bool,
     pub is_synchronous: bool,
-    /// Set while the DCS is down in failsafe mode.
+    /// True while Patroni's distributed configuration store (DCS) is down and the cluster runs in failsafe mode.
     pub is_failsafe: bool,
     pub after_crash: AfterCrash,
-    /// The members that stream slower than the primary writes.
+    /// The replicas that fall behind, because they stream more slowly than the primary writes.
     pub lagging: BTreeSet<String>,
-    /// For how long after a switchover the old primary rewinds its data. If it is stopped meanwhile, it never streams again.
+    /// How long the old primary rewinds its data after a switchover. A member that is stopped during the rewind never
+    /// streams again.
     pub rewind_seconds: u64,
-    /// The member that the last switchover demoted, and its task.
+    /// The name and task id of the member that the last switchover demoted.
     demoted: Option<(String, Id)>,
     /// When the leader was promoted.
     promoted: Nanos,
-    /// The members that have run, each with the time since when it does not.
+    /// Every member that has ever run, with the time at which the member stopped. The time is `None` while the member
+    /// is running.
     known: BTreeMap<String, Option<Nanos>>,
     /// The members that can never stream again.
     pub diverged: BTreeSet<String>,
-    /// The member that led last, and its task.
+    /// The name and task id of the most recent leader. Kept even while the cluster has no leader.
     led: Option<(String, Id)>,
 }
 
@@ -75,7 +83,8 @@ fn variable<'a>(task: &'a Task, name: &str) -> Option<&'a str> {
     task.spec.container_list("Env").iter().find_map(|entry| entry.as_str()?.strip_prefix(name)?.strip_prefix('='))
 }
 
-/// Returns the scope of a db node of pgEdge, if a task runs Patroni for one.
+/// Returns the Patroni scope of a pgEdge instance, as `DATABASE:NODE`. `None` if the task does not run Patroni for
+/// pgEdge.
 fn pgedge_scope(task: &Task) -> Option<String> {
     task.spec.container_list("Command").first()?.as_str().filter(|program| program.ends_with("patroni"))?;
     let labels = &task.spec.value["Labels"];
@@ -86,18 +95,18 @@ pub(super) fn scope(task: &Task) -> Option<Cow<'_, str>> {
     variable(task, "PATRONI_SCOPE").map(Cow::from).or_else(|| pgedge_scope(task).map(Cow::from))
 }
 
-/// Returns the order of a command that runs pinnace's helper.
+/// Returns the JSON request that a command passes to pinnace's Patroni helper script, or `None` for any other command.
 pub(super) fn order_in(command: &Value) -> Option<Value> {
     serde_json::from_str(command[3].as_str().filter(|_| command[0] == "python3")?).ok()
 }
 
 impl World {
-    /// Returns the state of the cluster with this scope.
+    /// Returns the state of the Patroni cluster named `scope`, creating the cluster if necessary.
     pub fn patroni(&mut self, scope: &str) -> &mut Patroni {
         self.patroni.entry(scope.to_owned()).or_default()
     }
 
-    /// Makes a running member the primary, without counting that as a change.
+    /// Makes a running member the Patroni primary, without counting a leader change.
     pub fn appoint_primary(&mut self, service: &str) {
         let runs = |task: &&Task| task.spec.name == service && task.state == TaskState::Running && task.is_wanted();
         let Some((of, id)) =
@@ -111,14 +120,16 @@ impl World {
         (cluster.leader, cluster.led) = (Some(service.to_owned()), Some((service.to_owned(), id)));
     }
 
-    /// Returns the leader of a service's cluster, if it has one; `None` if the service has never run Patroni.
+    /// Returns the leader of the Patroni cluster that a service belongs to. `Some(None)` means that the cluster has no
+    /// leader, and `None` that the service has never run Patroni.
     #[expect(clippy::option_option, reason = "a cluster may lack a leader")]
     pub(super) fn leader_beside(&self, service: &Service) -> Option<Option<&str>> {
         let of = self.tasks_of(&service.id).find_map(scope)?;
         Some(self.patroni.get(&*of)?.leader.as_deref())
     }
 
-    /// Switches over from a service, if that leads and a replica streams; returns whether it did.
+    /// Switches the Patroni leadership from `service` to a streaming replica. Returns false if the service is not the
+    /// leader, or if no replica is streaming.
     pub(super) fn hand_over(&mut self, service: &Service) -> bool {
         let Some(of) = self.tasks_of(&service.id).find_map(scope).map(Cow::into_owned) else { return false };
         let mut cluster = self.patroni(&of).clone();
@@ -131,7 +142,7 @@ impl World {
         true
     }
 
-    /// Returns the tasks in which the members of a cluster run, by name.
+    /// Returns the running tasks of the Patroni cluster whose scope is `of`, sorted by service name.
     fn members(&self, of: &str) -> Vec<&Task> {
         let runs =
             |task: &&Task| task.state == TaskState::Running && task.is_wanted() && scope(task).as_deref() == Some(of);
@@ -165,7 +176,7 @@ impl World {
         }
     }
 
-    /// Elects a leader when a member's task has started or is stopped.
+    /// Updates a Patroni cluster after a member's task has changed, and elects a new leader if no leader is running.
     pub(super) fn patroni_sees(&mut self, id: &Id) {
         let Some(of) = self.tasks.get(id).and_then(scope).map(Cow::into_owned) else { return };
         let mut cluster = self.patroni(&of).clone();
@@ -186,7 +197,7 @@ impl World {
         self.patroni.insert(of, cluster);
     }
 
-    /// Answers a GET of a member's REST API.
+    /// Returns the response of a member's Patroni REST API to a GET request for `path`.
     fn rest(&self, task: &Task, path: &str) -> Option<Value> {
         let (of, name) = (scope(task)?, &task.spec.name);
         let (cluster, members) = (self.patroni.get(&*of)?, self.members(&of));
@@ -257,7 +268,8 @@ impl World {
         })
     }
 
-    /// Returns the member that answers at an address: in its network, or at a port that its node publishes.
+    /// Returns the Patroni member that listens at `host:port`, either on the task's own address or on a port that its
+    /// node publishes.
     fn member_at(&self, authority: &str) -> Option<&Task> {
         let (host, port) = authority.rsplit_once(':')?;
         self.tasks
@@ -271,7 +283,8 @@ impl World {
             })
     }
 
-    /// Answers a GET at an address; `None` if nothing listens there.
+    /// Returns the status and body with which the task at `host:port` answers a GET request, or `None` if nothing
+    /// listens there.
     pub fn ask_node(&self, authority: &str, path: &str) -> Option<(u16, Value)> {
         let (host, port) = authority.rsplit_once(':')?;
         match self.member_at(authority) {
@@ -284,7 +297,8 @@ impl World {
         self.member_at(member["urls"][0].as_str()?.split_once("://")?.1)
     }
 
-    /// Does what pinnace's helper does with an order, and returns its output. `clock` is the time on the helper's node.
+    /// Simulates pinnace's Patroni helper script, which queries the members or requests a switchover, and returns the
+    /// script's output. `clock` is the time on the helper's node.
     pub(super) fn run_helper(&mut self, order: &Value, clock: Nanos) -> String {
         let answer = if order["leader"].is_object() {
             let (status, text) = self.switch_over(order, clock).unwrap_or((0, "a member does not answer"));
@@ -345,7 +359,8 @@ impl World {
         })
     }
 
-    /// Returns the last line that Patroni wrote in a task, with its time.
+    /// Returns the time and text of the last status line that Patroni logged in a task, or `None` if the task does not
+    /// run Patroni.
     pub(super) fn patroni_line(&self, task: &Task, until: Nanos) -> Option<(Nanos, String)> {
         let cluster = self.patroni.get(&*scope(task)?)?;
         let (name, pause) = (&task.spec.name, if cluster.is_paused { "PAUSE: " } else { "" });
@@ -361,7 +376,7 @@ impl World {
         Some(((until - until % (10 * SECOND)).max(task.started? + MILLI), line))
     }
 
-    /// Returns the lines of one attempt to start a PostgreSQL that cannot load Spock.
+    /// Returns the log lines of the `nth` attempt to start a PostgreSQL server that cannot load the Spock extension.
     pub(super) fn failed_start(task: &Task, nth: Nanos) -> [String; 5] {
         [
             patroni_says(task, "INFO", "starting as a secondary"),
@@ -373,7 +388,7 @@ impl World {
     }
 }
 
-/// In pgEdge's images, Patroni logs JSON.
+/// Formats a Patroni log line: as JSON in pgEdge's images, and as plain text otherwise.
 fn patroni_says(task: &Task, level: &str, message: &str) -> String {
     match pgedge_scope(task) {
         Some(_) => json!({ "levelname": level, "message": message }).to_string(),
@@ -382,7 +397,7 @@ fn patroni_says(task: &Task, level: &str, message: &str) -> String {
 }
 
 impl Patroni {
-    /// Returns the name of the member, if it rewinds its data in this task.
+    /// Returns the demoted member's name if `task` is still rewinding its data after a switchover.
     fn rewinding(&self, task: &Id, now: Nanos) -> Option<&str> {
         let (name, demoted) = self.demoted.as_ref()?;
         (demoted == task && now < self.promoted + self.rewind_seconds * SECOND).then_some(name)

@@ -1,4 +1,5 @@
-//! What tasks answer to a probe: status 200 at every port, unless the behaviour of their image says otherwise.
+//! Simulates how tasks answer HTTP probes. A task returns status 200 on every port, unless its behaviour or a `SIM_`
+//! variable overrides that.
 
 use serde_json::Value;
 
@@ -7,21 +8,23 @@ use super::dependencies::variable;
 use super::images::Behaviour;
 use super::model::{Task, TaskState};
 
-/// Returns the address of a task in its networks; a member of Patroni always has one.
+/// Returns a task's IP address, or `None` if the task has ended or has no network. A Patroni member always has an
+/// address.
 pub(super) fn address(task: &Task) -> Option<String> {
     let has_network = task.spec.value.pointer("/TaskTemplate/Networks/0").is_some() && task.is_alive();
     task.address().filter(|_| has_network || super::patroni::scope(task).is_some())
 }
 
 impl World {
-    /// Returns the port of a task that its node publishes at an address.
+    /// Returns the task's target port if the task's node has the address `host` and publishes `port` for that task.
     pub(super) fn published_port(&self, task: &Task, host: &str, port: &str) -> Option<u64> {
         self.nodes.get(task.node.as_ref()?).filter(|node| node.address == host)?;
         let ports = task.spec.value.pointer("/EndpointSpec/Ports")?.as_array()?;
         ports.iter().find(|published| published["PublishedPort"].as_u64() == port.parse().ok())?["TargetPort"].as_u64()
     }
 
-    /// Returns the status with which the task at an address answers; `None` if none does. With `SIM_HOST`, it has to be `named` so.
+    /// Returns the HTTP status with which the task at `host` and `port` answers, or `None` if no task answers. A task
+    /// with `SIM_HOST` returns 400 unless `named`, the request's host name, matches.
     pub fn probed(&self, host: &str, port: &str, named: Option<&str>) -> Option<u16> {
         let is_there =
             |task: &&Task| address(task).as_deref() == Some(host) || self.published_port(task, host, port).is_some();
@@ -33,21 +36,22 @@ impl World {
         }
     }
 
-    /// Returns where the task at a published port sends a request for a path. `SIM_REDIRECT` is that path, a blank, and the location.
+    /// Returns the location to which the task at a published port redirects `path`, if any. A task sets up a redirect
+    /// with `SIM_REDIRECT=PATH LOCATION`.
     pub fn redirect(&self, host: &str, port: &str, path: &str) -> Option<String> {
         let mut running = self.tasks.values().filter(|task| task.state == TaskState::Running);
         let task = running.find(|task| self.published_port(task, host, port).is_some())?;
         Some(variable(&task.spec, "SIM_REDIRECT")?.strip_prefix(path)?.strip_prefix(' ')?.to_owned())
     }
 
-    /// Returns whether the task at a published port answers with empty pages, as it does with `SIM_EMPTY`.
+    /// True if the task at a published port has the variable `SIM_EMPTY`, and therefore responds with an empty body.
     pub fn has_empty_pages(&self, host: &str, port: &str) -> bool {
         let mut running = self.tasks.values().filter(|task| task.state == TaskState::Running);
         running
             .any(|task| self.published_port(task, host, port).is_some() && variable(&task.spec, "SIM_EMPTY").is_some())
     }
 
-    /// Returns the output of a command that runs pinnace's probe; `None` for any other.
+    /// Simulates pinnace's probe script and returns the script's output. Returns `None` for any other command.
     pub(super) fn run_probe(&self, command: &Value) -> Option<String> {
         let words: Vec<&str> = command.as_array()?.iter().filter_map(Value::as_str).collect();
         let ["sh", "-c", _, "probe", port, path, ref addresses @ ..] = words[..] else { return None };

@@ -1,4 +1,5 @@
-//! Image pulls: from the node's own images, else from a registry.
+//! Simulates image pulls, which use the node's local images or a registry, and determines how a task's container
+//! behaves.
 
 use std::sync::Arc;
 
@@ -16,27 +17,27 @@ use super::time::{MILLI, Nanos, SECOND};
 /// The reason why a registry lookup failed.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum PullError {
-    /// The registry is unreachable; the engine's error text.
+    /// The registry is unreachable. Holds the engine's error message.
     Unreachable(String),
     /// Credentials are required and were not sent.
     NoLogin,
     /// The credentials were rejected.
     WrongLogin,
-    /// The image does not exist.
     NotFound,
 }
 
-/// The engine's and the nodes' view of an image, where it differs from the registry's: behind a caching
-/// mirror, another route or another login.
+/// The result that the engines get for an image in place of the registry's real content. This simulates a caching
+/// mirror, a different network route or different credentials.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum PullOverride {
-    /// Another image, by its reference.
+    /// The engines get the image with this reference instead.
     Replaced(String),
-    /// A failed lookup.
+    /// The engines get this error instead of the image.
     Failed(PullError),
 }
 
-/// Decodes user and password from `X-Registry-Auth`; `None` if it is unreadable, which the engine silently ignores.
+/// Decodes the user and password in an `X-Registry-Auth` header. Returns `None` for an unreadable header, which the
+/// engine silently ignores.
 pub fn login(header: &str, minor: u32) -> Option<(String, String)> {
     let config = GeneralPurposeConfig::new().with_decode_padding_mode(DecodePaddingMode::Indifferent);
     let safe = GeneralPurpose::new(&alphabet::URL_SAFE, config);
@@ -54,7 +55,8 @@ pub fn login(header: &str, minor: u32) -> Option<(String, String)> {
 }
 
 impl World {
-    /// Looks up a reference as the engine does, with the given credentials.
+    /// Fetches an image's manifest from its registry, as the engine does. `auth` is the value of the `X-Registry-Auth`
+    /// header.
     pub fn look(&self, wanted: &ImageReference, auth: Option<&str>) -> Result<&Manifest, PullError> {
         if let Some(why) = self.unreachable.get(&wanted.host) {
             return Err(PullError::Unreachable(why.clone()));
@@ -90,7 +92,8 @@ impl World {
         registry.find(wanted).ok_or(PullError::NotFound)
     }
 
-    /// Pulls a task's image to its node, or finds that the node has it. Returns its digest, or the task's error.
+    /// Pulls a task's image to the task's node, or uses the node's local copy. Returns the image's digest, or the error
+    /// to set on the task.
     pub(super) fn pull(&mut self, id: &Id) -> Result<Arc<str>, String> {
         let Some(task) = self.tasks.get(id) else { return Err(String::new()) };
         let no_image = format!("No such image: {}", task.spec.image);
@@ -122,13 +125,13 @@ impl World {
                 }
                 Ok(digest)
             }
-            // If the registry fails, the node silently runs the image that it still has under that tag.
+            // If the pull fails, the node silently runs its local image with that tag.
             (None, Some(held)) => Ok(held),
             (None, None) => Err(error),
         }
     }
 
-    /// Returns whether an index lists an image for an architecture that its repository no longer has.
+    /// True if an index lists a manifest for `architecture`, but that manifest has been removed from the repository.
     fn lacks_part(&self, named: &ImageReference, manifest: &Manifest, architecture: &str) -> bool {
         let repository =
             self.registries.get(&named.host).and_then(|registry| registry.repositories.get(&named.repository));
@@ -141,8 +144,11 @@ impl World {
         })
     }
 
-    /// Returns the pull's own error, if this release puts it into the task: from 29.7 always, in 29.6 that of a refused login.
-    /// The words are those of the containerd image store. Without a `failure`, the image lacks the node's platform.
+    /// Returns the detailed error that the engine sets on a task after a failed pull, or `None` if the engine's release
+    /// hides the details.
+    ///
+    /// Docker 29.6 reports refused credentials, and 29.7 reports every failure. The wording is that of the containerd
+    /// image store. A `failure` of `None` means that the image lacks the node's platform.
     fn pull_error(&self, named: &ImageReference, failure: Option<&PullError>) -> Option<String> {
         let mut numbers = self.engine.version.split('.').map(|number| number.parse::<u32>().unwrap_or(0));
         let release = (numbers.next()?, numbers.next()?);
@@ -183,7 +189,8 @@ impl World {
         }
     }
 
-    /// Returns the time that a pull takes.
+    /// Returns how long the node takes to pull a task's image: 40 seconds if the DNS lookup times out, and otherwise a
+    /// fraction of a second.
     pub(super) fn pull_time(&self, task: &Task) -> Nanos {
         let Some(named) = &task.spec.named else { return 50 * MILLI };
         let known = self.registries.contains_key(&named.host);
@@ -207,7 +214,8 @@ impl World {
         self.image_of(task, digest).is_some_and(|image| !image.has_command) && !says("Command") && !says("Args")
     }
 
-    /// Returns the behaviour of a task's container: that of its image, unless the variable `SIM_BEHAVIOUR` has another one.
+    /// Returns how a task's container behaves. The image determines the behaviour, unless the environment variable
+    /// `SIM_BEHAVIOUR` overrides it.
     pub(super) fn behaviour(&self, task: &Task) -> Behaviour {
         if task.spec.named.is_none() {
             return Behaviour::NoProgram;

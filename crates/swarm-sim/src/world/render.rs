@@ -1,4 +1,4 @@
-//! The engine's JSON of nodes, services, tasks and configs, with members in the engine's order.
+//! Writes nodes, services, tasks and configs as Engine API JSON, with the fields in the same order as the real engine.
 
 use std::fmt::Write as _;
 
@@ -53,18 +53,18 @@ pub fn node(node: &Node) -> String {
 /// The query parameters that change a service's JSON.
 #[derive(Clone, Copy, Debug)]
 pub struct RenderedView {
-    /// API version of the call, as the minor number.
+    /// The minor number of the request's API version: 45 means API 1.45.
     pub minor: u32,
-    /// Adds `ServiceStatus`, the task counts.
+    /// If true, the JSON includes `ServiceStatus`, which has the task counts.
     pub status: bool,
-    /// Fills in the engine's default values (`insertDefaults`).
+    /// If true, the engine's default values are filled into the spec (`insertDefaults`).
     pub defaults: bool,
 }
 
 impl World {
     pub fn service_json(&self, service: &Service, view: RenderedView) -> String {
         let mut out = head(&service.id, service.index, service.created, service.updated);
-        // Answers to older clients are complete; only specs that they post lose members.
+        // Older clients get the complete spec. Newer fields are dropped only from the specs that such clients post.
         let filled = view.defaults.then(|| schema::service(&with_defaults(&service.spec.value), self.engine.minor));
         let _ = write!(out, ",\"Spec\":{}", filled.as_ref().unwrap_or(&service.spec.text));
         if let Some(previous) = &service.previous {
@@ -112,8 +112,8 @@ impl World {
         out
     }
 
-    /// Returns the numbers of running, desired and completed tasks, as the engine counts them. Running tasks count by
-    /// their last reported state, whatever their desired state and node.
+    /// Returns a service's numbers of running, desired and completed tasks, as the engine counts them. A task counts as
+    /// running by its last reported state, even if the task is being stopped or its node is down.
     pub fn counts(&self, service: &Service) -> (u64, u64, u64) {
         let (mut running, mut wanted, mut completed) = (0, 0, 0);
         for task in self.tasks_of(&service.id) {
@@ -220,7 +220,7 @@ fn with_defaults(spec: &Value) -> Value {
     spec
 }
 
-/// Returns a config as JSON, or a secret without its data.
+/// Returns a config or secret as Engine API JSON. `with_data` is false for a secret.
 pub fn config(config: &Config, with_data: bool) -> String {
     let mut out = head(&config.id, config.index, config.created, config.updated);
     let _ = write!(out, ",\"Spec\":{{\"Name\":{},\"Labels\":{}", quoted(&config.name), json!(config.labels));
@@ -234,7 +234,7 @@ pub fn config(config: &Config, with_data: bool) -> String {
     out
 }
 
-/// Returns a posted spec without the members that an older API version does not know.
+/// Returns a service spec without the fields that are newer than API version `1.minor`.
 pub fn by_version(spec: &Value, minor: u32) -> Value {
     serde_json::from_str(&schema::service(spec, minor)).unwrap_or(Value::Null)
 }

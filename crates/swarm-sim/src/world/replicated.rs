@@ -1,4 +1,5 @@
-//! The orchestrator of replicated services: keeps the number of slots and updates outdated ones.
+//! The orchestrator of replicated services, which maintains the number of replicas and starts a rollout for outdated
+//! tasks.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -30,8 +31,10 @@ impl World {
         self.drop_dead_slots(id, &made);
     }
 
-    /// Sorts slots by the order in which they are kept when scaling down: the first one of each node, then the second ones,
-    /// and so on; running slots with low numbers first. A slot without a node or with several tasks goes last.
+    /// Sorts slots so that the slots to keep when scaling down come first.
+    ///
+    /// Each node's first slot comes first, then each node's second slot, and so on. Ties go to running slots, and then
+    /// to low slot numbers. A slot without a node, or with several tasks, comes last.
     fn sort_by_worth(&self, slots: &mut [(TaskSlot, Vec<Id>)]) {
         slots.sort_by_key(|(slot, tasks)| {
             let runs = tasks.iter().any(|id| self.tasks.get(id).is_some_and(|task| task.state == TaskState::Running));
@@ -55,7 +58,7 @@ impl World {
         slots.sort_by_key(|(slot, _)| ranks[slot]);
     }
 
-    /// Removes the tasks of slots that no longer count.
+    /// Removes the tasks of slots that no longer count as replicas, except for the slot numbers in `kept`.
     fn drop_dead_slots(&mut self, id: &Id, kept: &BTreeSet<u64>) {
         let live: BTreeSet<TaskSlot> = self.countable(id).into_iter().map(|(slot, _)| slot).collect();
         let slots = self.slots.get(id).into_iter().flatten();

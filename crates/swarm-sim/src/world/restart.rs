@@ -5,20 +5,21 @@ use super::spec::{RestartCondition, ServiceMode};
 use super::time::{Nanos, SECOND};
 use super::{Timer, World};
 
-/// A delayed start: a task that is ready but must wait.
+/// Tracks what a new task is waiting for before starting: the restart delay, and possibly an old task that has to stop.
 #[derive(Clone, Debug)]
 pub(super) struct RestartDelay {
-    /// The old task that has to stop first; `None`: no need to wait for one.
+    /// The old task that has to stop first, or `None` if there is no task to wait for.
     old: Option<Id>,
     /// True once the restart delay is over.
     waited: bool,
-    /// Set when the task ended before it could start; it is then evaluated again after the delay.
+    /// True if the waiting task ended before it could start. Whether to restart the task is then decided after the
+    /// delay.
     again: bool,
-    /// Numbers of two timers: the end of the restart delay, and the timeout of waiting for the old task.
+    /// The ids of two timers: one ends the restart delay, and the other ends the wait for the old task.
     timers: (u64, u64),
 }
 
-/// The restart history of a slot.
+/// The restarts of one slot, which are counted against `MaxAttempts` of the restart policy.
 #[derive(Clone, Debug, Default)]
 pub(super) struct RestartCount {
     total: u64,
@@ -27,12 +28,12 @@ pub(super) struct RestartCount {
 }
 
 impl World {
-    /// Returns true if a node cannot hold tasks: down, drained or removed.
+    /// True if a node is down, drained or removed, and therefore cannot run tasks.
     pub(super) fn is_invalid(&self, node: &Id) -> bool {
         self.nodes.get(node).is_none_or(|node| node.state == NodeState::Down || node.availability == "drain")
     }
 
-    /// Replaces a task that has ended, or whose node is gone.
+    /// Applies the restart policy to a task that has ended, or whose node is down, drained or removed.
     pub(super) fn restart_if_it_ended(&mut self, id: &Id) {
         let Some(task) = self.tasks.get(id) else { return };
         if task.desired > TaskState::Running {
@@ -69,7 +70,7 @@ impl World {
         let delay = if drained { 0 } else { task.spec.restart().1 };
         let wait = !down && task.state <= TaskState::Running;
         let Some(next) = self.make_task(&task.service, &task.slot, TaskState::Ready) else { return };
-        // Restarts count for the spec of the new task, which may be newer than that of the old one.
+        // Restarts are counted for the new task's spec, which may be newer than the old task's spec.
         let version = self.tasks.get(&next).map_or(task.spec.version, |next| next.spec.version);
         let ends = self.ends.entry((Id::clone(&task.service), task.slot.clone())).or_default();
         if ends.version != version {
@@ -110,7 +111,7 @@ impl World {
         self.delays.insert(Id::clone(&next), RestartDelay { old, waited: false, again: false, timers });
         self.plant(delay, Timer::Delay(Id::clone(&next), timers.0));
         if waits {
-            // The wait for the old task times out after this.
+            // The wait for the old task times out 60 seconds after the delay.
             self.plant(delay + 60 * SECOND, Timer::Delay(next, timers.1));
         }
     }
@@ -127,7 +128,8 @@ impl World {
         self.start_if_it_may(next);
     }
 
-    /// Starts the tasks of this slot that waited for the old one to stop, or for its node to be reported down.
+    /// Starts the tasks in a slot that were waiting for the task `old`. Call this when `old` has stopped or its node is
+    /// reported down.
     pub(super) fn stop_was_awaited(&mut self, old: &Id, service: &Id, slot: &TaskSlot) {
         let in_slot = self.slots.get(service).and_then(|slots| slots.get(slot)).into_iter().flatten();
         let awaits = |next: &&Id| self.delays.get(*next).is_some_and(|delay| delay.old.as_ref() == Some(old));
@@ -165,8 +167,10 @@ impl World {
         }
     }
 
-    /// Returns the slots of a service with the tasks that count: those that should run, or the newest one if it
-    /// has ended and must not be restarted.
+    /// Returns the slots that count as replicas of a service, each with the tasks that should be running.
+    ///
+    /// A slot whose newest task has ended and must not be restarted counts too, with that task, except during a
+    /// rollback.
     pub(super) fn countable(&self, service: &Id) -> Vec<(TaskSlot, Vec<Id>)> {
         let going_back = self
             .services

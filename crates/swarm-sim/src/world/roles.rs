@@ -1,4 +1,4 @@
-//! Promotions and demotions: the managers' majority, and the time until a role takes effect.
+//! Promotes and demotes nodes. A demotion must preserve the quorum, and a new role takes effect after a delay.
 
 use super::model::{Id, Node, NodeState};
 use super::time::{MILLI, Nanos};
@@ -6,11 +6,11 @@ use super::{ApiError, Timer, World};
 
 /// The time until a promoted node is reachable as a manager.
 const PROMOTED: Nanos = 700 * MILLI;
-/// The time until a demoted manager is no longer one.
+/// The time until a demoted node stops being a manager.
 const DEMOTED: Nanos = 200 * MILLI;
 
 impl World {
-    /// Refuses the demotion of the last manager, and one that would lose the majority.
+    /// Returns the engine's error if `node` is the last manager, or if demoting `node` would lose the quorum.
     pub(super) fn may_demote(&self, node: &Node) -> Result<(), ApiError> {
         let others = || self.nodes.values().filter(|other| other.member && other.id != node.id);
         if node.member && others().next().is_none() {
@@ -25,7 +25,7 @@ impl World {
         Ok(())
     }
 
-    /// Lets a new role take effect a little later.
+    /// Schedules the moment at which a node's promotion or demotion takes effect.
     pub(super) fn change_role(&mut self, id: &Id) {
         let is_manager = self.nodes.get(id).is_some_and(|node| node.role == "manager");
         self.plant(if is_manager { PROMOTED } else { DEMOTED }, Timer::Role(Id::clone(id)));

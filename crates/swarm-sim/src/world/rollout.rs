@@ -1,9 +1,11 @@
-//! The updater: replaces outdated tasks slot by slot, several in parallel, and watches for failures. The engine runs
-//! one goroutine per service; this is the same as a state machine.
+//! The updater, which replaces outdated tasks slot by slot, several in parallel, and watches for failures.
 //!
-//! Three properties of the engine's implementation are kept: a slot is done as soon as its task runs (the monitor
-//! does not hold up the next slot); once the last slot has begun, failures are examined only after all slots are
-//! done; and a failure counts only within the monitor period after its task started.
+//! The engine runs one goroutine per service, and this module is the equivalent state machine. Start at
+//! `World::roll_out`. Three properties of the engine's implementation are kept:
+//!
+//! - A slot is done as soon as its new task is running. The monitor period does not hold up the next slot.
+//! - Once the last slot has begun, failures are examined only after all slots are done.
+//! - A failure counts only within the monitor period after the task started.
 
 use std::collections::{HashMap, HashSet, VecDeque};
 use std::sync::Arc;
@@ -13,7 +15,7 @@ use super::spec::{OnFailure, Policy, Spec};
 use super::time::{Nanos, SECOND};
 use super::{Timer, World};
 
-/// The state of one of the parallel slot updates.
+/// The state of one of a rollout's parallel workers, each of which updates one slot at a time.
 #[derive(Clone, Debug)]
 enum UpdateWorker {
     Idle,
@@ -22,16 +24,16 @@ enum UpdateWorker {
         task: Id,
         slot: TaskSlot,
     },
-    /// Waiting until the new task runs.
+    /// The new task has been told to start, but is not running yet.
     Rising {
         task: Id,
         slot: TaskSlot,
     },
-    /// Waiting for the delay after a slot.
+    /// The slot is done, and the worker is waiting for the update delay to pass.
     Waiting,
 }
 
-/// A running rollout.
+/// The updater's state for an update or rollback that is in progress.
 #[derive(Debug)]
 pub(super) struct Rollout {
     number: u64,
@@ -41,7 +43,7 @@ pub(super) struct Rollout {
     queue: VecDeque<TaskSlot>,
     dirty: usize,
     workers: Vec<UpdateWorker>,
-    /// The tasks created by the rollout, with the time since which each one runs.
+    /// The tasks that the rollout has created, each with the time at which the task finished starting.
     made: HashMap<Id, Option<Nanos>>,
     failed: HashSet<Id>,
     unseen: Vec<Id>,
@@ -50,7 +52,7 @@ pub(super) struct Rollout {
 }
 
 impl World {
-    /// Returns true if a task does not match the given spec of its service.
+    /// True if a task is outdated under `spec`, so that a rollout has to replace the task.
     pub(super) fn is_dirty(&self, spec: &Spec, id: &Id) -> bool {
         let Some(task) = self.tasks.get(id) else { return false };
         let has_pulled =
@@ -63,7 +65,8 @@ impl World {
         !(stays && task.spec.differs_by_placement_only(spec))
     }
 
-    /// Starts a rollout of the outdated slots, unless one is running or paused by a failure.
+    /// Starts a rollout of a service's outdated slots, unless a rollout of the same spec is in progress or a failure
+    /// has paused the update.
     pub(super) fn roll_out(&mut self, id: &Id, slots: Vec<(TaskSlot, Vec<Id>)>) {
         let Some(service) = self.services.get(id) else { return };
         let goal = Arc::clone(&service.spec);
@@ -118,10 +121,12 @@ impl World {
         self.with_rollout(id, Self::advance);
     }
 
-    /// Ends the rollout that a write has replaced; returns whether that has rolled the service back.
+    /// Ends a rollout that a newer service update has superseded. Returns true if a pending failure rolled the service
+    /// back.
     ///
-    /// The engine may still act on a failure in the last batch then, and here it always does. After a plain update that has no effect,
-    /// because the update's status is gone. After a requested rollback it swaps the specs once more.
+    /// At this point the real engine may still act on a failure in the last batch, and the simulator always does. After
+    /// a plain update the failure has no effect, because the update status has been cleared. After a requested
+    /// rollback, the failure makes the engine swap the specs once more.
     fn cancel_rollout(&mut self, id: &Id) -> bool {
         let Some(mut rollout) = self.rollouts.remove(id) else { return false };
         let has_status = self.services.get(id).is_some_and(|service| service.update.is_some());
@@ -131,7 +136,8 @@ impl World {
         std::mem::take(&mut rollout.unseen).iter().any(|task| self.is_fatal(id, &mut rollout, task))
     }
 
-    /// Begins the rollouts anew that wait between two batches, as a new leader does: each replaces one more batch at once.
+    /// Restarts every rollout that is waiting between two batches, as a new leader does. Each such rollout replaces its
+    /// next batch immediately.
     pub(super) fn forget_delays(&mut self) {
         let waits = |rollout: &Rollout| {
             !rollout.queue.is_empty() && rollout.workers.iter().all(|worker| matches!(worker, UpdateWorker::Waiting))
@@ -174,7 +180,7 @@ impl World {
         self.plant(rollout.policy.monitor, Timer::Monitored(Id::clone(id), rollout.number));
     }
 
-    /// Updates one slot.
+    /// Makes `worker` begin the update of one slot, reusing an up-to-date task if the slot has one.
     fn take_slot(&mut self, id: &Id, rollout: &mut Rollout, worker: usize, slot: &TaskSlot) {
         let countable: Vec<Id> =
             self.countable(id).into_iter().find(|(other, _)| other == slot).map(|(_, tasks)| tasks).unwrap_or_default();
@@ -207,7 +213,7 @@ impl World {
         rollout.workers[worker] = UpdateWorker::Starting { task, slot: slot.clone() };
     }
 
-    /// Orders tasks to stop; returns the last one that was not stopping already.
+    /// Sets the desired state of tasks to `shutdown`. Returns the last task that was not already stopping.
     fn stop_tasks(&mut self, tasks: &[Id]) -> Option<Id> {
         let mut last = None;
         for id in tasks {
@@ -237,7 +243,8 @@ impl World {
         });
     }
 
-    /// Completes a rollout when its monitor period is over.
+    /// Marks a rollout as completed at the end of its final monitor period, unless the rollout was stopped or
+    /// superseded.
     pub(super) fn monitored(&mut self, id: &Id, number: u64) {
         let done = self.rollouts.get(id).is_some_and(|rollout| rollout.number == number && !rollout.stopped);
         if done {
@@ -257,7 +264,7 @@ impl World {
         });
     }
 
-    /// Continues the slot updates whose delayed start has happened.
+    /// Advances the rollout's workers whose new task has been allowed to start.
     pub(super) fn rollout_moves(&mut self, service: &Id) {
         self.with_rollout(service, |world, id, rollout| {
             for worker in 0..rollout.workers.len() {
@@ -290,7 +297,7 @@ impl World {
         self.slot_is_done(id, rollout, worker);
     }
 
-    /// Passes a changed task to the rollout: counts failures and advances the slot updates.
+    /// Notifies a service's rollout that a task has changed. The rollout counts any failure and advances its workers.
     pub(super) fn rollout_sees(&mut self, service: &Id, task: &Id) {
         if !self.rollouts.contains_key(service) {
             return;
@@ -311,10 +318,11 @@ impl World {
         });
     }
 
-    /// Counts a failed task; stops the rollout and returns true if too many have failed.
+    /// Counts a failed task against the rollout. If too many tasks have failed, pauses or rolls back the update and
+    /// returns true.
     fn is_fatal(&mut self, id: &Id, rollout: &mut Rollout, task: &Id) -> bool {
         let Some(up) = rollout.made.get(task) else { return false };
-        // A delay that is no shorter than the monitor period extends it.
+        // If the delay is at least as long as the monitor period, the engine extends the monitor period.
         let Policy { delay, monitor, .. } = rollout.policy;
         let monitor = if delay >= monitor { delay.saturating_add(SECOND) } else { monitor };
         let counts = up.is_none_or(|up| self.now - up <= monitor);
@@ -341,7 +349,7 @@ impl World {
         true
     }
 
-    /// Starts the engine's automatic rollback; the service has no previous spec after it.
+    /// Starts the engine's automatic rollback. Afterwards, the service has no previous spec.
     fn go_back(&mut self, id: &Id, message: String) {
         self.write_service(id, |service| {
             let Some(update) = &mut service.update else { return };

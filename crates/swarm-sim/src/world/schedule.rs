@@ -36,7 +36,7 @@ impl Unsuitable {
     }
 }
 
-/// The load of a node, as far as the scheduler needs it.
+/// The tasks, reserved resources and host ports on a node, which the scheduler considers when placing a task.
 #[derive(Debug, Default)]
 struct NodeLoad {
     active: usize,
@@ -47,7 +47,7 @@ struct NodeLoad {
 }
 
 impl World {
-    /// Schedules a run of the scheduler 50 ms from now.
+    /// Schedules a run of the scheduler in 50 ms, unless a run is already pending.
     pub(super) fn schedule_soon(&mut self) {
         if !self.schedules {
             self.schedules = true;
@@ -69,7 +69,8 @@ impl World {
         }
     }
 
-    /// Returns a node, or the reason for finding none, for each waiting task; service by service.
+    /// Chooses a node for each pending task, one service at a time. A task that fits nowhere gets the scheduler's error
+    /// message instead.
     fn decide(&self) -> Vec<(Id, Result<Id, String>)> {
         let nodes: Vec<&Node> = self.nodes.values().collect();
         let mut loads: Vec<NodeLoad> = nodes.iter().map(|node| self.load(node)).collect();
@@ -96,7 +97,7 @@ impl World {
         decided
     }
 
-    /// Returns true if the service has a newer spec than the task.
+    /// True if the task's service has a newer spec than the task was created from.
     fn is_outdated(&self, id: &Id) -> bool {
         let Some(task) = self.tasks.get(id) else { return false };
         self.services.get(&task.service).is_some_and(|service| service.spec.version > task.spec.version)
@@ -134,7 +135,7 @@ impl World {
         load
     }
 
-    /// Returns true if a node meets all constraints.
+    /// True if a node satisfies all placement constraints.
     pub(super) fn meets(node: &Node, constraints: &[Constraint]) -> bool {
         const NODE_LABEL: &str = "node.labels.";
         constraints.iter().all(|constraint| {
@@ -144,7 +145,7 @@ impl World {
                 "node.role" => Some(node.role.as_str()),
                 "node.platform.os" => Some("linux"),
                 "node.platform.arch" => Some(node.architecture.as_str()),
-                // Only the label's own name is compared with case.
+                // Only the label's name is case-sensitive.
                 key if key.starts_with(NODE_LABEL) => {
                     Some(node.labels.get(&constraint.key[NODE_LABEL.len()..]).map_or("", String::as_str))
                 }
@@ -156,7 +157,8 @@ impl World {
     }
 }
 
-/// Returns the index of the node with the fewest tasks of the service, then with the fewest tasks overall.
+/// Returns the index of the suitable node with the fewest tasks of the same service. Ties go to the node with the
+/// fewest tasks overall.
 fn best(task: &Task, nodes: &[&Node], loads: &[NodeLoad], own: &[u64]) -> Result<usize, String> {
     let mut refused: BTreeMap<Unsuitable, usize> = BTreeMap::new();
     let mut best: Option<(u64, usize, usize)> = None;
@@ -176,7 +178,8 @@ fn best(task: &Task, nodes: &[&Node], loads: &[NodeLoad], own: &[u64]) -> Result
     })
 }
 
-/// Returns the index of the node that the task was created for, or the reason why it is unsuitable.
+/// Checks the node that a global task was created for. Returns the node's index, or the reason why the node is
+/// unsuitable.
 fn fits(node: &Id, task: &Task, nodes: &[&Node], loads: &[NodeLoad], own: &[u64]) -> Result<usize, String> {
     let at = nodes.iter().position(|other| other.id == *node).ok_or_else(String::new)?;
     match refuses(nodes[at], &loads[at], own[at], &task.spec) {
@@ -227,7 +230,7 @@ impl NodeLoad {
     }
 }
 
-/// Returns protocol and port on the host, for conflicts; port 0 for an ingress port.
+/// Returns the protocol and host port by which the scheduler detects port conflicts. An ingress port maps to port 0.
 fn key(port: &Port) -> (String, u64) {
     (port.protocol.clone(), if port.host { port.published } else { 0 })
 }
@@ -242,7 +245,7 @@ pub(super) const PLUGINS: [(&str, &str); 6] = [
     ("Volume", "local"),
 ];
 
-/// Returns true if the spec has a log driver, or a volume's driver, that no node has.
+/// True if the spec uses a log driver or volume driver that no node has.
 fn needs_plugin(spec: &Spec) -> bool {
     let log = spec.value.pointer("/TaskTemplate/LogDriver/Name").and_then(serde_json::Value::as_str);
     if log.is_some_and(|log| !["", "none"].contains(&log) && !PLUGINS.contains(&("Log", log))) {

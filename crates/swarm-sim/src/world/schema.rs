@@ -1,32 +1,34 @@
-//! The schema of a service spec, as an engine stores it: the members known since which API version, their order, and
-//! default values. Unknown members are silently dropped.
+//! Normalizes a service spec as an engine does when storing it.
+//!
+//! The tables list the known fields in the engine's order, with their default values and the API version that
+//! introduced them. Unknown fields are silently dropped. Start at [`SERVICE`].
 
 use std::fmt::Write as _;
 
 use serde_json::Value;
 
-/// The condition for writing a member.
+/// Determines when a field of a spec is included in the engine's JSON.
 #[derive(Clone, Copy)]
 pub(super) enum WriteRule {
-    /// Omitted if empty, zero, false or null.
+    /// The field is omitted if its value is empty, zero, false or null.
     Some,
-    /// Written if it was given and is not null.
+    /// The field is written if the client sent any value other than null.
     Given,
-    /// Always written, with this default if it was not given.
+    /// The field is always written, with this JSON as the default if the client sent no value.
     Always(&'static str),
 }
 
-/// The type of a member.
+/// The structure of a field's value, which determines whether nested fields are normalized too.
 #[derive(Clone, Copy)]
 pub(super) enum FieldShape {
-    /// Any value, copied; maps are sorted by key, as Go writes them.
+    /// Any JSON value, which is copied. Maps are sorted by key, as Go writes them.
     Any,
     One(&'static [Member]),
-    /// A list of structs.
+    /// A list of objects that each have these fields.
     Many(&'static [Member]),
 }
 
-/// A member of a struct, with its condition, its type and the first API version that knows it.
+/// The schema of one field in a service spec, including the API version that introduced the field.
 pub(super) struct Member {
     name: &'static str,
     when: WriteRule,
@@ -199,14 +201,14 @@ static PORT: &[Member] = &[
     always("PublishMode", "\"ingress\""),
 ];
 
-/// Returns a service spec as an engine of this API version writes it.
+/// Serializes a service spec as an engine with API version `1.minor` would.
 pub(super) fn service(value: &Value, minor: u32) -> String {
     let mut out = String::with_capacity(512);
     write(&mut out, SERVICE, value, minor, &[]);
     out
 }
 
-/// Returns the task spec of a service: its template without the member `Runtime`.
+/// Serializes the spec of a service's tasks, which is the `TaskTemplate` without the `Runtime` field.
 pub(super) fn task(service: &Value, minor: u32) -> String {
     let mut out = String::with_capacity(384);
     write(&mut out, TEMPLATE, service.get("TaskTemplate").unwrap_or(&Value::Null), minor, &["Runtime"]);
@@ -258,7 +260,7 @@ fn held(out: &mut String, holds: FieldShape, value: &Value, minor: u32) {
     }
 }
 
-/// Writes a value as Go does: whole floats without a fraction.
+/// Writes a JSON value as Go does, so a whole float such as `1.0` becomes `1`.
 fn any(out: &mut String, value: &Value) {
     match value.as_f64() {
         Some(number) if value.is_f64() && number.fract() == 0.0 && number.abs() < 1e15 => {

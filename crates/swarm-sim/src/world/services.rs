@@ -1,4 +1,4 @@
-//! Commands for services: create, update, roll back, remove.
+//! Creates, updates, rolls back and removes services.
 
 use std::sync::Arc;
 
@@ -9,28 +9,26 @@ use super::spec::{ServiceMode, Spec, list};
 use super::time::MILLI;
 use super::{ApiError, Timer, World};
 
-/// The source of an update's credentials when it brings none.
+/// The spec whose registry credentials are reused when a service update sends none (`registryAuthFrom`).
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum RegistryAuthFrom {
-    /// The current spec.
     #[default]
     Spec,
-    /// The spec before the current one.
     PreviousSpec,
 }
 
-/// An update request for a service.
+/// The parameters of a `POST /services/{id}/update` request.
 #[derive(Clone, Debug, Default)]
 pub struct ServiceUpdate {
-    /// The version index that the client read.
+    /// The version index that the client read. The update is refused if the service has been written since.
     pub version: u64,
-    /// The complete new spec.
+    /// The complete new spec, which replaces the current spec.
     pub spec: Value,
     /// New registry credentials, as in `X-Registry-Auth`.
     pub auth: Option<String>,
     /// The source of the credentials if `auth` is `None`.
     pub auth_from: RegistryAuthFrom,
-    /// Set for a rollback: the previous spec is used, whatever spec was sent.
+    /// True to roll back to the previous spec, regardless of the spec that was sent.
     pub rollback: bool,
 }
 
@@ -53,7 +51,7 @@ impl World {
         self.services.values()
     }
 
-    /// Creates a service; returns its id.
+    /// Validates a spec, creates the service and returns its id. `auth` is the value of the `X-Registry-Auth` header.
     pub fn create_service(&mut self, given: &Value, auth: Option<String>) -> Result<Id, ApiError> {
         let mut given = self.with_networks(given)?;
         if given.get("Name").and_then(Value::as_str).unwrap_or_default().is_empty() {
@@ -88,7 +86,8 @@ impl World {
         Ok(id)
     }
 
-    /// Assigns addresses to a service (the allocator). The write moves its version although no client changed it.
+    /// Assigns virtual IPs to a service, as Docker's allocator does. This write raises the service's version index
+    /// although no client changed the service.
     pub(super) fn allocate_service(&mut self, id: &Id) {
         let Some(service) = self.services.get(id) else { return };
         let endpoint = service.spec.value.pointer("/EndpointSpec/Mode").and_then(Value::as_str);
@@ -120,7 +119,7 @@ impl World {
         });
     }
 
-    /// Changes a service, logs the event and schedules its orchestrator.
+    /// Applies `change` to a service, logs an update event, and schedules the service's orchestrator.
     pub(super) fn write_service(&mut self, id: &Id, change: impl FnOnce(&mut Service)) {
         let Some(service) = self.services.get_mut(id) else { return };
         let (spec, update) = (Arc::clone(&service.spec), service.update.clone());
@@ -152,7 +151,7 @@ impl World {
         self.notes.push_back(super::PendingEvent::Service(Id::clone(id)));
     }
 
-    /// Replaces a service's whole spec, or rolls back to the previous one.
+    /// Replaces a service's whole spec, or rolls back to the previous spec.
     pub fn update_service(&mut self, name: &str, change: ServiceUpdate) -> Result<(), ApiError> {
         let given = self.with_networks(&change.spec)?;
         let service = self.find_service(name)?;

@@ -1,5 +1,5 @@
-//! Changes of services outside of requests: by another operator, or writes that failed for
-//! the client but are applied later.
+//! Changes that happen outside a client's request: edits by another operator, and writes that are applied after the
+//! client got an error.
 
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
@@ -7,10 +7,10 @@ use serde_json::Value;
 use super::services::ServiceUpdate;
 use super::{ApiError, World};
 
-/// Changes a service's image or sets a label, as another tool would.
+/// Changes a service's image or sets a `key=value` label, as another tool would.
 ///
 /// # Errors
-/// Returns the refusal if the service does not exist or cannot have that image.
+/// Returns the engine's error if the service does not exist or the image is invalid.
 pub fn edit_service(
     world: &mut World,
     service: &str,
@@ -32,7 +32,7 @@ pub fn edit_service(
     world.update_service(&id, ServiceUpdate { version, spec, ..ServiceUpdate::default() })
 }
 
-/// A write that is applied after its request has failed.
+/// A write that the swarm still applies after the client's request has failed.
 #[derive(Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct DelayedWrite {
@@ -44,16 +44,16 @@ pub struct DelayedWrite {
     /// The version index that the client read.
     pub version: u64,
     pub spec: Value,
-    /// The credentials of the request.
+    /// The request's registry credentials, as sent in `X-Registry-Auth`.
     pub auth: Option<String>,
     pub rollback: bool,
 }
 
 impl DelayedWrite {
-    /// Applies the write.
+    /// Applies the delayed write to the world.
     ///
     /// # Errors
-    /// Returns the refusal that the client would have got.
+    /// Returns the error that the client would have received.
     pub fn carry_out(self, world: &mut World) -> Result<(), ApiError> {
         let store = super::configs::ConfigOrSecret::Configs;
         let Self { write, name, version, spec, auth, rollback } = self;

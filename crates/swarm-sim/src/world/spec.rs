@@ -1,4 +1,5 @@
-//! Service specs: the engine's text, and the values that the swarm uses.
+//! Parses a service spec into a [`Spec`], which holds the JSON that the engine returns and the values that the
+//! orchestrator needs.
 
 use serde_json::Value;
 
@@ -6,14 +7,13 @@ use super::images::{ImageReference, reference};
 use super::schema;
 use super::time::{Nanos, SECOND};
 
-/// Replicated or global, or a job of either kind.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ServiceMode {
-    /// Replicated, with this number of tasks.
+    /// A replicated service, with the number of replicas.
     Replicated(u64),
     /// One task on every node.
     Global,
-    /// A replicated job.
+    /// A replicated job, which runs until `total` tasks have completed.
     Job {
         /// Number of tasks that run in parallel (`MaxConcurrent`).
         at_once: u64,
@@ -25,7 +25,7 @@ pub enum ServiceMode {
 }
 
 impl ServiceMode {
-    /// Returns true if both modes are of the same kind; an update cannot change the kind.
+    /// True if both modes are the same variant, ignoring the numbers of tasks. An update cannot change the variant.
     pub fn is_kind_of(self, other: Self) -> bool {
         std::mem::discriminant(&self) == std::mem::discriminant(&other)
     }
@@ -39,36 +39,35 @@ impl ServiceMode {
 /// The `FailureAction` of a rollout.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum OnFailure {
-    /// Failures are ignored.
     Continue,
     Pause,
     Rollback,
 }
 
-/// `UpdateConfig` or `RollbackConfig`.
+/// The settings of a rollout, parsed from a service's `UpdateConfig` or `RollbackConfig`.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct Policy {
-    /// Number of slots that are updated in parallel; 0: all.
+    /// The number of slots that are updated in parallel. 0 means all slots at once.
     pub parallelism: usize,
-    /// Delay after each slot.
+    /// How long the updater waits after updating each slot.
     pub delay: Nanos,
     pub on_failure: OnFailure,
-    /// Monitor period: a task that ends within this time after its start counts as failed.
+    /// A task that ends within this time after starting counts as a failure of the rollout.
     pub monitor: Nanos,
-    /// Share of slots that may fail, 0 to 1.
+    /// The fraction of slots that may fail, from 0 to 1 (`MaxFailureRatio`).
     pub ratio: f64,
-    /// Starts the new task before the old one stops.
+    /// True if the new task starts before the old task stops.
     pub start_first: bool,
 }
 
-/// The condition of a restart policy: the ends after which a task is replaced.
+/// The `Condition` of a restart policy, which determines whether a task that has ended is replaced.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum RestartCondition {
-    /// Restarts disabled (`none`).
+    /// A task is never replaced. Docker calls this condition `none`.
     Never,
-    /// Failures only.
+    /// A task is replaced unless it exited with code 0.
     OnFailure,
-    /// Any end.
+    /// A task is replaced regardless of its exit code.
     Any,
 }
 
@@ -86,44 +85,45 @@ pub struct Constraint {
 pub struct Port {
     /// The protocol, such as `tcp`.
     pub protocol: String,
-    /// The published port; 0: chosen by the swarm.
+    /// The published port, or 0 if the swarm chooses the port.
     pub published: u64,
-    /// True if it is published on the host, false for ingress.
+    /// True if the port is published in `host` mode, and false for `ingress` mode.
     pub host: bool,
 }
 
 /// A service spec, as stored by the swarm.
 #[derive(Debug)]
 pub struct Spec {
-    /// The spec as the engine writes it.
+    /// The service spec as JSON text, exactly as the engine returns it.
     pub text: String,
-    /// The task spec as the engine writes it.
+    /// The `Spec` field of the service's tasks as JSON text, exactly as the engine returns it.
     pub task_text: String,
-    /// The spec as JSON values.
+    /// The parsed form of `text`, for looking up fields.
     pub value: Value,
-    /// The version of the write that set it; specs of equal version are equal.
+    /// The version index of the write that set this spec. Two specs with the same version are identical.
     pub version: u64,
-    /// The registry credentials sent with it, still encoded.
+    /// The registry credentials that were sent with the spec, still encoded as in `X-Registry-Auth`.
     pub auth: Option<String>,
     pub image: String,
-    /// The parsed image reference; `None` if it is invalid.
+    /// The parsed image reference, or `None` if the reference is invalid.
     pub named: Option<ImageReference>,
     pub name: String,
     pub mode: ServiceMode,
     pub constraints: Vec<Constraint>,
-    /// Allowed platforms as `(os, architecture)`, with the scheduler's two equal architectures normalised; empty: any.
+    /// The allowed platforms as `(os, architecture)`, with `x86_64` normalized to `amd64` and `aarch64` to `arm64`. An
+    /// empty list allows any platform.
     pub platforms: Vec<(String, String)>,
     pub ports: Vec<Port>,
-    /// Maximum number of tasks on one node; 0: unlimited.
+    /// The maximum number of the service's tasks on one node. 0 means no limit.
     pub max_replicas: u64,
-    /// Reserved CPUs in billionths, and memory in bytes.
+    /// The resources that each task reserves: CPU in billionths of a core, and memory in bytes.
     pub reserved: (u64, u64),
-    /// True if generic resources are reserved; no node has any.
+    /// True if the spec reserves generic resources, which no simulated node has.
     pub reserves_generic: bool,
 }
 
 impl Spec {
-    /// Parses a spec; keeps only the members that an engine of this API version knows.
+    /// Parses a service spec, keeping only the fields that exist in API version `1.minor`.
     pub fn new(given: &Value, minor: u32, version: u64, auth: Option<String>) -> Self {
         let text = schema::service(given, minor);
         let value: Value = serde_json::from_str(&text).unwrap_or(Value::Null);
@@ -154,7 +154,7 @@ impl Spec {
         }
     }
 
-    /// Returns the policy of an update or, with `back`, of a rollback.
+    /// Returns the service's `UpdateConfig`, or its `RollbackConfig` if `back` is true.
     pub fn policy(&self, back: bool) -> Policy {
         let config = self.value.get(if back { "RollbackConfig" } else { "UpdateConfig" });
         let number = |key: &str| config.and_then(|config| config.get(key)).and_then(Value::as_u64);
@@ -176,7 +176,7 @@ impl Spec {
         }
     }
 
-    /// Returns the restart policy: condition, delay, maximum attempts and their window.
+    /// Returns the restart policy as `(Condition, Delay, MaxAttempts, Window)`, with Docker's defaults filled in.
     pub fn restart(&self) -> (RestartCondition, Nanos, u64, Nanos) {
         let policy = self.value.pointer("/TaskTemplate/RestartPolicy");
         let number = |key: &str| policy.and_then(|policy| policy.get(key)).and_then(Value::as_u64);
@@ -198,22 +198,23 @@ impl Spec {
         given.unwrap_or(10 * SECOND)
     }
 
-    /// Returns the stop signal of the spec; empty if it has none.
+    /// Returns the container's `StopSignal`, or an empty string if the spec sets none.
     pub fn stop_signal(&self) -> &str {
         self.value.pointer("/TaskTemplate/ContainerSpec/StopSignal").and_then(Value::as_str).unwrap_or_default()
     }
 
-    /// Returns a member of the container spec.
+    /// Returns the field `key` of `TaskTemplate.ContainerSpec`.
     pub fn container(&self, key: &str) -> Option<&Value> {
         self.value.pointer("/TaskTemplate/ContainerSpec")?.get(key)
     }
 
-    /// Returns a list of the container spec; empty if it has none.
+    /// Returns an array field of `TaskTemplate.ContainerSpec`, such as `Env`. A missing field gives an empty slice.
     pub fn container_list(&self, key: &str) -> &[Value] {
         self.container(key).map_or(&[], list)
     }
 
-    /// Returns true if a task made from `self` is up to date under `other`. One that has its image needs no login any more.
+    /// True if a task created from `self` is still up to date under `other`. Different registry credentials do not
+    /// matter once the task has pulled its image.
     pub fn makes_the_same_tasks(&self, other: &Self, has_pulled: bool) -> bool {
         self.version == other.version
             || ((has_pulled || self.auth == other.auth)
@@ -221,7 +222,7 @@ impl Spec {
                 && self.value.get("EndpointSpec") == other.value.get("EndpointSpec"))
     }
 
-    /// Returns true if the templates differ by their placement, and only by that. The ports are not looked at.
+    /// True if the two task templates differ in `Placement` and in nothing else. Published ports are not compared.
     pub fn differs_by_placement_only(&self, other: &Self) -> bool {
         let bare = |spec: &Self| {
             let mut template = spec.value.get("TaskTemplate").cloned().unwrap_or(Value::Null);
@@ -273,7 +274,8 @@ pub fn runs(kernel: &str, platform: &str) -> bool {
     }
 }
 
-/// Converts an architecture as the scheduler does, which knows two pairs of equal names.
+/// Converts a kernel's architecture name as the scheduler does: `x86_64` to `amd64`, and `aarch64` to `arm64`. Other
+/// names are unchanged.
 pub fn architecture(kernel: &str) -> &str {
     match kernel {
         "x86_64" => "amd64",
@@ -291,10 +293,10 @@ fn ports(value: &Value) -> Vec<Port> {
     list(&value["EndpointSpec"]["Ports"]).iter().map(read).collect()
 }
 
-/// Parses a constraint.
+/// Parses a placement constraint, such as `node.role==manager`.
 ///
 /// # Errors
-/// Returns the engine's error text.
+/// Returns the engine's error message if the constraint is invalid.
 pub fn constraint(text: &str) -> Result<Constraint, String> {
     let (key, equal, value) = if let Some((key, value)) = text.split_once("==") {
         (key, true, value)

@@ -1,4 +1,4 @@
-//! The life cycle of tasks, and the observers that are notified of changes.
+//! Creates, updates and removes tasks, and notifies the orchestrator's components of each change.
 
 use std::sync::Arc;
 
@@ -12,7 +12,7 @@ use super::{PendingEvent, Timer, World};
 const HISTORY: usize = 5;
 
 impl World {
-    /// Changes a task and notifies its observers.
+    /// Applies `change` to a task, raises the task's version index, and notifies the orchestrator's components.
     pub(super) fn write_task(&mut self, id: &Id, change: impl FnOnce(&mut Task)) {
         let (index, now) = (self.index + 1, self.now);
         let Some(task) = self.tasks.get_mut(id) else { return };
@@ -23,7 +23,7 @@ impl World {
         self.notes.push_back(PendingEvent::Task(Id::clone(id)));
     }
 
-    /// Sets a task's state, message and error.
+    /// Updates a task's status. A task that has ended is also removed from its node's list of tasks.
     pub(super) fn set_state(&mut self, id: &Id, state: TaskState, message: &'static str, err: &str) {
         let now = self.now;
         self.write_task(id, |task| {
@@ -45,7 +45,8 @@ impl World {
         self.write_task(id, |task| task.desired = desired);
     }
 
-    /// Creates a task of a service in a slot; `None` if the service does not exist.
+    /// Creates a task in a slot from the service's current spec. Returns the task's id, or `None` if the service does
+    /// not exist.
     pub(super) fn make_task(&mut self, service: &Id, slot: &TaskSlot, desired: TaskState) -> Option<Id> {
         let spec = Arc::clone(&self.services.get(service)?.spec);
         let iteration = self.services.get(service)?.job.map(|job| job.iteration);
@@ -85,7 +86,7 @@ impl World {
         Some(id)
     }
 
-    /// Removes a task from the world.
+    /// Deletes a task completely, so that the API no longer lists the task.
     pub(super) fn forget_task(&mut self, id: &Id) {
         let Some(task) = self.tasks.remove(id) else { return };
         self.bump();
@@ -107,7 +108,8 @@ impl World {
         }
     }
 
-    /// Moves a task to `pending` once its networks are allocated; it then waits for the scheduler.
+    /// Allocates a new task's network addresses, and moves the task to `pending` for the scheduler. Retries every five
+    /// seconds while a network is full.
     pub(super) fn allocate_task(&mut self, id: &Id) {
         let Some(task) = self.tasks.get(id).filter(|task| task.state == TaskState::New) else { return };
         if self.lacks_an_address(task) {
@@ -122,7 +124,7 @@ impl World {
         self.schedule_soon();
     }
 
-    /// Returns true if other tasks have all addresses of one of a task's networks.
+    /// True if one of the task's networks has no free address left.
     fn lacks_an_address(&self, task: &Task) -> bool {
         let joins = |task: &Task, id: &str| {
             let networks = task.spec.value.pointer("/TaskTemplate/Networks").and_then(Value::as_array);
@@ -135,7 +137,8 @@ impl World {
         })
     }
 
-    /// Notifies all observers of a task: restart supervisor, jobs, rollout, scheduler and agent.
+    /// Passes a task's change on to the restart supervisor, the job orchestrator, the rollout, the scheduler and the
+    /// agent.
     pub(super) fn task_changed(&mut self, id: &Id) {
         let Some(task) = self.tasks.get(id) else { return };
         let (service, slot, over) = (Id::clone(&task.service), task.slot.clone(), task.state > TaskState::Running);

@@ -1,4 +1,4 @@
-//! The simulator's unit of time, and times as text in the formats of the engine and of HTTP.
+//! Defines the simulator's unit of time, and converts times to and from the text formats of the engine and of HTTP.
 
 use jiff::Timestamp;
 use jiff::civil::DateTime;
@@ -31,7 +31,8 @@ pub fn http_date(at: Nanos) -> String {
     DateTimePrinter::new().timestamp_to_rfc9110_string(&timestamp(at)).unwrap_or_default()
 }
 
-/// Parses RFC 3339, a date, or a date with a time in UTC; `None` for times before 1970.
+/// Parses an RFC 3339 timestamp, or a date with an optional time in UTC. Returns `None` for invalid text and for times
+/// before 1970.
 pub fn parse(text: &str) -> Option<Nanos> {
     let in_utc = |at: DateTime| at.to_zoned_datetime(TimeZone::UTC).map(|at| at.timestamp());
     let at = text.parse::<Timestamp>().or_else(|_| text.parse::<DateTime>().and_then(in_utc)).ok()?;

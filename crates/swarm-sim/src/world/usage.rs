@@ -1,4 +1,8 @@
-//! What tasks and nodes use. With `SIM_CPU`, a task wants so many thousandths of a CPU; the behaviour `memory` gives its memory.
+//! Simulates the CPU, memory and disk usage of tasks and nodes.
+//!
+//! The environment variable `SIM_CPU` sets a task's demand in thousandths of a CPU, and the behaviour `memory` sets its
+//! memory usage. The output of pinnace's sampler, the helper service that measures usage on each node, is generated
+//! here too.
 
 use std::fmt::Write as _;
 
@@ -8,7 +12,7 @@ use super::images::Behaviour;
 use super::model::Task;
 use super::time::{MILLI, Nanos, SECOND};
 
-/// The label with the percentage of a node's disk that is used.
+/// The node label that sets the simulated disk usage, as a percentage.
 const DISK_LABEL: &str = "sim.disk";
 
 pub struct Counters {
@@ -18,7 +22,7 @@ pub struct Counters {
     pub memory: u64,
 }
 
-/// Returns for how long a task of pinnace's sampler runs; `None` for any other task.
+/// Returns how long a task of pinnace's usage sampler runs, or `None` for any other task.
 pub(super) fn sampler_life(task: &Task) -> Option<Nanos> {
     let command = task.spec.container("Command").filter(|command| command[3] == "sampler")?;
     command[4].as_str()?.parse::<u64>().ok()?.checked_mul(SECOND)
@@ -47,7 +51,8 @@ impl World {
         }
     }
 
-    /// Returns the last two lines that a task of the sampler has printed until a time.
+    /// Returns the last two lines that a task of pinnace's usage sampler has printed by the time `until`, with their
+    /// timestamps.
     pub(super) fn samples(&self, sampler: &Task, until: Nanos) -> Vec<(Nanos, String)> {
         let (Some(began), Some(_)) = (sampler.started, sampler_life(sampler)) else { return Vec::new() };
         let last = until.saturating_sub(began) / SECOND;

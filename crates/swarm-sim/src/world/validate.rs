@@ -1,4 +1,4 @@
-//! Validation of specs, with the engine's error texts.
+//! Validates specs and names, with the same error messages as the engine.
 
 use serde_json::Value;
 
@@ -7,7 +7,7 @@ use super::spec::{Spec, constraint};
 use super::{ApiError, World, images};
 
 impl World {
-    /// Validates a spec; `own` is the service to be updated, `None` for a new one.
+    /// Validates a service spec. `own` is the id of the service being updated, or `None` for a new service.
     pub(super) fn validate_service(&self, spec: &Spec, own: Option<&Id>) -> Result<(), ApiError> {
         let invalid = |text: String| Err(ApiError::rpc("InvalidArgument", text));
         name(&spec.name).map_err(|text| ApiError::rpc("InvalidArgument", text))?;
@@ -72,7 +72,8 @@ impl World {
     }
 }
 
-/// Validates the name of an object.
+/// Checks that an object's name is a valid DNS name component of at most 63 characters. Returns the engine's error
+/// message otherwise.
 pub(super) fn name(name: &str) -> Result<(), &'static str> {
     let good = |c: char| c.is_ascii_alphanumeric();
     if name.is_empty() {

@@ -1,4 +1,5 @@
-//! What the control plane reports of its instances. A task that is healthy proves only that Patroni lives.
+//! Reports the state of PostgreSQL instances as the control plane's API does. A healthy task proves only that Patroni
+//! is alive, not that PostgreSQL is running.
 
 use serde_json::{Value, json};
 
@@ -9,7 +10,7 @@ use crate::world::time::{SECOND, rfc3339};
 use crate::world::{World, list};
 
 impl World {
-    /// Returns the task of a service's present image, once that has run for a moment.
+    /// Returns a task that has been running the service's current image for at least three seconds.
     pub(super) fn settled_task(&self, service: &Service) -> Option<&Task> {
         self.tasks_of(&service.id).find(|task| {
             let runs = task.state == TaskState::Running && task.is_wanted() && task.spec.image == service.spec.image;
@@ -17,12 +18,13 @@ impl World {
         })
     }
 
-    /// Returns whether the server of a service runs.
+    /// True if the service has a settled task in which PostgreSQL was able to start.
     pub(super) fn serves(&self, service: &Service) -> bool {
         self.settled_task(service).is_some_and(|task| self.behaviour(task) != Behaviour::NoServer)
     }
 
-    /// Returns the primary of a db node: Patroni's leader, and without Patroni the first by name.
+    /// Returns the primary instance of a db node. The primary is Patroni's leader or, without Patroni, the first
+    /// instance by name.
     pub(super) fn primary_of(&self, database: &str, db_node: &str) -> Option<&Service> {
         let mut instances = self.database_services(database);
         instances.retain(|service| label(service, "node.name") == Some(db_node));
@@ -31,14 +33,15 @@ impl World {
         instances.into_iter().find(|service| Some(service.spec.name.as_str()) == leader)
     }
 
-    /// Describes an instance as the API does; `None` for a supporting service.
+    /// Returns the control plane's JSON for the PostgreSQL instance that a service runs, or `None` if the service is
+    /// not an instance.
     pub fn describe_instance(&self, service: &Service, spec: &Value) -> Option<Value> {
         let (database, db_node, now) =
             (label(service, "database.id")?, label(service, "node.name")?, rfc3339(self.now));
         let mut told = json!({ "id": label(service, "instance.id")?, "host_id": host_of(service), "node_name": db_node,
             "state": "unknown", "created_at": now, "updated_at": now });
         if self.control_plane.as_ref()?.unreachable.iter().any(|host| host == host_of(service)) {
-            // An instance at which a task has failed keeps its last report.
+            // An instance on which a control plane task has failed keeps its last report.
             if self.control_plane.as_ref()?.databases.get(database)?.failed.contains_key(&service.spec.name) {
                 (told["state"], told["postgres"]) = ("failed".into(), json!({ "role": "primary" }));
             }
@@ -72,7 +75,7 @@ impl World {
         Some(told)
     }
 
-    /// Returns whether other db nodes get the writes of this one.
+    /// True if the writes on `db_node` are replicated to the other db nodes.
     fn provides(&self, database: &str, db_node: &str) -> bool {
         let task = self.primary_of(database, db_node).and_then(|primary| self.settled_task(primary));
         task.is_some_and(|task| !matches!(self.behaviour(task), Behaviour::NoServer | Behaviour::NoReplication))

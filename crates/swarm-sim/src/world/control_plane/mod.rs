@@ -1,6 +1,13 @@
-//! pgEdge's control plane, and the specs that it stores.
+//! Simulates pgEdge's control plane, which stores a spec for each database and updates the database's services to
+//! match.
 //!
-//! It behaves as v0.10.0-rc.1 was seen to (`tests/captures/pgedge/`), and follows the changelogs up to 1.0.
+//! A database consists of *db nodes*, which replicate to each other. Each db node has one or more PostgreSQL
+//! *instances*, and each instance is a swarm service. A *supporting service*, such as an MCP server, belongs to a
+//! database but does not run PostgreSQL.
+//!
+//! Start at [`ControlPlane`]. `task` carries out updates, and `instances` reports the state of each instance.
+//!
+//! The behaviour was observed on v0.10.0-rc.1 (`tests/captures/pgedge/`), and follows the changelogs up to 1.0.
 
 mod instances;
 mod task;
@@ -14,18 +21,19 @@ pub use self::task::Task;
 use super::World;
 use super::model::Service;
 
-/// The control plane, as a scenario's `[control_plane]` gives it. Its databases are made from the labels of the services.
+/// pgEdge's control plane, as configured in a scenario's `[control_plane]` table. The databases are derived from the
+/// labels of the services.
 #[derive(Clone, Debug, Default, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct ControlPlane {
     pub version: String,
-    /// Its manifest: the images of PostgreSQL by version.
+    /// The version manifest, which maps each PostgreSQL version to an image.
     pub manifest: BTreeMap<String, String>,
-    /// Further members of the specs, by database.
+    /// Additional fields to merge into each database's generated spec, keyed by database id.
     pub spec: BTreeMap<String, Value>,
-    /// The hosts whose server is down, by their ids.
+    /// The ids of the hosts on which the control plane's server is down.
     pub unreachable: Vec<String>,
-    /// Set if a cancelled task ends as `failed`, because the error of its interrupted step arrives first.
+    /// True if a cancelled task ends as `failed`, which happens when the error of the interrupted step arrives first.
     pub cancelling_fails: bool,
     #[serde(skip)]
     pub databases: BTreeMap<String, Database>,
@@ -38,20 +46,22 @@ impl ControlPlane {
     }
 }
 
-/// A database of the control plane.
+/// The spec, state and tasks that the control plane stores for one pgEdge database.
 #[derive(Clone, Debug, Default)]
 pub struct Database {
-    /// The stored spec, with its secrets.
+    /// The database's spec, including the secrets that the API omits.
     pub spec: Value,
     pub state: &'static str,
-    /// Its updates and upgrades, and its backups, each with the oldest first.
+    /// The database's update and upgrade tasks, oldest first. `backups` has the backup tasks in the same order.
     pub tasks: Vec<Task>,
     pub backups: Vec<Task>,
-    /// The images of supporting services without a pin.
+    /// The image that each supporting service runs if the spec names no image, keyed by the id in the spec.
     defaults: BTreeMap<String, String>,
-    /// What each instance got from the manifest, with its version. Only another version looks there again.
+    /// The PostgreSQL version and image that each instance got from the version manifest. The manifest is consulted
+    /// again only when the version changes.
     resolved: BTreeMap<String, (String, String)>,
-    /// The images at which a task has failed, by their services, until one completes.
+    /// The services on which a control plane task has failed, each with the image that was being deployed. Cleared when
+    /// a task completes.
     failed: BTreeMap<String, String>,
 }
 
@@ -63,13 +73,14 @@ pub fn host_of(service: &Service) -> &str {
     label(service, "host.id").unwrap_or("host")
 }
 
-/// Returns the PostgreSQL version that the tag of an image names in pgEdge's way.
+/// Returns the PostgreSQL version in a pgEdge image tag, which is the part before `-spock`.
 pub fn version_of(image: &str) -> Option<&str> {
     let tag = image.split('@').next()?.rsplit_once(':')?.1;
     Some(tag.split_once("-spock")?.0)
 }
 
-/// Removes the versions of the db nodes that equal the database's. No update does that.
+/// Removes `postgres_version` from each db node that has the same version as the database. A plain update of the spec
+/// never does this.
 pub fn inherit_versions(spec: &mut Value) {
     let shared = spec["postgres_version"].clone();
     for node in spec["nodes"].as_array_mut().into_iter().flatten().filter_map(Value::as_object_mut) {
@@ -77,7 +88,8 @@ pub fn inherit_versions(spec: &mut Value) {
     }
 }
 
-/// Returns the pin and the version of a db node. Its own options replace the database's entirely.
+/// Returns the pinned image, if any, and the PostgreSQL version of a db node. A db node's own `orchestrator_opts`
+/// replace those of the database entirely.
 pub fn of_node<'a>(spec: &'a Value, node: &'a Value) -> (Option<&'a str>, &'a str) {
     let options = node.get("orchestrator_opts").unwrap_or(&spec["orchestrator_opts"]);
     let version = node["postgres_version"].as_str().or(spec["postgres_version"].as_str());
@@ -85,7 +97,8 @@ pub fn of_node<'a>(spec: &'a Value, node: &'a Value) -> (Option<&'a str>, &'a st
 }
 
 impl World {
-    /// Starts the control plane, with a spec for each database that has services.
+    /// Starts the control plane, and generates a spec for each database that a service's labels name. `lay` merges the
+    /// scenario's additional fields into each spec.
     pub fn start_control_plane(&mut self, mut plane: ControlPlane, lay: impl Fn(&mut Value, &Value)) {
         let mut services: Vec<&Service> = self.services.values().collect();
         services.sort_by_key(|service| &service.spec.name);
@@ -146,7 +159,7 @@ impl World {
         self.control_plane = Some(plane);
     }
 
-    /// Returns the services of a database, by name.
+    /// Returns the swarm services that belong to a pgEdge database, sorted by name.
     pub fn database_services(&self, id: &str) -> Vec<&Service> {
         let mut all: Vec<&Service> =
             self.services.values().filter(|service| label(service, "database.id") == Some(id)).collect();
@@ -154,7 +167,8 @@ impl World {
         all
     }
 
-    /// Returns whether a server of the control plane answers at an address. Without a service for it, one does everywhere.
+    /// True if the control plane answers at a node's address. If the swarm has no control plane service, the control
+    /// plane answers at every address.
     pub fn has_control_plane_at(&self, address: &str) -> bool {
         let mut servers =
             self.services.values().filter(|service| service.spec.image.contains("pgedge/control-plane")).peekable();
@@ -169,7 +183,7 @@ impl World {
         self.control_plane.as_mut()?.databases.get_mut(id)
     }
 
-    /// Writes the versions that run into the stored spec, as its monitor does.
+    /// Writes the running PostgreSQL versions into a database's stored spec, as the control plane's monitor does.
     pub fn note_running_versions(&mut self, id: &str) {
         let services = self.database_services(id).into_iter().filter(|service| self.serves(service));
         let running = services.filter_map(|service| {

@@ -1,7 +1,7 @@
-//! A task of the control plane, which brings the services of a database to its spec, one after another.
+//! Simulates the control plane's tasks, which update a database's services to match the spec, one service at a time.
 //!
-//! It waits for a service, and never looks at its image or at the replication. It rolls nothing back, and the next task first
-//! deploys once more what has failed.
+//! A task waits for each service to start, but never checks the running image or the replication. Nothing is rolled
+//! back after a failure, and the next task begins by deploying the failed image again.
 
 use std::collections::VecDeque;
 
@@ -12,12 +12,13 @@ use crate::world::model::Service;
 use crate::world::time::{Nanos, SECOND};
 use crate::world::{ServiceUpdate, Timer, World, list};
 
-/// The time for which it waits for a service, and the time after which it notices that PostgreSQL cannot start.
+/// How long the control plane waits for a service to start. `START_FAILS` is how long it takes to notice that
+/// PostgreSQL cannot start.
 const TIMEOUT: Nanos = 300 * SECOND;
 const START_FAILS: Nanos = 30 * SECOND;
 const CANCELLING: Nanos = 3 * SECOND;
 
-/// An update or an upgrade.
+/// An operation of the control plane on a database: an update, an upgrade or a backup. Unrelated to a swarm task.
 #[derive(Clone, Debug)]
 pub struct Task {
     pub id: String,
@@ -25,9 +26,9 @@ pub struct Task {
     pub status: &'static str,
     pub error: Option<String>,
     pub created: Nanos,
-    /// Each entry with its time and its fields.
+    /// The task's log entries, as `(time, message, fields)`.
     pub log: Vec<(Nanos, String, Value)>,
-    /// The services that are left, each with the image that it gets.
+    /// The services that remain to be updated, as `(service name, new image)`.
     left: VecDeque<(String, String)>,
     phase: Phase,
     since: Nanos,
@@ -43,7 +44,7 @@ enum Phase {
 }
 
 impl Phase {
-    /// Returns the resource that its log names, and the least time that it takes.
+    /// Returns the resource type that the task's log names for this phase, and the phase's minimum duration.
     fn resource(self) -> (&'static str, Nanos) {
         match self {
             Self::Refresh => ("", 13 * SECOND),
@@ -61,7 +62,7 @@ impl Task {
         self.log.push((now, format!("{verb} resource {resource}::{id}"), fields));
     }
 
-    /// Logs resources that take no time.
+    /// Logs the start and the end of an update for each of `resources`, which take no simulated time.
     fn pass(&mut self, now: Nanos, resources: &[&str], id: &str) {
         for resource in resources {
             self.say(now, "updating", resource, id);
@@ -95,7 +96,7 @@ impl World {
         }
     }
 
-    /// Stores a spec, and begins the task that carries it out.
+    /// Stores a database's new spec, and starts the control plane task that applies the spec.
     pub fn begin_database_task(&mut self, id: &str, kind: &'static str, spec: Value) {
         let task = self.new_database_task(kind);
         let Some(database) = self.database(id) else { return };
@@ -104,13 +105,14 @@ impl World {
         self.plant(SECOND, Timer::DatabaseTask(id.to_owned()));
     }
 
-    /// Runs a scheduled backup of one db node, which is a task too, whatever the state of the database.
+    /// Records a completed scheduled backup of one db node. A backup appears in the list of tasks, and can run in any
+    /// state of the database.
     pub fn back_up_database(&mut self, id: &str) {
         let task = Task { status: "completed", ..self.new_database_task("node_backup") };
         self.database(id).into_iter().for_each(|database| database.backups.push(task.clone()));
     }
 
-    /// Cancels the running task of a database, which takes a moment.
+    /// Starts to cancel a database's running control plane task. The cancellation takes three seconds.
     pub fn cancel_database_task(&mut self, id: &str) {
         let now = self.now;
         if let Some(task) = self.database(id).and_then(|database| database.tasks.last_mut()) {
@@ -118,7 +120,8 @@ impl World {
         }
     }
 
-    /// Returns the image that the spec gives a service; `None` if it has no place for it.
+    /// Returns the image that a service should run according to the database's spec, or `None` if the spec no longer
+    /// includes the service.
     fn desired_image(&mut self, id: &str, service: &Service) -> Option<String> {
         let plane = self.control_plane.as_mut()?;
         let database = plane.databases.get_mut(id)?;
@@ -141,8 +144,11 @@ impl World {
         }
     }
 
-    /// Removes the services that the spec leaves out, and lists the others with their images: by db node, each with its primary
-    /// last, and then the supporting ones. What has failed comes before all of them, unless it is the first anyway.
+    /// Removes the services that the database's spec omits, and returns the other services with their target images, in
+    /// update order.
+    ///
+    /// The instances are updated by db node, each primary last, and the supporting services follow. A deployment that
+    /// failed earlier is repeated before all of these, unless its service comes first anyway.
     fn plan_task(&mut self, id: &str) -> VecDeque<(String, String)> {
         let stored = self.database(id).cloned().unwrap_or_default();
         let mut services: Vec<Service> = self.database_services(id).into_iter().cloned().collect();
@@ -163,7 +169,8 @@ impl World {
         stored.failed.into_iter().filter(|(name, _)| Some(name) != first.as_ref()).chain(wanted).collect()
     }
 
-    /// Returns the update that brings a service to an image, if it differs from what the control plane would write.
+    /// Returns the service update that the control plane would send to deploy `image`, or `None` if the service's spec
+    /// would not change.
     fn update_for(service: &Service, image: &str) -> Option<ServiceUpdate> {
         let mut spec = service.spec.value.clone();
         spec["TaskTemplate"]["ContainerSpec"]["Image"] = image.into();
@@ -173,7 +180,7 @@ impl World {
         (spec != service.spec.value).then(|| ServiceUpdate { version: service.index, spec, ..ServiceUpdate::default() })
     }
 
-    /// Takes a running task one step further; returns whether it can take another one at once.
+    /// Advances a running control plane task by one phase. Returns true if the task can advance again immediately.
     fn advance_task(&mut self, id: &str, task: &mut Task) -> bool {
         let (now, (resource, least)) = (self.now, task.phase.resource());
         if now < task.since + least {

@@ -1,58 +1,62 @@
-//! The behaviour of an image's containers.
+//! Defines how the containers of a simulated image behave, for example whether they crash or pass their health check.
 
 use crate::world::time::{Nanos, SECOND};
 
-/// The behaviour of a container, given by its image.
+/// What a simulated container does once started. The image or the variable `SIM_BEHAVIOUR` selects the behaviour.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub enum Behaviour {
-    /// Runs until it is stopped, then exits with a code.
+    /// The container runs until it is stopped, and then exits with `code`.
     Run { code: i64 },
-    /// Exits without being stopped.
+    /// The container exits on its own after a fixed time.
     Exit {
         /// Time from start to exit.
         after: Nanos,
         code: i64,
     },
-    /// Runs, but its health check never passes.
+    /// The container runs, but never passes its health check.
     Unhealthy,
-    /// Runs; its health check passes after the given time.
+    /// The container passes its health check after the given time.
     HealthyAfter(Nanos),
-    /// Runs and is healthy, and never streams as a replica of Patroni, or joins another cluster.
+    /// The container is healthy, but never streams as a Patroni replica, and never joins any other kind of cluster.
     NoStream,
-    /// Runs and is healthy, and PostgreSQL does not start under its Patroni.
+    /// The container is healthy and Patroni runs, but PostgreSQL fails to start.
     NoServer,
-    /// Works, but no other db node of pgEdge gets its writes.
+    /// PostgreSQL works, but its writes are not replicated to the other pgEdge db nodes.
     NoReplication,
-    /// Runs and is healthy. As Patroni's primary its server crashes so long after the promotion; any other cluster it leaves so
-    /// long after its start.
+    /// The container stays healthy, but stops working after the given time. A Patroni primary's server crashes that
+    /// long after the promotion. A member of any other cluster leaves that long after starting.
     WorksFor(Nanos),
-    /// Runs and is healthy, and answers a probe with this status; with 0, it answers neither probes nor its clients.
+    /// The container is healthy, and answers probes with this HTTP status. With status 0, neither probes nor clients
+    /// get an answer.
     Answers(u16),
-    /// Runs until it exceeds its memory limit, if it has one.
+    /// The container uses the given amount of memory, and is killed on exceeding its memory limit.
     Memory {
         mebibytes: u64,
-        /// Mebibytes that it leaks in a second.
+        /// How fast the container leaks memory, in MiB per second.
         growth: u64,
     },
-    /// Cannot be pulled: its registry lacks a layer.
+    /// The image cannot be pulled, because a layer is missing from the registry.
     NoLayer,
-    /// Ignores the stop signal; only SIGKILL stops it.
+    /// The container ignores the stop signal, and only stops on SIGKILL.
     Stubborn,
-    /// Runs and logs the same error every second.
+    /// The container keeps running, but logs the same error every second.
     Erring,
-    /// Runs and logs a line at the given interval.
+    /// The container logs a line at the given interval.
     Chatty(Nanos),
-    /// Runs and logs a line of the given number of bytes every ten seconds.
+    /// The container logs a line of the given number of bytes every ten seconds.
     LongLines(usize),
-    /// Fails to start because its program does not exist.
+    /// The container fails to start, because its executable does not exist.
     #[default]
     NoProgram,
 }
 
 impl Behaviour {
-    /// Parses `sleep[:CODE]`, `exit:CODE`, `exit-after:SECONDS:CODE`, `oneshot`, `memory:MIB[:MIB_PER_SECOND]`, `unhealthy`,
-    /// `healthy-after:SECONDS`, `no-stream`, `no-server`, `no-replication`, `works-for:SECONDS`, `answers:STATUS`,
-    /// `no-layer`, `stubborn`, `chatty[:SECONDS]`, `long-lines:BYTES`, `no-program`.
+    /// Parses a behaviour as written in a scenario or in `SIM_BEHAVIOUR`. Returns `None` for invalid text.
+    ///
+    /// The forms are `sleep[:CODE]`, `run[:CODE]`, `exit:CODE`, `exit-after:SECONDS:CODE`, `oneshot`,
+    /// `memory:MIB[:MIB_PER_SECOND]`, `unhealthy`, `healthy-after:SECONDS`, `no-stream`, `no-server`, `no-replication`,
+    /// `works-for:SECONDS`, `answers:STATUS`, `no-layer`, `stubborn`, `erring`, `chatty[:SECONDS]`, `long-lines:BYTES`
+    /// and `no-program`.
     pub fn of(text: &str) -> Option<Self> {
         let mut words = text.split(':');
         let kind = words.next()?;

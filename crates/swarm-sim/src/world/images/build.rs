@@ -1,4 +1,4 @@
-//! Construction of an image from a recipe: layers, configuration, manifests and the index.
+//! Builds an image's layers, configuration, manifests and index from a recipe. Start at `Repository::make`.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -14,7 +14,7 @@ const BASE_NAME: &str = "org.opencontainers.image.base.name";
 const BASE_DIGEST: &str = "org.opencontainers.image.base.digest";
 const CREATED: &str = "created";
 
-/// A manifest that is not stored yet.
+/// A manifest that has not been serialized and given a digest yet.
 struct ManifestDraft {
     media_type: &'static str,
     body: Value,
@@ -51,7 +51,8 @@ impl Recipe {
         self.index.is_some() || self.platforms.len() != 1 || self.attestation
     }
 
-    /// Makes the image's own layers for a platform, on top of `below` bytes of base layers.
+    /// Builds the layers that a recipe adds to its base image for one platform. `below` is the size of the base layers,
+    /// in bytes.
     fn own_layers(&self, platform: &str, below: u64) -> Vec<Layer> {
         let program = || {
             let text = format!("{}\n{}\n{platform}\n", self.behaviour, self.salt);
@@ -62,7 +63,7 @@ impl Recipe {
         let pack = |nth: usize, longer: usize| Layer::pack(&files[nth], longer, self.compression, self.oci, by(nth));
         let mut layers: Vec<Layer> = (0..files.len()).map(|nth| pack(nth, 0)).collect();
         let there = below + self.claimed + layers.iter().map(|layer| layer.size).sum::<u64>();
-        // A tar consists of blocks and absorbs some bytes without growing.
+        // A tar file is padded to whole blocks, so some of the added bytes do not increase its size.
         let longer = self.size.checked_sub(there).filter(|short| *short > 0).map_or(0, |short| short + 1024);
         let longer = usize::try_from(longer).unwrap_or(0);
         if let Some(last) = layers.last_mut().filter(|_| longer > 0) {
@@ -76,7 +77,7 @@ impl Recipe {
     }
 }
 
-/// Returns the member `config` of an image configuration.
+/// Returns the `config` field of an image configuration, which holds the runtime settings such as `Cmd` and `Env`.
 fn config_json(config: &RecipeConfig) -> Value {
     let mut told = Map::new();
     let set = |keys: &[String]| keys.iter().map(|key| (key.clone(), json!({}))).collect::<Map<_, _>>();
@@ -136,7 +137,7 @@ impl Repository {
         self.keep(ManifestDraft { media_type, body, platforms: Some(platforms), runs_on }, recipe)
     }
 
-    /// Makes and stores the manifest of one platform, with its configuration and layers.
+    /// Builds and stores the manifest, configuration and layers for one platform. Returns the manifest's digest.
     fn single(&mut self, recipe: &Recipe, platform: &str) -> Arc<str> {
         let nothing = BaseLayers::default();
         let under = recipe.base.as_ref().and_then(|base| base.under.get(platform)).unwrap_or(&nothing);
@@ -168,8 +169,8 @@ impl Repository {
         self.keep(ManifestDraft { media_type, body, platforms, runs_on: vec![platform.to_owned()] }, recipe)
     }
 
-    /// Makes and stores the attestations of an image for the index (`BuildKit`'s attestation storage): its provenance, and its
-    /// packages if there are some.
+    /// Builds and stores an attestation manifest for the image `about`, in `BuildKit`'s format. The attestation holds
+    /// the provenance, and a package list unless `packages` is empty.
     fn attestation(&mut self, about: &str, packages: &BTreeMap<String, String>) -> Arc<str> {
         let hex = about.trim_start_matches("sha256:");
         let statement = |kind: &str, predicate: Value| {
@@ -222,7 +223,7 @@ impl Repository {
     }
 }
 
-/// Returns an image configuration, as it is served.
+/// Serializes the configuration blob of an image for one platform.
 fn config_of(recipe: &Recipe, platform: &str, under: &BaseLayers, own: &[Layer]) -> Vec<u8> {
     let created = rfc3339(recipe.created);
     let diff_ids: Vec<&String> = under.layers.iter().chain(own).map(|layer| &layer.diff_id).collect();

@@ -1,4 +1,5 @@
-//! Layers: tar archives, compressed or not. Equal files make equal bytes, and so equal digests.
+//! Packs files into image layers, which are tar archives with optional compression. The same files always produce the
+//! same bytes, and so the same digest.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::Write as _;
@@ -18,14 +19,14 @@ pub enum FileContent {
     Link(String),
 }
 
-/// The files of a layer by path; a path that ends in `/` is a directory. Parent directories are added automatically.
+/// The files of a layer, keyed by path. A path that ends in `/` is a directory, and parent directories are added
+/// automatically.
 pub type LayerFiles = BTreeMap<String, FileContent>;
 
-/// The compression of a layer.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, serde::Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Compression {
-    /// The default of image builders.
+    /// The default compression of image builders.
     #[default]
     Gzip,
     /// Supported by newer builders and engines.
@@ -34,11 +35,11 @@ pub enum Compression {
     None,
 }
 
-/// A layer, as listed in a manifest and a configuration.
+/// An image layer, with the details that the manifest and the image configuration list.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Layer {
     pub media_type: String,
-    /// Digest of the blob, compressed.
+    /// The digest of the layer's blob after compression.
     pub digest: String,
     /// Size of the blob, in bytes.
     pub size: u64,
@@ -46,11 +47,11 @@ pub struct Layer {
     pub diff_id: String,
     /// The build step that made the layer, for the image history.
     pub by: String,
-    /// The blob; `None`: the layer is listed but cannot be downloaded.
+    /// The layer's content, or `None` if the layer is listed in the manifest but cannot be downloaded.
     pub blob: Option<Bytes>,
 }
 
-/// Returns true if a path can be stored in a layer.
+/// True if a path can be stored in a layer: the path is not empty, has no `..` component, and does not start with `./`.
 pub fn fits(path: &str) -> bool {
     let inner = path.trim_start_matches('/');
     !inner.is_empty() && Path::new(inner).components().all(|part| matches!(part, Component::Normal(_)))
@@ -70,7 +71,7 @@ fn media_type(compression: Compression, oci: bool) -> String {
 }
 
 impl Layer {
-    /// Packs files into a layer; `longer` incompressible bytes are appended to the last file.
+    /// Packs files into a layer. To reach a given size, `longer` incompressible bytes are appended to the last file.
     pub(super) fn pack(files: &LayerFiles, longer: usize, compression: Compression, oci: bool, by: &str) -> Self {
         let tar = tar_of(files, longer);
         let diff_id = digest(&tar);
@@ -94,7 +95,7 @@ impl Layer {
         }
     }
 
-    /// Makes a layer of the given size without a blob: it is only listed in the manifest.
+    /// Creates a layer that the manifest lists with the given size, but that has no blob to download.
     pub(super) fn claimed(size: u64, seed: &str, compression: Compression, oci: bool, by: &str) -> Self {
         Self {
             media_type: media_type(compression, oci),
@@ -111,7 +112,7 @@ impl Layer {
 /// the program, for the simulator alone.
 fn zstd(bytes: &[u8]) -> Vec<u8> {
     const MAGIC: [u8; 4] = [0x28, 0xb5, 0x2f, 0xfd];
-    /// The frame header: a single segment, its size in eight bytes.
+    /// The zstd frame header descriptor for a single segment whose size is stored in eight bytes.
     const SHAPE: u8 = 0xe0;
     const MOST: usize = 1 << 17;
     let mut frame = [&MAGIC[..], &[SHAPE], &(bytes.len() as u64).to_le_bytes()].concat();

@@ -1,5 +1,9 @@
-//! Registries and their images as plain values: the simulated engine pulls from them, and
-//! the registry API serves them.
+//! Holds registries and their images as plain values, which the simulated engines pull from and the registry API
+//! serves.
+//!
+//! Start at [`Registry::push`], which builds an image from a [`Recipe`]. `build` creates the manifests and `layer`
+//! packs the layers. `behaviour` defines what an image's containers do, `reference` parses image references, and
+//! `rate_limit` counts pulls.
 
 mod behaviour;
 mod build;
@@ -22,51 +26,50 @@ pub use rate_limit::RateLimit;
 pub use recipe::{AnnotationTarget, BaseImage, BaseLayers, Recipe, RecipeConfig};
 pub use reference::{ImageReference, reference};
 
-/// A manifest or an index, as it is served.
+/// A stored image manifest or index, with the details that the simulator needs to run the image.
 #[derive(Clone, Debug)]
 pub struct Manifest {
     pub digest: Arc<str>,
     pub media_type: &'static str,
-    /// The bytes as served.
+    /// The exact bytes that the registry serves, from which the digest is computed.
     pub body: Vec<u8>,
-    /// Platforms as `(os, architecture, variant)`; `None` for an OCI manifest, which does not list them.
+    /// The platforms that the manifest declares, as `(os, architecture, variant)`. `None` for an OCI manifest, which
+    /// declares no platform.
     pub platforms: Option<Vec<(String, String, String)>>,
-    /// Platforms that the image really supports, as `linux/amd64`.
+    /// The platforms that the image can actually run on, such as `linux/amd64`.
     pub runs_on: Vec<String>,
     pub behaviour: Behaviour,
     /// The image's environment variables, as `NAME=value`.
     pub env: Vec<String>,
     /// True if the image has a command or an entry point.
     pub has_command: bool,
-    /// The digest in `subject`, which makes this manifest a referrer.
+    /// The digest in the manifest's `subject` field. If set, the manifest is an OCI referrer of that image.
     pub subject: Option<String>,
 }
 
-/// A repository: tags, manifests and blobs.
 #[derive(Clone, Debug, Default)]
 pub struct Repository {
-    /// Digests by tag.
+    /// The manifest digest that each tag points to.
     pub tags: BTreeMap<String, Arc<str>>,
-    /// Manifests by digest.
+    /// The manifests and indexes, keyed by digest.
     pub manifests: BTreeMap<Arc<str>, Manifest>,
-    /// Blobs by digest.
+    /// The layers and image configurations, keyed by digest.
     pub blobs: BTreeMap<String, Bytes>,
 }
 
-/// A registry: its repositories and its behaviour as a server.
+/// A simulated registry, with its repositories and its settings for authentication, rate limits and redirects.
 #[derive(Clone, Debug, Default)]
 pub struct Registry {
-    /// Repositories by name.
     pub repositories: BTreeMap<String, Repository>,
-    /// The user and password that it requires; `None`: public.
+    /// The user and password that the registry requires, or `None` for a public registry.
     pub login: Option<(String, String)>,
-    /// Set for bearer tokens from a token server; otherwise the registry takes basic auth.
+    /// True if the registry requires bearer tokens from a token server, and false for basic auth.
     pub tokens: bool,
-    /// Set for plain HTTP; the engines list it as an insecure registry.
+    /// True if the registry uses plain HTTP, so the engines list it as an insecure registry.
     pub insecure: bool,
-    /// Pull rate limit; `None`: unlimited.
+    /// The pull rate limit, or `None` if pulls are unlimited.
     pub allowance: Option<RateLimit>,
-    /// The host that blob requests are redirected to; `None`: the registry serves its blobs.
+    /// The host that blob requests are redirected to, or `None` if the registry serves blobs itself.
     pub blobs_at: Option<String>,
 }
 
@@ -83,7 +86,8 @@ pub fn digest(bytes: &[u8]) -> String {
 }
 
 impl Registry {
-    /// Builds an image and tags it; returns its digest. The tag's previous image stays available by digest.
+    /// Builds an image from a recipe, tags the image and returns its digest. The tag's previous image stays available
+    /// by digest.
     pub fn push(&mut self, repository: &str, tag: &str, recipe: &Recipe) -> Arc<str> {
         let repository = self.repositories.entry(repository.to_owned()).or_default();
         let digest = repository.make(recipe);
@@ -91,7 +95,7 @@ impl Registry {
         digest
     }
 
-    /// Finds the manifest of a reference.
+    /// Finds the manifest for a reference. A digest takes precedence over a tag, and the default tag is `latest`.
     pub fn find(&self, reference: &ImageReference) -> Option<&Manifest> {
         let repository = self.repositories.get(&reference.repository)?;
         let digest: &str = match (&reference.digest, &reference.tag) {
@@ -101,8 +105,8 @@ impl Registry {
         repository.manifests.get(digest)
     }
 
-    /// Points a tag to the image of a reference, or to that image's manifest for one platform. Returns the digest;
-    /// `None` if the image does not exist.
+    /// Points `tag` to the image `of`, or to that image's manifest for one platform. Returns the digest, or `None` if
+    /// the image does not exist.
     pub fn tag(&mut self, tag: &str, of: &ImageReference, platform: Option<&str>) -> Option<Arc<str>> {
         let found = self.find(of)?;
         let digest = match platform {
@@ -114,8 +118,8 @@ impl Registry {
         Some(digest)
     }
 
-    /// Removes the manifest of a reference with all tags that point to it, or only the tag, as a registry does. The
-    /// manifests listed in an index stay. Returns false if there was nothing to remove.
+    /// Removes an image's manifest and all tags that point to the manifest, or only the tag if `only_tag` is true.
+    /// Removing an index keeps the manifests that the index lists. Returns false if there was nothing to remove.
     pub fn remove(&mut self, reference: &ImageReference, only_tag: bool) -> bool {
         let found = self.find(reference).map(|manifest| Arc::clone(&manifest.digest));
         let Some((digest, repository)) = found.zip(self.repositories.get_mut(&reference.repository)) else {
@@ -129,8 +133,8 @@ impl Registry {
     }
 }
 
-/// Returns the digest of an index's entry for a platform; for a single manifest its own
-/// digest if the platform matches.
+/// Returns the digest of the manifest for `platform`: an entry of an index, or the manifest itself if it is not an
+/// index and the platform matches.
 fn child(manifest: &Manifest, platform: &str) -> Option<String> {
     let body: Value = serde_json::from_slice(&manifest.body).ok()?;
     let Some(entries) = body["manifests"].as_array() else {
@@ -144,7 +148,7 @@ fn child(manifest: &Manifest, platform: &str) -> Option<String> {
     entries.iter().find(is_it)?["digest"].as_str().map(str::to_owned)
 }
 
-/// Returns an image as the base for others; `None` if it does not exist.
+/// Looks up an image for use as the base image of a recipe. Returns `None` if the image does not exist.
 pub fn base(registries: &Registries, name: &str) -> Option<BaseImage> {
     let named = reference(name)?;
     let registry = registries.get(&named.host)?;
@@ -181,7 +185,7 @@ fn under(repository: &Repository, digest: &str) -> Option<BaseLayers> {
 
 pub const OCI_MANIFEST: &str = "application/vnd.oci.image.manifest.v1+json";
 pub const OCI_INDEX: &str = "application/vnd.oci.image.index.v1+json";
-/// Media type of a Docker image manifest, schema 2.
+/// The media type of a Docker image manifest with schema version 2.
 pub const DOCKER_MANIFEST: &str = "application/vnd.docker.distribution.manifest.v2+json";
 pub const DOCKER_LIST: &str = "application/vnd.docker.distribution.manifest.list.v2+json";
 

@@ -1,11 +1,11 @@
-//! The pull rate limit of a registry.
+//! Simulates a registry's pull rate limit.
 //!
-//! It works as on Docker Hub: `RateLimit-Limit: 100;w=21600`; a GET of a manifest counts, a HEAD does not
-//! (`docs.docker.com/docker-hub/usage/pulls`).
+//! The limit works as on Docker Hub, which announces it as `RateLimit-Limit: 100;w=21600`. A GET request for a manifest
+//! counts, and a HEAD request does not (`docs.docker.com/docker-hub/usage/pulls`).
 
 use crate::world::time::{Nanos, SECOND};
 
-/// A rate limit and its use in the current window.
+/// A registry's pull rate limit, and the number of pulls used in the current window.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct RateLimit {
     most: u64,
@@ -15,14 +15,14 @@ pub struct RateLimit {
 }
 
 impl RateLimit {
-    /// Parses `100;w=21600`: the number of manifests in a window of seconds.
+    /// Parses a limit such as `100;w=21600`, which allows 100 manifest requests in 21,600 seconds.
     pub fn of(text: &str) -> Option<Self> {
         let (most, window) = text.split_once(";w=")?;
         let (most, window) = (most.trim().parse().ok()?, window.trim().parse().ok().filter(|window| *window > 0)?);
         Some(Self { most, window, spent: 0, since: 0 })
     }
 
-    /// Counts one request; returns false if the limit is reached.
+    /// Counts one manifest request. Returns false if the rate limit has already been reached.
     pub fn take(&mut self, now: Nanos) -> bool {
         if self.spent == 0 || now >= self.since.saturating_add(self.window.saturating_mul(SECOND)) {
             (self.since, self.spent) = (now, 0);

@@ -1,4 +1,4 @@
-//! Recipes: descriptions of images to build.
+//! Defines [`Recipe`], the description from which the simulator builds an image.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -8,69 +8,74 @@ use serde_json::Value;
 use super::layer::{Compression, Layer, LayerFiles};
 use crate::world::time::{Nanos, SECOND};
 
-/// The description of an image. Equal recipes make equal images, with the same digest.
+/// The description from which an image is built. Equal recipes produce the same digest.
 #[derive(Clone, Debug)]
 pub struct Recipe {
-    /// Behaviour of its containers, in the syntax of [`Behaviour::of`](super::Behaviour::of).
+    /// How the image's containers behave, in the syntax of [`Behaviour::of`](super::Behaviour::of).
     pub behaviour: String,
-    /// Platforms, as `linux/amd64`.
+    /// The platforms to build the image for, such as `linux/amd64`.
     pub platforms: Vec<String>,
-    /// The kind of index, `oci` or `docker`; `None`: an OCI index only if a single manifest is not enough.
+    /// The kind of index to create, `oci` or `docker`. With `None`, an OCI index is created only for several platforms
+    /// or an attestation.
     pub index: Option<String>,
-    /// Set for OCI manifests; otherwise Docker's.
+    /// True to build OCI manifests, and false to build Docker manifests.
     pub oci: bool,
     pub attestation: bool,
-    /// The packages with their versions that an attestation lists; empty: no list.
+    /// The version of each package that the attestation lists. If the map is empty, the attestation has no package
+    /// list.
     pub packages: BTreeMap<String, String>,
     /// The runtime part of the image configuration.
     pub config: RecipeConfig,
     pub annotations: BTreeMap<String, String>,
-    /// The objects that get the annotations. A Docker manifest never has any: its format does not allow them.
+    /// Whether the index or the manifests get the annotations. A Docker manifest never gets any, because the format
+    /// does not allow annotations.
     pub annotate: AnnotationTarget,
     pub created: Nanos,
-    /// Text that makes otherwise equal images differ; unused if `layers` is set.
+    /// Arbitrary text that gives otherwise equal images different digests. The text does not affect the files in
+    /// `layers`.
     pub salt: String,
-    /// The base image; its layers come first.
+    /// The base image, whose layers come before the image's own layers.
     pub base: Option<Arc<BaseImage>>,
-    /// Adds the base image annotations, `org.opencontainers.image.base.*`.
+    /// If true, the image gets the `org.opencontainers.image.base.*` annotations, which identify the base image.
     pub annotate_base: bool,
-    /// The image's own layers; empty: one layer with a generated program.
+    /// The layers to add to the base image. If the list is empty, one layer with a generated program is added.
     pub layers: Vec<LayerFiles>,
-    /// The compression of its own layers.
+    /// The compression of the image's own layers. Base layers are reused unchanged.
     pub compression: Compression,
-    /// Minimum size of the layers of one platform, in bytes as served; the last file is padded to reach it.
+    /// The minimum total size of one platform's layers as served, in bytes. The last file is padded to reach this size.
     pub size: u64,
-    /// Size of a further layer that is listed without a blob; 0: none. Realistic image
-    /// sizes would not fit into memory.
+    /// The size in bytes of an extra layer that is listed but has no blob, or 0 for no such layer. Real layers of a
+    /// realistic size would not fit into memory.
     pub claimed: u64,
 }
 
-/// The runtime part of an image configuration; empty members are left out.
+/// The runtime settings in an image configuration. Empty fields are left out of the JSON.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct RecipeConfig {
     pub labels: BTreeMap<String, String>,
     pub entrypoint: Vec<String>,
     pub cmd: Vec<String>,
     pub user: String,
-    /// Exposed ports, as `5432/tcp`.
+    /// The exposed ports, such as `5432/tcp`.
     pub ports: Vec<String>,
-    /// `Test` of the health check.
+    /// The health check's command, as in the `Healthcheck.Test` field.
     pub health: Vec<String>,
     pub workdir: String,
-    /// Paths of the volumes.
+    /// The container paths that the image declares as volumes.
     pub volumes: Vec<String>,
-    /// Environment variables, as `A=1`.
+    /// The environment variables, as `NAME=value`.
     pub env: Vec<String>,
     pub stop_signal: String,
-    /// Build steps: the first ones made the image's own layers, the others made none.
+    /// The build steps in the image's history. Each of the image's own layers takes one step, in order, and any
+    /// remaining steps are marked as empty layers.
     pub history: Vec<String>,
 }
 
-/// The objects that annotations are added to.
+/// Selects whether an image's annotations go on the index, on the manifests or on both.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, serde::Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum AnnotationTarget {
-    /// The outermost object: the index, or the manifest if there is no index.
+    /// The index, or the manifest if the image has no index.
     #[default]
     Outermost,
     Index,
@@ -92,13 +97,13 @@ impl AnnotationTarget {
     }
 }
 
-/// A base image at the time of the build.
+/// A snapshot of a base image, taken when another image is built from that base.
 #[derive(Clone, Debug, Default)]
 pub struct BaseImage {
-    /// Reference of the image, as builders record it.
+    /// The base image's reference, as builders record it in annotations.
     pub name: String,
     pub digest: String,
-    /// Layers and history, by platform.
+    /// The base image's layers and build history for each platform.
     pub under: BTreeMap<String, BaseLayers>,
 }
 
@@ -107,7 +112,7 @@ pub struct BaseImage {
 pub struct BaseLayers {
     /// The layers, lowest first.
     pub layers: Vec<Layer>,
-    /// The entries of its build history.
+    /// The `history` entries of the base image's configuration.
     pub history: Vec<Value>,
 }
 

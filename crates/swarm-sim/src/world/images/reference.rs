@@ -1,11 +1,11 @@
-//! Image references, parsed as the engine does.
+//! Parses image references as the engine does.
 
-/// An image reference in its parts.
+/// An image reference such as `nginx:1.27`, split into host, repository, tag and digest.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ImageReference {
-    /// The registry's host; `docker.io` if the reference has none.
+    /// The registry's host, or `docker.io` if the reference names no registry.
     pub host: String,
-    /// The repository; with `library/` for Docker Hub's official images.
+    /// The repository path, which includes the prefix `library/` for Docker Hub's official images.
     pub repository: String,
     pub tag: Option<String>,
     pub digest: Option<String>,
@@ -21,7 +21,7 @@ impl std::fmt::Display for ImageReference {
     }
 }
 
-/// Parses an image reference as the engine does; `None` if it is invalid.
+/// Parses an image reference as the engine does. Returns `None` if the reference is invalid.
 pub fn reference(text: &str) -> Option<ImageReference> {
     let (name, digest) = match text.split_once('@') {
         Some((name, digest)) => (name, Some(digest)),
