@@ -1,36 +1,36 @@
-//! Writing on a thread of its own, so that a slow or full disk holds nobody up.
+//! Writes to a file on a separate thread, so that a slow or full disk never blocks the caller.
 
 use std::ops::ControlFlow;
 use std::sync::mpsc::{Sender, SyncSender, TrySendError, channel, sync_channel};
 use std::time::Duration;
 use std::{io, thread};
 
-/// The number of texts that may wait for the disk.
+/// The maximum number of texts that can be queued for writing.
 const WAITING: usize = 8192;
-/// The longest wait for the disk at the end of the program.
+/// How long a flush waits for the disk, so that a stalled disk cannot keep the program from exiting.
 const FLUSH_TIMEOUT: Duration = Duration::from_secs(1);
 
 enum Job {
     Write(Vec<u8>),
-    /// Answers once everything before it was written.
+    /// Sends a reply once all earlier jobs have been written.
     Flush(Sender<()>),
 }
 
-/// The reason why a text is not written.
+/// The reason why a [`BackgroundWriter`] dropped a text.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Unwritten {
-    /// The disk is far behind.
+    /// The queue is full, because the disk is too slow.
     Behind,
-    /// The thread has ended.
+    /// The writer thread has exited.
     Ended,
 }
 
-/// The sending end of a thread that writes; the thread ends with the last of them.
+/// A handle that queues texts for a writer thread. The thread exits when the last clone of the handle is dropped.
 #[derive(Clone, Debug)]
 pub struct BackgroundWriter(SyncSender<Job>);
 
 impl BackgroundWriter {
-    /// Starts the thread; it calls `write` for each text, until that breaks.
+    /// Starts a thread that calls `write` for each queued text. The thread exits when `write` returns `Break`.
     pub fn start(mut write: impl FnMut(&[u8]) -> ControlFlow<()> + Send + 'static) -> io::Result<Self> {
         let (sender, jobs) = sync_channel(WAITING);
         thread::Builder::new().name("writer".into()).spawn(move || {
@@ -45,15 +45,15 @@ impl BackgroundWriter {
         Ok(Self(sender))
     }
 
-    /// Returns a writer that writes nothing.
+    /// Returns a writer without a thread, which rejects every text.
     pub fn ended() -> Self {
         Self(sync_channel(1).0)
     }
 
-    /// Hands over a text.
+    /// Queues a text without blocking.
     ///
     /// # Errors
-    /// If it will not be written.
+    /// If the queue is full or the thread has exited. The text is dropped in both cases.
     pub fn send(&self, text: Vec<u8>) -> Result<(), Unwritten> {
         self.0.try_send(Job::Write(text)).map_err(|error| match error {
             TrySendError::Full(_) => Unwritten::Behind,
@@ -61,7 +61,7 @@ impl BackgroundWriter {
         })
     }
 
-    /// Waits until everything is written, but not for ever.
+    /// Waits until all queued texts are written, for at most [`FLUSH_TIMEOUT`].
     pub fn flush(&self) {
         let (done, wait) = channel();
         if self.0.try_send(Job::Flush(done)).is_ok() {

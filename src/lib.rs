@@ -1,7 +1,7 @@
-//! pinnace: a terminal console for Docker Swarm.
+//! pinnace: a terminal console and command-line tool for Docker Swarm.
 //!
-//! This crate holds the verbs ([`cli`]) and the console's loop ([`console`]); everything they use is in the
-//! crates below `crates/`. ARCHITECTURE.md describes the dependencies between them.
+//! This crate contains the two front ends: the commands ([`cli`]) and the console's event loop ([`console`]). Start at
+//! [`cli::run`]. Both front ends share the crates under `crates/`, which ARCHITECTURE.md introduces.
 
 mod background_writer;
 pub mod cli;

@@ -1,4 +1,5 @@
-//! The log of the program itself, for `--log FILE`: requests, connections, changes and errors, without any payload.
+//! pinnace's own log, enabled with `--log FILE`. The log records requests, connections, changes and errors, but never a
+//! payload.
 
 use std::fs::{self, File};
 use std::io::{self, Write};
@@ -23,14 +24,14 @@ use tracing_subscriber::util::SubscriberInitExt as _;
 use crate::background_writer::BackgroundWriter;
 use crate::out::Printer;
 
-/// The size at which a log file is renamed and a new one begun.
+/// The size in bytes at which the log file is rotated.
 const LARGEST: u64 = 10_000_000;
-/// The number of renamed files that are kept: `FILE.1` is the newest.
+/// The number of rotated log files to keep. `FILE.1` is the newest.
 const OLDER: usize = 2;
-/// The most bytes of a line.
+/// The maximum length of a log line, in bytes.
 const LONGEST_LINE: usize = 4000;
 
-/// The problem with the log, and the console that shows it.
+/// The error from writing the log, if any, and the callback that shows such an error in the console.
 static TROUBLE: Mutex<Trouble> = Mutex::new(Trouble { text: None, console: None });
 
 struct Trouble {
@@ -38,11 +39,12 @@ struct Trouble {
     console: Option<Box<dyn Fn(Msg) -> bool + Send>>,
 }
 
-/// The running log.
+/// A guard that flushes the log when dropped.
 pub struct ProgramLog(BackgroundWriter);
 
 impl ProgramLog {
-    /// Begins to log to a file. If it cannot be written, that is reported once, and the program continues without a log.
+    /// Starts logging to a file. If the file cannot be written, the error is reported once, and the program continues
+    /// without a log.
     pub fn start(path: PathBuf, level: Level) -> Option<Self> {
         let mut file = RotatingFile { path, file: None, largest: LARGEST };
         let mut is_reported = false;
@@ -63,7 +65,8 @@ impl ProgramLog {
             .with_target(false)
             .with_timer(stamp as fn(&mut Writer<'_>) -> std::fmt::Result)
             .with_writer(move || LogLine(lines.clone()));
-        // Other crates log whole requests, with environment variables and credentials.
+        // Only pinnace's own events are logged. Other crates log whole requests, with environment variables and
+        // credentials.
         let ours = Targets::new().with_target("pinnace", level);
         tracing_subscriber::registry().with(ours).with(lines).try_init().ok()?;
         Some(Self(writer))
@@ -76,7 +79,8 @@ impl Drop for ProgramLog {
     }
 }
 
-/// Shows problems of the log in the console from now on, and the one that was already reported.
+/// Routes errors from writing the log to the console, through `send`. An error that occurred earlier is sent
+/// immediately.
 pub fn report_to(send: impl Fn(Msg) -> bool + Send + 'static) {
     let mut trouble = TROUBLE.lock().unwrap_or_else(PoisonError::into_inner);
     if let Some(text) = &trouble.text {
@@ -98,7 +102,7 @@ fn notice(text: &str) -> Msg {
     Msg::Notice(Notice { at: now(), severity: Severity::Warning, text: text.to_owned(), hint })
 }
 
-/// Writes the time and the process of a line: several processes may log to one file.
+/// Writes the prefix of a log line: the time, and the process id, because several processes may log to the same file.
 fn stamp(line: &mut Writer<'_>) -> std::fmt::Result {
     write!(line, "{:.3} {}", jiff::Timestamp::now(), std::process::id())
 }
@@ -117,7 +121,7 @@ impl Write for LogLine {
     }
 }
 
-/// A file that is renamed when it is full.
+/// A log file that is renamed to `FILE.1` once it has grown to `largest` bytes.
 struct RotatingFile {
     path: PathBuf,
     file: Option<File>,
@@ -136,7 +140,7 @@ impl RotatingFile {
         file.write_all(line)
     }
 
-    /// Renames the full files, unless another process does or did.
+    /// Renames the full log file and the older ones, unless another process is rotating them or has already done so.
     fn rotate(&mut self) -> io::Result<()> {
         let Some(full) = &self.file else { return Ok(()) };
         if full.try_lock().is_err() {
@@ -162,7 +166,7 @@ impl RotatingFile {
     }
 }
 
-/// Returns whether a path still leads to an open file.
+/// True if `path` still points to the open `file`, which means that the file has not been renamed or removed.
 fn is_at(file: &File, path: &Path) -> bool {
     let id = |found: io::Result<fs::Metadata>| found.map(|found| (found.dev(), found.ino())).ok();
     id(file.metadata()) == id(fs::metadata(path))

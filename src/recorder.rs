@@ -1,4 +1,4 @@
-//! A process that follows a cluster without a screen, until a signal ends it.
+//! Watches and records a cluster without a screen, as `pinnace record --follow` does, until a signal ends the process.
 
 use std::io;
 use std::time::Duration;
@@ -10,10 +10,11 @@ use pinnace_engine::watch::Follower;
 use rustix::process::Signal;
 use tokio::signal::unix::{SignalKind, signal};
 
-/// The interval between two looks at what arrived.
+/// How often the recorder checks for new observations.
 const INTERVAL: Duration = Duration::from_secs(1);
 
-/// Records what happens in a cluster, and passes it to `look` after each change, until that returns false or a signal comes.
+/// Records what happens in a cluster, and calls `look` whenever the known state changes. Ends when `look` returns
+/// false, or on SIGTERM, SIGHUP, SIGINT or SIGQUIT.
 pub async fn record_while(
     cluster: Cluster,
     settings: &Settings,

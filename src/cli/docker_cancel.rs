@@ -1,4 +1,5 @@
-//! A cancel of `docker pinnace`. Docker's CLI forwards no signal to a plugin; it closes a socket instead.
+//! Detects that the user has cancelled `docker pinnace`. The Docker CLI does not forward signals to a plugin; it closes
+//! a socket instead.
 
 use std::io;
 use std::os::unix::net::UnixStream;
@@ -12,13 +13,14 @@ const ECHO: Duration = Duration::from_millis(250);
 
 static IS_CANCELLED: AtomicBool = AtomicBool::new(false);
 
-/// Turns the end of Docker's socket into a signal, so that each verb ends as it does without Docker.
+/// Sends SIGTERM to this process when the Docker CLI closes its plugin socket, so that a command stops the same way as
+/// without Docker.
 pub(super) fn watch() {
     let Some(mut stream) = std::env::var(SOCKET).ok().and_then(|address| connect(&address).ok()) else { return };
     std::thread::spawn(move || {
         let _ = io::copy(&mut stream, &mut io::sink());
         if !IS_CANCELLED.swap(true, Ordering::SeqCst) {
-            // A shell starts its background jobs with SIGINT ignored.
+            // Use SIGTERM, because a shell starts its background jobs with SIGINT ignored.
             let _ = kill_process(getpid(), Signal::TERM);
         }
     });
@@ -33,8 +35,8 @@ fn connect(address: &str) -> io::Result<UnixStream> {
     UnixStream::connect(address)
 }
 
-/// Notes the first signal, and returns for how long another one may be its echo: a signal to the process group arrives both
-/// directly and through Docker.
+/// Records the first signal. If a duplicate may follow, returns how long to ignore the next signal. A signal to the
+/// process group arrives twice: directly, and through the Docker CLI.
 pub(super) fn note_signal() -> Option<Duration> {
     (std::env::var_os(SOCKET).is_some() && IS_CANCELLED.swap(true, Ordering::SeqCst)).then_some(ECHO)
 }

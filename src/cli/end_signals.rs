@@ -1,4 +1,4 @@
-//! The signals that ask a verb to end.
+//! Catches the signals that ask a command to exit, so that the command can clean up first.
 
 use std::io;
 
@@ -11,7 +11,7 @@ pub(super) struct EndSignals {
 }
 
 impl EndSignals {
-    /// From now on, these no longer end the process.
+    /// Installs handlers for SIGTERM, SIGHUP and SIGINT. After this call, these signals no longer end the process.
     pub fn listen() -> io::Result<Self> {
         Ok(Self {
             terminate: signal(SignalKind::terminate())?,
@@ -20,7 +20,7 @@ impl EndSignals {
         })
     }
 
-    /// Waits for one, and returns its name.
+    /// Waits for SIGTERM, SIGHUP or SIGINT, and returns the name of the signal.
     pub async fn next(&mut self) -> &'static str {
         tokio::select! {
             _ = self.terminate.recv() => "SIGTERM",

@@ -1,4 +1,4 @@
-//! How a verb ends: its exit code, and the message and hint of a failure.
+//! Exit codes, and the error type of all commands.
 
 use std::process::ExitCode;
 
@@ -9,24 +9,24 @@ use pinnace_engine::execute::StartRefusal;
 
 use crate::out::Printer;
 
-/// The result of a verb; the number is the exit code of the process.
+/// The result of a command. The discriminant is the exit code of the process.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Exit {
-    /// Success, or nothing to do.
+    /// The command succeeded, or had nothing to do.
     Done = 0,
-    /// A failed change that was rolled back, errors among findings, or a service that needs attention.
+    /// A change failed and was rolled back, the findings include an error, or a service needs attention.
     Trouble = 1,
-    /// A mistake in the command line.
+    /// The command line is invalid.
     Usage = 2,
-    /// A stale plan, or a choice that is needed and printed.
+    /// The plan is stale, or the command needs a decision and has printed the choices.
     Choice = 3,
-    /// A cluster that cannot be reached or used.
+    /// The cluster cannot be reached or used.
     Unusable = 4,
-    /// A change that was left partially applied.
+    /// The change was applied only in part, and has been left that way.
     Partial = 5,
-    /// A command that succeeded, and whose output could not be written.
+    /// The command succeeded, but its output could not be written.
     OutputLost = 6,
-    /// A dry run with `--exit-code` whose plan would change something, and needs no decision.
+    /// A dry run with `--exit-code` found something to change, and the plan needs no decision.
     Differs = 7,
 }
 
@@ -48,19 +48,17 @@ impl From<Verdict> for Exit {
     }
 }
 
-/// The failure of a verb.
+/// An error that ends a command. It is printed as an `error:` line and an optional `hint:` line.
 #[derive(Debug)]
 pub struct Failure {
-    /// The statement of what failed.
     pub message: String,
-    /// The hint for the operator; may be empty.
+    /// What the operator can do about the error. Empty if there is no advice.
     pub hint: String,
-    /// The exit code of the process.
     pub exit: Exit,
 }
 
 impl Failure {
-    /// Prints the failure to the error stream, and returns its exit code.
+    /// Prints the message and the hint to stderr, and returns the exit code.
     pub(super) fn report(self, out: &Printer) -> Exit {
         out.failure(&self.message, &self.hint);
         self.exit
@@ -90,7 +88,7 @@ impl From<StartRefusal> for Failure {
     }
 }
 
-/// Creates a failure with the exit code of a usage error.
+/// Creates a failure with exit code 2, for an invalid command line.
 pub fn usage(message: impl Into<String>, hint: impl Into<String>) -> Failure {
     Failure { message: message.into(), hint: hint.into(), exit: Exit::Usage }
 }

@@ -1,4 +1,4 @@
-//! `pinnace logs` and `pinnace events` on several clusters: the lines of all, merged in the order of time.
+//! Runs `pinnace logs` or `pinnace events` on several clusters, and merges their lines in time order.
 
 use std::time::Duration;
 
@@ -16,14 +16,15 @@ use pinnace_core::swarm::logs::ReorderBuffer;
 use pinnace_core::text::sanitize::clean;
 use pinnace_engine::clock::Clock;
 
-/// How often lines that waited for those of other clusters are printed.
+/// How often buffered lines are checked and printed. Lines are buffered so that earlier lines from other clusters can
+/// go first.
 const TICK: Duration = Duration::from_millis(200);
 
-/// The time for the other clusters once a signal has ended `events --follow` on one.
+/// How long the other clusters get to finish after a signal has ended `events --follow` on one cluster.
 const LAST_CALLS: Duration = Duration::from_secs(1);
 
-/// Runs a verb on all clusters that the command line names. A line waits two seconds for earlier ones, so a cluster that hangs
-/// delays no other; a cluster that fails is named.
+/// Runs a command on all selected clusters, and prints their lines in time order. Each line waits only two seconds for
+/// earlier lines, so a cluster that hangs does not block the others. A cluster that fails is reported by name.
 pub async fn run(cli: &CliContext, verb: &Verb) -> Result<Exit, Failure> {
     let (sender, mut lines) = mpsc::unbounded_channel();
     let choices = choose(cli)?;
@@ -59,7 +60,7 @@ pub async fn run(cli: &CliContext, verb: &Verb) -> Result<Exit, Failure> {
                 match done {
                     Some(Ok(exit)) => {
                         exits.push(exit);
-                        // Only a signal ends it, and the others have it too.
+                        // `events --follow` ends only on a signal, which the other clusters have received too.
                         if matches!(verb, Verb::Events(asked) if asked.follow) {
                             deadline = deadline.or_else(|| Some(Instant::now() + LAST_CALLS));
                         }
@@ -84,7 +85,7 @@ pub async fn run(cli: &CliContext, verb: &Verb) -> Result<Exit, Failure> {
         take(line, &mut waiting);
     }
     let _ = waiting.release_all().into_iter().all(print);
-    // The clusters without the target are named only if no other has it.
+    // A cluster that lacks the target is reported only if no other cluster has the target.
     if !exits.contains(&Exit::Done) {
         for (cluster, failure) in &without_target {
             report(cluster, failure);

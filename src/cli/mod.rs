@@ -1,7 +1,23 @@
-//! The verbs: the same core and engine as the console's, without a terminal, for runbooks and CI.
+//! The commands, for runbooks and CI. They use the same core and engine as the console, but need no terminal.
 //!
-//! Verbs print text for people, or JSON with `--json`, and have stable exit codes. They never prompt: if a choice is
-//! needed, they end and print the choices as commands.
+//! Commands print text for people, or JSON with `--json`, and have stable exit codes. They never prompt: when a command
+//! needs a decision, it exits and prints the choices as command lines.
+//!
+//! A command that changes the swarm reads the swarm once, plans until the planner has no open queries, asks for
+//! admission, executes the plan, and prints the outcome. In the code, a command is called a *verb*.
+//!
+//! Start at [`run`], which parses the command line. The function `verb` then dispatches to these folders:
+//!
+//! - `change/`: commands that plan and apply changes, such as `deploy` and `rollback`
+//! - `live/`: commands that show the current state, such as `status` and `why`
+//! - `past/`: commands about the history and the journal
+//! - `images/`: commands about images and registries
+//! - `releases/`: `pinnace releases`
+//! - `tools/`: configuration, shell completion, the demo and replays
+//!
+//! `args.rs` and `help.rs` define the command line, and `spellings/` translates Docker, kubectl and helm commands.
+//! `connect/` opens a session on a cluster, and `failure.rs` defines the exit codes. `several_clusters.rs` and
+//! `merged_lines.rs` run a command on several clusters.
 
 mod change;
 mod connect;
@@ -52,7 +68,7 @@ pub use failure::{Exit, Failure};
 
 pub use crate::out::{Out, Transcript};
 
-/// Parses the command line and runs a verb or the console.
+/// Parses the process's arguments, and runs the requested command or the console.
 pub fn run() -> ExitCode {
     if let Some(exit) = docker_plugin::answer() {
         return exit.into();
@@ -94,14 +110,16 @@ pub fn run() -> ExitCode {
     exit.into()
 }
 
-/// Runs a verb within the process on a given swarm, and prints to `out`; the first of `args` is the program's name.
+/// Runs a command inside the current process against the `given` swarm, and prints to `out`. `args[0]` is the program
+/// name.
 ///
-/// Verbs that need a process or terminal of their own (the console, the demo, the simulator) are not supported.
+/// Commands that need their own process or terminal (the console, the demo and the simulator) are not supported.
 pub async fn run_on(args: &[&str], out: Out, given: TestContext) -> Exit {
     run_on_several(args, out, vec![("given".to_owned(), given)]).await
 }
 
-/// Runs a verb like [`run_on`], on several swarms with their names.
+/// Runs a command inside the current process against several named swarms. See [`run_on`] for the arguments and the
+/// limits.
 pub async fn run_on_several(args: &[&str], out: Out, given: Vec<(String, TestContext)>) -> Exit {
     match Args::read(args.iter().map(Into::into), &out) {
         Ok(args) => run_and_report(args, out, given).await,
@@ -113,7 +131,7 @@ pub async fn run_on_several(args: &[&str], out: Out, given: Vec<(String, TestCon
     }
 }
 
-/// Checks a command line without running it; the first of `args` is the program's name.
+/// Validates a command line without running the command. `args[0]` is the program name.
 pub fn check_arguments(args: &[&str]) -> Result<(), String> {
     match Args::read(args.iter().map(Into::into), &Out::Standard) {
         Err(error) if error.use_stderr() => Err(error.to_string()),
@@ -121,7 +139,7 @@ pub fn check_arguments(args: &[&str]) -> Result<(), String> {
     }
 }
 
-/// Runs a verb and prints its failure.
+/// Runs a command, prints the error if the command fails, and returns the exit code.
 async fn run_and_report(args: Args, out: Out, given: Vec<(String, TestContext)>) -> Exit {
     let is_misplaced = args.verb.is_some() && args.console.record.is_some();
     let sudo = Process::real(Clock::Machine).sudo().filter(|_| given.is_empty());
@@ -129,7 +147,7 @@ async fn run_and_report(args: Args, out: Out, given: Vec<(String, TestContext)>)
     let cli =
         CliContext { common: args.common, out: Printer { out, invocation: invocation.into() }, given, choice: None };
     let chosen = args.verb.unwrap_or(Verb::Console(args.console));
-    // The log has the name of the verb, and none of its arguments.
+    // Log the name of the command, but none of its arguments.
     let name: String = format!("{chosen:?}").chars().take_while(|character| character.is_alphanumeric()).collect();
     tracing::info!("pinnace {} started: {}", env!("PINNACE_VERSION"), name.to_lowercase());
     let done = match chosen {
@@ -148,7 +166,8 @@ async fn run_and_report(args: Args, out: Out, given: Vec<(String, TestContext)>)
     exit
 }
 
-/// Returns the exit code of a verb, which is no success without its output. Its other codes say more about the swarm, and stay.
+/// Turns a success into [`Exit::OutputLost`] if the command's output could not be written. Other exit codes are kept,
+/// because they say more about the swarm.
 fn with_output(exit: Exit, out: &Out) -> Exit {
     if exit == Exit::Done && out.has_failed() { Exit::OutputLost } else { exit }
 }
@@ -207,7 +226,7 @@ async fn verb(cli: &CliContext, verb: Verb) -> Result<Exit, Failure> {
             Box::pin(change::deploy::restore(cli, &target, number, prune, &choice, &args)).await
         }
         Verb::Rollback { target, to, choice, args, .. } => {
-            // To roll back `shop#3` is to undo that change.
+            // `rollback shop#3` means: undo change 3 of `shop`.
             let (target, to) = match target.split_once('#') {
                 Some((group, _)) if to.is_none() => (group.to_owned(), Some(target)),
                 _ => (target, to),
@@ -264,12 +283,12 @@ async fn console(cli: &CliContext, record: Option<PathBuf>) -> Result<Exit, Fail
     )
 }
 
-/// Reports how the console ended; `hint` is for one that could not start.
+/// Turns the console's result into an exit code or a failure. `hint` is used only if the console could not start.
 fn console_exit(shown: std::io::Result<()>, hint: &str) -> Result<Exit, Failure> {
     match shown.map_err(crate::console::fault::report) {
         Ok(()) => Ok(Exit::Done),
         Err(Ok(report)) => {
-            // The terminal may be what failed.
+            // Ignore a write error: the terminal itself may be the cause of the failure.
             let _ = writeln!(anstream::stderr(), "Error: {report:?}");
             Ok(Exit::Usage)
         }

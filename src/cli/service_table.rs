@@ -1,4 +1,4 @@
-//! Tables with a row for each service. On a terminal, a stack's name stands once above its services.
+//! Tables with one row per service. On a terminal, the name of a stack is printed once, above its services.
 
 use pinnace_core::swarm::{GroupKey, GroupKind, Naming, Service};
 
@@ -7,17 +7,18 @@ use crate::out::{Fit, Table, Text, Tone};
 pub struct ServiceTable {
     pub table: Table,
     naming: Naming,
-    /// The group of the last row.
+    /// The group of the previous row, used to print each group's heading only once.
     group: Option<GroupKey>,
 }
 
 impl ServiceTable {
-    /// `columns` follow that of the names.
+    /// Creates a table whose first column has the service names under `heading`, followed by `columns`.
     pub fn new(naming: Naming, heading: &'static str, columns: &[(&'static str, Fit)]) -> Self {
         Self { table: Table::new(0, &[&[(heading, Fit::Name)], columns].concat()), naming, group: None }
     }
 
-    /// Returns the first cell of a service's row, and adds the heading of its group if that begins here. Only a terminal gets the `sign`.
+    /// Returns the name cell for a service's row. If the service starts a new group, the group's heading is added to
+    /// the table first. The `sign` is shown only on a terminal.
     pub fn name_cell(&mut self, service: &Service, sign: Text) -> Text {
         let group = GroupKey::of(service);
         if self.naming == Naming::Full {

@@ -1,5 +1,7 @@
-//! A reading verb on several clusters at the same time. Each answer is printed when it comes, so that a cluster that hangs
-//! delays no other; a cluster without an answer is named.
+//! Runs a read-only command on several clusters concurrently.
+//!
+//! Each cluster's output is printed as soon as it is complete, so a cluster that hangs does not delay the others.
+//! Clusters that do not answer are listed at the end.
 
 use futures_util::stream::{FuturesUnordered, StreamExt as _};
 use pinnace_core::text::invocation::Invocation;
@@ -14,7 +16,8 @@ use super::{Exit, Failure, Out, usage, verb};
 use crate::out::Printer;
 use crate::out::{Document, Medium, Stream, Tone, Transcript};
 
-/// Returns whether a verb can answer for several clusters, one after another: it only reads, and ends.
+/// True if the command can print a separate answer for each of several clusters. Such a command only reads, and exits
+/// by itself.
 pub fn reads_each(verb: &Verb) -> bool {
     match verb {
         Verb::Pins { permanent, write, .. } => !permanent && write.is_none(),
@@ -51,7 +54,7 @@ pub fn wants_json(verb: &Verb) -> bool {
     }
 }
 
-/// The exit and the output of a verb on one cluster.
+/// The result and the captured output of a command on one cluster.
 struct ClusterAnswer {
     cluster: String,
     done: Result<Exit, Failure>,
@@ -60,7 +63,7 @@ struct ClusterAnswer {
 }
 
 impl ClusterAnswer {
-    /// Returns whether the cluster cannot be reached or used, so that the answer for all is incomplete.
+    /// True if the cluster cannot be reached or used, which makes the combined answer incomplete.
     fn is_hole(&self) -> bool {
         matches!(&self.done, Err(Failure { exit: Exit::Unusable, .. }))
     }
@@ -98,10 +101,10 @@ impl ClusterAnswer {
     }
 }
 
-/// Runs a verb on all clusters that the command line names.
+/// Runs a command on all selected clusters, and returns the combined exit code.
 ///
 /// # Errors
-/// If the clusters cannot be determined, or none of them has what the verb is about.
+/// If the clusters cannot be determined.
 pub async fn run(cli: &CliContext, verb: &Verb) -> Result<Exit, Failure> {
     let choices = choose(cli)?;
     let count = choices.len();
@@ -129,7 +132,7 @@ pub async fn run(cli: &CliContext, verb: &Verb) -> Result<Exit, Failure> {
     Ok(exit)
 }
 
-/// Returns the clusters that the command line names.
+/// Returns the clusters that the command line selects. Fails if there are none.
 pub fn choose(cli: &CliContext) -> Result<Vec<ClusterChoice>, Failure> {
     let choices = if cli.given.is_empty() {
         clusters::several(&cli.common, &cli.configuration()?.settings)?
@@ -139,7 +142,7 @@ pub fn choose(cli: &CliContext) -> Result<Vec<ClusterChoice>, Failure> {
     if choices.is_empty() { Err(usage("no cluster has this name", "run `docker context ls`")) } else { Ok(choices) }
 }
 
-/// Returns the answer of one cluster; `None` if [`run_on_one`] has none.
+/// Runs a command on one cluster and captures its output. Returns `None` if [`run_on_one`] skips the cluster.
 async fn answer(cli: &CliContext, choice: ClusterChoice, verb: &Verb) -> Option<ClusterAnswer> {
     let cluster = choice.name.clone();
     let medium = cli.out.medium(Stream::Output);
@@ -154,7 +157,8 @@ async fn answer(cli: &CliContext, choice: ClusterChoice, verb: &Verb) -> Option<
     Some(ClusterAnswer { cluster, done, text, notes })
 }
 
-/// Runs a verb on one cluster; `None` for a Docker context that nobody named, and whose engine is in no swarm.
+/// Runs a command on one cluster. Returns `None` to skip a Docker context that the user did not name and whose engine
+/// is not part of a swarm.
 pub async fn run_on_one(
     cli: &CliContext,
     choice: ClusterChoice,
@@ -171,14 +175,14 @@ pub async fn run_on_one(
     (!is_left_out).then_some(done)
 }
 
-/// Returns whether an engine answers and is in no swarm: it then runs no services.
+/// True if the engine answers and reports that it is not part of a swarm, so it cannot run any services.
 pub async fn is_outside_swarms(cli: &CliContext) -> bool {
     let Ok(session) = Session::open(cli) else { return false };
     session.cluster.docker.info().await.is_ok_and(|info| info.state == "inactive")
 }
 
-/// Returns the exit code for all clusters: an answer that lacks a cluster comes first, then what needs attention. A cluster
-/// without the named group counts only if no other has it.
+/// Combines the exit codes of several clusters. An unreachable cluster takes precedence, followed by anything that
+/// needs attention. A usage error, such as an unknown stack, counts only if all clusters report one.
 pub fn exit_of(all: impl Iterator<Item = Exit>) -> Exit {
     let all: Vec<Exit> = all.collect();
     let order = [Exit::Unusable, Exit::Partial, Exit::Choice, Exit::Trouble, Exit::Done];

@@ -1,4 +1,4 @@
-//! Gives a mistake in the command line the form of every other error.
+//! Prints clap's command-line errors in the same `error:` and `hint:` format as all other errors.
 
 use clap::error::ErrorKind;
 use pinnace_core::text::passwords::without_logins;
@@ -20,14 +20,14 @@ pub(super) fn report(error: &clap::Error, out: &Printer) -> Exit {
     Exit::Usage
 }
 
-/// Takes clap's text apart into its message and its advice.
+/// Splits the text of a clap error into the message and the hints.
 fn split(text: &str) -> (String, Vec<String>) {
     let mut message = Vec::new();
     let mut hints = Vec::new();
     let mut verb = Vec::new();
     for line in text.trim_start_matches("error: ").lines().map(str::trim).filter(|line| !line.is_empty()) {
         if let Some(hint) = line.strip_prefix("tip: ").or_else(|| line.strip_prefix("hint: ")) {
-            // No name begins with a dash.
+            // Drop clap's tip about passing a value that starts with a dash: no name starts with a dash.
             if !hint.starts_with("to pass '") {
                 hints.push(hint.to_owned());
             }

@@ -1,4 +1,4 @@
-//! The running of a change by this console, with its events sent to the event loop.
+//! Runs a change that was started in the console, and forwards its events to the event loop.
 
 use std::sync::Arc;
 
@@ -14,7 +14,7 @@ use tokio::sync::mpsc;
 use super::cluster_task::ClusterTask;
 use super::messages::MsgSender;
 
-/// Applies a change or takes it over, and sends its start, its events and its end.
+/// Applies or takes over a change, and sends messages to `inbox` for its start, each of its events, and its end.
 pub(super) async fn carry_out(
     cluster: ClusterId,
     task: Arc<ClusterTask>,

@@ -1,7 +1,7 @@
-//! The watch of each of the console's clusters: when it connects, and how its news become messages.
+//! Starts a watch for each of the console's clusters, and turns the watch's news into messages.
 //!
-//! At the start, other clusters wait a moment for the one on the screen: their lists would take the processors from its first
-//! frame.
+//! At start-up, the other clusters wait briefly for the visible cluster. Reading their service lists would otherwise
+//! take CPU time from the first frame.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -20,31 +20,29 @@ use tokio::sync::{Notify, watch};
 
 use super::messages::{MsgSender, notice};
 
-/// The longest time that other clusters wait for the one on the screen: reading the lists of dozens would delay the first screen.
+/// The longest time that other clusters wait for the visible cluster at start-up. Reading dozens of clusters at once
+/// would delay the first screen.
 const HEAD_START: Duration = Duration::from_millis(150);
 
-/// One of the clusters that the console opens with.
 pub struct ConsoleCluster {
-    /// The name on the screen; drafts are stored under it.
+    /// The name that the console shows. Pin drafts are also stored under this name.
     pub name: String,
-    /// The cluster's handle.
     pub cluster: Cluster,
-    /// The restrictions on changes to this cluster.
     pub guard: WriteProtection,
-    /// True to connect at once; else the console connects when the operator opens the cluster.
+    /// True to connect at start-up. If false, the console connects when the operator opens the cluster.
     pub is_open: bool,
 }
 
-/// The watch of one cluster.
+/// The background watch that observes one of the console's clusters.
 pub(super) struct ClusterTask {
     pub name: String,
     pub watch: ClusterWatch,
-    /// The signal to connect.
+    /// Notified when the watch should connect to its cluster.
     pub opened: Arc<Notify>,
 }
 
 impl ClusterTask {
-    /// Starts the watches of all clusters. One that is not open connects when it gets the signal.
+    /// Starts a watch for every cluster. A cluster whose `is_open` is false connects only after `opened` is notified.
     pub(super) fn start_all(
         handle: &Handle,
         inbox: &MsgSender,

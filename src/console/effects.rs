@@ -1,4 +1,5 @@
-//! The effects of the console: each one is performed on the async runtime and answered with a message.
+//! Performs the console's effects on the async runtime, and sends their results back as messages. Start at
+//! [`EffectRunner::run`].
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
@@ -30,21 +31,21 @@ use super::screen_values::ScreenValues;
 use super::task_output;
 use pinnace_core::text::problem::Problem;
 
-/// The number of lines that are read of a failed task.
+/// The number of log lines that are read from a failed task.
 const LAST_LINES: u32 = 10;
 
-/// The time that a step in work has to finish after the end of the console.
+/// How long a running step gets to finish after the console has closed.
 const LAST_UNIT: Duration = Duration::from_secs(300);
-/// The time after that for writing down how far it came.
+/// How long the final writes may take on exit, such as saving drafts and the progress of a detached change.
 const LAST_WRITES: Duration = Duration::from_secs(60);
 
-/// A change that this console applies: the channel for orders and the task.
+/// A change that this console is applying: its task, and the channel for the operator's commands.
 struct RunningChange {
     orders: mpsc::UnboundedSender<SentCommand>,
     task: JoinHandle<()>,
 }
 
-/// The executor of effects, with everything that runs in the background.
+/// Performs the console's effects, and owns all of their background tasks.
 pub struct EffectRunner {
     pub(super) handle: Handle,
     pub(super) inbox: MsgSender,
@@ -53,7 +54,7 @@ pub struct EffectRunner {
     settings: Settings,
     changes: BTreeMap<ChangeId, RunningChange>,
     logs: Option<JoinHandle<()>>,
-    /// The reader of the logs that a pane shows.
+    /// The task that reads the logs for the pane beside the selected row.
     output: Option<JoinHandle<()>>,
     files: Option<JoinHandle<()>>,
     pub values: ScreenValues,
@@ -64,7 +65,7 @@ pub struct EffectRunner {
 }
 
 impl EffectRunner {
-    /// Starts an observer for each cluster, that of the shown one first, and the task that saves drafts.
+    /// Starts a watch for each cluster, with the `shown` cluster first, and the task that saves pin drafts.
     pub fn start(
         handle: Handle,
         inbox: MsgSender,
@@ -94,7 +95,7 @@ impl EffectRunner {
         }
     }
 
-    /// Performs one effect; returns at once.
+    /// Starts an effect, and returns without waiting for its result.
     pub fn run(&mut self, effect: Effect) {
         let inbox = self.inbox.clone();
         match effect {
@@ -172,7 +173,8 @@ impl EffectRunner {
                 }));
             }
             Effect::ProposeHotfix { cluster, service, edits } => {
-                // The answer to an edit that was cancelled must not pass for that of this one.
+                // Abort the previous request, so that the answer to a cancelled edit is not mistaken for the answer to
+                // this edit.
                 stop(&mut self.proposing);
                 let Some(remote) = self.clusters.get(&cluster).map(|task| task.watch.cluster.clone()) else { return };
                 self.proposing = Some(self.handle.spawn(async move {
@@ -252,7 +254,7 @@ impl EffectRunner {
                     inbox.send(Msg::LoggedIn { cluster, host, user });
                 });
             }
-            // The event loop performs these itself, or its caller.
+            // The event loop or its caller performs these effects. A copied text is also saved to a file here.
             Effect::Copy(text) => self.keep_copy(text),
             Effect::Redraw
             | Effect::Notify(_)
@@ -263,15 +265,18 @@ impl EffectRunner {
         }
     }
 
-    /// Orders all changes to stop, and blocks until their current steps have finished and the drafts are saved. A step that does
-    /// not finish in time is left to whoever resumes its change: nobody could answer for it here. Set
-    /// `is_quit` if the operator ended the console, and not a signal or the loss of the terminal.
+    /// Tells all changes to stop, and blocks until their current steps have finished and the drafts are saved. If a
+    /// step does not finish in time, its change is detached to be resumed later, because nobody is left here to answer
+    /// its questions.
+    ///
+    /// Set `is_quit` if the operator quit, as opposed to a signal or a lost terminal.
     pub fn finish(self, is_quit: bool) {
         let handle = self.handle.clone();
         handle.block_on(self.finished(is_quit));
     }
 
-    /// Finishes like [`EffectRunner::finish`], without blocking the thread.
+    /// The async version of [`EffectRunner::finish`]: stops all changes, and waits for their current steps and the
+    /// final writes.
     pub async fn finished(self, is_quit: bool) {
         let Self { changes, keeping, keeper, clusters, .. } = self;
         drop(keeping);
@@ -296,7 +301,7 @@ impl EffectRunner {
                 task.watch.end().await;
             }
         };
-        // An engine that is gone takes none of them.
+        // An unreachable engine would never accept these writes.
         let _ = tokio::time::timeout(LAST_WRITES, last_writes).await;
     }
 
@@ -312,7 +317,7 @@ impl EffectRunner {
 
     fn drafts(&self, cluster: ClusterId) -> Option<PinDraftStore> {
         let task = self.clusters.get(&cluster)?;
-        // Drafts are stored under the cluster's name: the swarm's id is not known before the cluster answers.
+        // Drafts are stored under the cluster's name, because the swarm id is unknown until the cluster answers.
         Some(PinDraftStore::new(self.state.as_ref()?, &task.name, task.watch.cluster.docker.is_read_only()))
     }
 
@@ -329,14 +334,14 @@ fn stop(task: &mut Option<JoinHandle<()>>) {
     }
 }
 
-/// An order to save a draft; without a text, to delete it.
+/// A request to save a group's pin draft, or to delete the draft if `text` is `None`.
 struct DraftOrder {
     drafts: PinDraftStore,
     group: GroupKey,
     text: Option<String>,
 }
 
-/// Saves drafts one after another, so that the newest one is saved last.
+/// Saves pin drafts one at a time, so that an older draft never overwrites a newer one.
 async fn keep_drafts(mut queue: mpsc::UnboundedReceiver<DraftOrder>, inbox: MsgSender) {
     while let Some(DraftOrder { drafts, group, text }) = queue.recv().await {
         let kept = match text {

@@ -1,4 +1,10 @@
-//! The event loop: receives messages from one channel, updates the state, sends effects out, and draws after changes.
+//! The console's event loop: receives messages, updates the state, dispatches effects, and draws frames. Start at
+//! [`run`].
+//!
+//! Work that grows with the size of the swarm must not slow down keys or frames. The loop therefore takes in many
+//! messages, and then computes their consequences once. Keys overtake queued observations and are drawn immediately, as
+//! is the first list of services. Background updates are batched, and frames are skipped while a slow connection is
+//! saturated.
 
 use std::io;
 use std::ops::ControlFlow;
@@ -25,12 +31,12 @@ use super::terminal::ConsoleTerminal;
 
 /// The number of messages after which a frame is drawn even if more are waiting.
 const BATCH: usize = 4096;
-/// The time between two looks at whether a shell in a task has ended.
+/// How often the loop checks whether an interactive shell in a task has exited.
 const SHELL_POLL: Duration = Duration::from_millis(50);
 
-/// Processes messages until the console ends. Blocks its thread; everything slow is done elsewhere.
+/// Processes messages until the console exits. This blocks the calling thread, so all slow work must happen elsewhere.
 ///
-/// `carry_out` receives all effects except those on the terminal itself, and must return at once.
+/// `carry_out` receives every effect that does not act on the terminal itself, and must return immediately.
 pub fn run(
     state: &mut State,
     messages: &MsgQueue,
@@ -59,7 +65,7 @@ pub fn run(
             frames.dirty = true;
             let is_key = matches!(message.msg, Msg::Key(_));
             frames.answers_key |= is_key;
-            // In a window that is too small, keys are ignored.
+            // Update the size first, because keys are ignored while the window is too small.
             if is_key && catch_up_with_size(state, console, &mut carry_out)?.is_break() {
                 return Ok(());
             }
@@ -69,7 +75,7 @@ pub fn run(
             taken += 1;
             next = match () {
                 () if taken >= BATCH => None,
-                // The answer to a key is drawn before more news are taken in.
+                // Draw the response to a key before taking in more observations.
                 () if frames.answers_key => messages.try_recv_first(),
                 () => messages.try_recv(),
             };
@@ -77,11 +83,11 @@ pub fn run(
         let world = &state.model.cluster().world;
         let listed = if world.is_checking { ListStage::Checking } else { ListStage::Checked };
         frames.note_list(if world.is_painted() { listed } else { ListStage::Absent });
-        // What follows from news is worked out once for all that come until the next frame.
+        // Compute the consequences of new observations only once per frame.
         if frames.is_due(true) && perform(update::follow_up(state), state, console, &mut carry_out)?.is_break() {
             return Ok(());
         }
-        // A key that came meanwhile does not wait for a frame that its own would replace.
+        // If a key has arrived meanwhile, handle the key first. Its frame would replace this one anyway.
         if !frames.answers_key
             && let Some(input) = messages.try_recv_first()
         {
@@ -101,13 +107,14 @@ pub fn run(
     }
 }
 
-/// Gives the state the terminal's current size: a message about it may be pending or outdated.
+/// Updates the state with the terminal's current size, because a resize message may still be queued or already
+/// outdated.
 fn catch_up_with_size(
     state: &mut State,
     console: &mut ConsoleTerminal,
     carry_out: &mut impl FnMut(Effect),
 ) -> io::Result<ControlFlow<()>> {
-    // A terminal that has vanished has no size, and a running change outlives it.
+    // A terminal that has vanished has no size. Ignore that error, because a running change must outlive the terminal.
     let Some(size) = size().ok().filter(|size| *size != state.model.size) else {
         return Ok(ControlFlow::Continue(()));
     };
@@ -117,14 +124,14 @@ fn catch_up_with_size(
     perform(update::follow_up(state), state, console, carry_out)
 }
 
-/// Processes one message and its effects; breaks if the console has to end.
+/// Processes one message and performs its effects. Returns `Break` if the console should exit.
 fn take_in(
     state: &mut State,
     message: ArrivedMsg,
     console: &mut ConsoleTerminal,
     carry_out: &mut impl FnMut(Effect),
 ) -> io::Result<ControlFlow<()>> {
-    // What was typed ahead for a shell must not act on a screen that nobody sees.
+    // Input that was typed ahead for a shell must not act on the hidden console.
     if matches!(message.msg, Msg::Key(_) | Msg::Paste(_) | Msg::Mouse(_)) && task_shell::is_open() {
         return Ok(ControlFlow::Continue(()));
     }
@@ -132,7 +139,7 @@ fn take_in(
     if matches!(message.msg, Msg::Resize(_)) {
         console.redraw();
     }
-    // Whoever stopped the process may have changed the terminal since.
+    // The terminal's modes may have been changed while the process was stopped.
     if matches!(message.msg, Msg::Continued) {
         console.take_back()?;
     }
@@ -169,7 +176,8 @@ fn perform(
     Ok(ControlFlow::Continue(()))
 }
 
-/// Returns the time until the next tick. Ticks are aligned with full seconds or minutes, so that the clock is right.
+/// Returns the time until the next tick. Ticks fall on full seconds or minutes, so that the displayed clock is
+/// accurate.
 fn until_tick(pace: TickRate, now: Time) -> Duration {
     let interval = i64::try_from(pace.interval().as_millis()).unwrap_or(i64::MAX);
     let past = now.0.rem_euclid(interval);
@@ -181,14 +189,14 @@ fn is_due(pace: TickRate, ticked: Time, now: Time) -> bool {
     ticked.0.div_euclid(interval) != now.0.div_euclid(interval)
 }
 
-/// Returns whether a shell with job control started this process, so that a stopped one can be continued: the leader of
-/// the session is in another process group.
+/// True if a shell with job control started this process, so that the process can be resumed after a suspend. In that
+/// case, the session leader is in another process group.
 pub(super) fn has_shell() -> bool {
     let leader = getsid(None).and_then(|leader| getpgid(Some(leader)));
     leader.is_ok_and(|leader| leader != getpgrp())
 }
 
-/// Sends the size of the terminal whenever it changes.
+/// Spawns a task that sends a resize message whenever the terminal's size changes.
 pub fn watch_size(handle: &Handle, inbox: MsgSender) -> io::Result<()> {
     let _entered = handle.enter();
     let mut changes = signal(SignalKind::window_change())?;
@@ -202,7 +210,7 @@ pub fn watch_size(handle: &Handle, inbox: MsgSender) -> io::Result<()> {
     Ok(())
 }
 
-/// Turns signals into messages, so that the loop can end, or give the terminal back, in an orderly way.
+/// Turns signals into messages, so that the loop can exit or suspend cleanly.
 pub fn watch_signals(handle: &Handle, inbox: &MsgSender) -> io::Result<()> {
     let _entered = handle.enter();
     let stop = SignalKind::from_raw(Signal::TSTP.as_raw());
@@ -225,14 +233,13 @@ pub fn watch_signals(handle: &Handle, inbox: &MsgSender) -> io::Result<()> {
     Ok(())
 }
 
-/// Returns the current size of the terminal.
+/// Returns the size of the terminal, or 80x24 if the terminal reports a size of zero.
 pub fn size() -> io::Result<TerminalSize> {
     let (width, height) = crossterm::terminal::size()?;
     Ok(drawable(width, height))
 }
 
-/// Returns a size to draw in: a terminal that does not know its own (0x0, as serial lines and some containers have) is
-/// taken as 80x24.
+/// Returns the size to draw in. Serial lines and some containers report 0x0, which is treated as 80x24.
 fn drawable(width: u16, height: u16) -> TerminalSize {
     match (width, height) {
         (0, _) | (_, 0) => TerminalSize { width: 80, height: 24 },

@@ -1,11 +1,12 @@
-//! An error that ends a running console. It is reported through color-eyre, once the terminal is restored.
+//! Reports an error that ends a running console. The report is printed through color-eyre, after the terminal has been
+//! restored.
 
 use std::{error, fmt, io};
 
 use color_eyre::{Report, Section as _};
 use pinnace_tui::app::State;
 
-/// An unexpected error, with what the console showed then.
+/// An unexpected error in the console, with the screen and the cluster that were shown at the time.
 #[derive(Debug)]
 pub(super) struct ConsoleFault {
     screen: &'static str,
@@ -32,7 +33,8 @@ impl error::Error for ConsoleFault {
     }
 }
 
-/// Makes the report of an error that ended a running console. Any other error is returned as it is: the console did not start.
+/// Builds the report for an error that ended a running console. Any other error means that the console did not start,
+/// and is returned unchanged.
 pub(crate) fn report(error: io::Error) -> Result<Report, io::Error> {
     let report = Report::new(error.downcast::<ConsoleFault>()?);
     Ok(report.suggestion("`pinnace status` shows whether a change is unfinished"))

@@ -1,33 +1,35 @@
-//! Flow control: how much may be on its way to the terminal.
+//! Limits how much output may be in flight to the terminal.
 //!
-//! Over SSH, buffers take each frame at once, and hold seconds of output for a slow line. Only the terminal knows what has
-//! arrived. So each frame ends with a status query, which terminals answer in the order of their input.
+//! Over SSH, buffers accept each frame immediately, and can hold seconds of output on a slow connection. Only the
+//! terminal knows what has arrived. Each frame therefore ends with a status query, which the terminal answers once it
+//! has processed the frame.
 
 use std::collections::VecDeque;
 use std::time::{Duration, Instant};
 
 /// The status query (DSR 5) that ends a frame.
 pub const QUERY: &[u8] = b"\x1b[5n";
-/// The terminal's answer to it.
+/// The terminal's answer to the status query.
 pub const ANSWER: &[u8] = b"\x1b[0n";
 
-/// The longest time that a frame should wait for those before it.
+/// The longest time that a frame should be queued behind earlier frames.
 const QUEUE: Duration = Duration::from_millis(100);
-/// The time after which an answer is lost. A whole screen over a very slow line takes less.
+/// The time after which an answer counts as lost. Even a full screen over a very slow connection takes less.
 const LOST: Duration = Duration::from_secs(10);
-/// The most bytes whose time on a slow line hardly counts beside its delay.
+/// The size in bytes up to which a frame's transmission time is negligible compared with the connection's latency.
 const SMALL: usize = 1200;
-/// The bytes that may be in flight before the line is known: half a second of a very slow one.
+/// The initial limit on the bytes in flight, before the connection has been measured. This is half a second on a very
+/// slow connection.
 const START: usize = 4096;
 
-/// The frames on their way to the terminal, and how many bytes may be on it.
+/// Tracks the frames that the terminal has not acknowledged yet, and limits the bytes in flight.
 #[derive(Debug)]
 pub struct FlowControl {
     unanswered: VecDeque<SentFrame>,
     in_flight: usize,
-    /// The bytes in flight from which on no frame is sent.
+    /// No further frame is sent while at least this many bytes are in flight.
     window: usize,
-    /// The round trip of a frame that waits for no other; none before the first answer.
+    /// The round-trip time of a frame that is not queued behind others. `None` until the terminal first answers.
     round_trip: Option<Duration>,
 }
 
@@ -35,7 +37,7 @@ pub struct FlowControl {
 struct SentFrame {
     at: Instant,
     bytes: usize,
-    /// The bytes in flight when it was sent, with its own.
+    /// The bytes in flight when this frame was sent, including the frame itself.
     in_flight: usize,
 }
 
@@ -46,7 +48,7 @@ impl Default for FlowControl {
 }
 
 impl FlowControl {
-    /// Records a frame that ends with a query.
+    /// Records that a frame of `bytes` bytes was sent, ending with a status query.
     pub fn sent(&mut self, bytes: usize, now: Instant) {
         if self.is_lost(now) {
             self.forget();
@@ -55,7 +57,8 @@ impl FlowControl {
         self.unanswered.push_back(SentFrame { at: now, bytes, in_flight: self.in_flight });
     }
 
-    /// Records an answer, and adapts the window to the time that it took.
+    /// Records the terminal's answer to the oldest frame, and adapts the limit on bytes in flight to the measured
+    /// delay.
     pub fn answered(&mut self, now: Instant) {
         let Some(frame) = self.unanswered.pop_front() else { return };
         self.in_flight -= frame.bytes;
@@ -63,25 +66,25 @@ impl FlowControl {
         let is_alone = frame.in_flight == frame.bytes && frame.bytes <= SMALL;
         let round_trip = self.round_trip.filter(|least| *least < took && !is_alone).unwrap_or(took);
         self.round_trip = Some(round_trip);
-        // What was in flight left the line in the time that the answer took.
+        // All bytes that were in flight were delivered within `took`, which gives the throughput.
         let longest = round_trip + QUEUE;
         let fits = frame.in_flight as u128 * longest.as_micros() / took.as_micros();
         let fits = usize::try_from(fits).unwrap_or(usize::MAX);
-        // A quick answer to few bytes does not mean that more would be too much.
+        // A quick answer never shrinks the window, because a small frame says nothing about the capacity.
         self.window = if took > longest { fits } else { fits.max(self.window) };
     }
 
-    /// Returns whether the next frame may be sent. A terminal that has never answered gets all.
+    /// True if the next frame may be sent. A terminal that has never answered a status query is not throttled.
     pub fn is_open(&self, now: Instant) -> bool {
         self.round_trip.is_none() || self.in_flight == 0 || self.in_flight < self.window || self.is_lost(now)
     }
 
-    /// Returns whether an answer is still to come from a terminal that gives answers.
+    /// True if a status query is still unanswered, on a terminal that is known to answer such queries.
     pub fn awaits_answer(&self) -> bool {
         self.round_trip.is_some() && !self.unanswered.is_empty()
     }
 
-    /// Forgets the frames in flight: whoever had the terminal meanwhile may have read the answers.
+    /// Stops waiting for the frames in flight. Another program that had the terminal may have consumed their answers.
     pub fn forget(&mut self) {
         self.unanswered.clear();
         self.in_flight = 0;
@@ -96,17 +99,17 @@ impl FlowControl {
 mod tests {
     use super::*;
 
-    /// A line with this round trip in milliseconds, which takes this number of bytes in a millisecond.
+    /// A simulated connection. `round_trip` is in milliseconds, and `rate` is in bytes per millisecond.
     struct Line {
         round_trip: u64,
         rate: u64,
-        /// The time at which it has taken all frames so far.
+        /// The time at which the connection will have transmitted all frames sent so far.
         free: u64,
         answers: VecDeque<u64>,
     }
 
-    /// Holds a key for ten seconds, with a frame of 500 bytes for each repetition unless the line is full. Returns the number
-    /// of frames, and the longest time that one of them waited for others.
+    /// Simulates holding a key for ten seconds, with a 500-byte frame for each repeat unless the connection is full.
+    /// Returns the number of frames, and the longest time that a frame was queued.
     fn hold_key(line: &mut Line, gives_answers: bool) -> (usize, u64) {
         let (begun, mut flow) = (Instant::now(), FlowControl::default());
         let (mut frames, mut longest, mut is_behind) = (0, 0, false);

@@ -1,4 +1,4 @@
-//! The backend of the drawing library that writes frames to the terminal.
+//! The ratatui backend that writes frames to the terminal or to a recording.
 
 use std::io::{self, Write};
 
@@ -12,25 +12,24 @@ use super::screen_recorder::ScreenRecorder;
 use pinnace_tui::config::ColorDepth;
 use pinnace_tui::layout::TerminalSize;
 
-/// A backend for a terminal behind a writer.
+/// A ratatui backend that encodes frames compactly, and can also pass them to a screen recorder.
 pub struct FrameBackend<W: Write> {
     inner: CrosstermBackend<W>,
     encoder: FrameEncoder,
     recorder: Option<ScreenRecorder>,
-    /// True while the terminal waits for the end of a frame before it shows any of it.
+    /// True during a synchronized update, in which the terminal shows nothing until the frame is complete.
     is_held: bool,
 }
 
-/// The most bytes of a frame that surely arrive together: only a longer one could be shown half drawn.
+/// The size in bytes up to which a frame arrives in one piece. Only a larger frame could be shown half drawn.
 const ONE_PACKET: usize = 1200;
 
 impl<W: Write> FrameBackend<W> {
-    /// Makes a backend for a terminal of this colour depth.
     pub fn new(writer: W, depth: ColorDepth, recorder: Option<ScreenRecorder>) -> Self {
         Self { inner: CrosstermBackend::new(writer), encoder: FrameEncoder::new(depth), recorder, is_held: false }
     }
 
-    /// Records the size of the following frames.
+    /// Tells the screen recorder, if there is one, the size of the following frames.
     pub fn resize(&mut self, size: TerminalSize) {
         if let Some(recorder) = &mut self.recorder {
             recorder.resize(size);

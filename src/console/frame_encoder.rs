@@ -1,11 +1,12 @@
-//! The encoding of frames in few bytes: over a slow connection, most bytes of a cursor move would be styles and positions.
+//! Encodes frames in as few bytes as possible, for slow connections. Without this, most of the bytes for moving the
+//! selection would be styles and positions. Start at [`FrameEncoder::encode`].
 //!
-//! - A style is set before the text that shows it: blanks show neither the colour of text nor bold,
-//!   and a blank that changes in nothing else is not written.
-//! - Texts of one style are written one after another, wherever they stand, if that takes fewer bytes.
-//! - The cursor skips unchanged cells by their number or by the column alone; a few of them are written again, if that is
-//!   shorter.
-//! - Colours are written for the terminal's depth: none at all without colours, and with the oldest codes for sixteen
+//! - A style is set only for text that shows it. Blanks show neither the text colour nor bold, so a blank that changes
+//!   only in those is not written.
+//! - Texts with the same style are written consecutively, regardless of their position, if that takes fewer bytes.
+//! - The cursor skips unchanged cells with a relative move or a column number. A short gap is rewritten instead, if
+//!   that takes fewer bytes.
+//! - Colours match the terminal's colour depth: no codes without colour support, and the oldest codes for sixteen
 //!   colours.
 
 use ratatui::buffer::Cell;
@@ -14,11 +15,11 @@ use ratatui::style::{Color, Modifier};
 use pinnace_tui::config::ColorDepth;
 use pinnace_tui::wrap::width;
 
-/// The most unchanged cells that are written again instead of skipped.
+/// The maximum number of unchanged cells that are rewritten instead of skipped with a cursor move.
 const GAP: u16 = 3;
-/// The modifiers that blanks show.
+/// The modifiers that are visible on a blank cell.
 const ON_BLANKS: Modifier = Modifier::UNDERLINED.union(Modifier::REVERSED).union(Modifier::CROSSED_OUT);
-/// The modifiers that one code ends together, with that code.
+/// Each SGR code that turns modifiers off, with the modifiers that it affects.
 const ENDS: [(Modifier, u8); 7] = [
     (Modifier::BOLD.union(Modifier::DIM), 22),
     (Modifier::ITALIC, 23),
@@ -28,7 +29,7 @@ const ENDS: [(Modifier, u8); 7] = [
     (Modifier::HIDDEN, 28),
     (Modifier::CROSSED_OUT, 29),
 ];
-/// The modifiers in the order of their codes, from 1.
+/// The modifiers in the order of their SGR codes, starting at 1.
 const MODIFIERS: [Modifier; 9] = [
     Modifier::BOLD,
     Modifier::DIM,
@@ -41,7 +42,6 @@ const MODIFIERS: [Modifier; 9] = [
     Modifier::CROSSED_OUT,
 ];
 
-/// The colours and modifiers that a cell has.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 struct CellStyle {
     text: Color,
@@ -50,7 +50,7 @@ struct CellStyle {
 }
 
 impl CellStyle {
-    /// Returns the codes that turn this style into another one.
+    /// Returns the SGR parameters that switch the terminal from this style to the style `to`.
     fn codes_to(self, to: Self, depth: ColorDepth) -> String {
         let (mut codes, mut kept) = (Vec::new(), self.modifiers);
         for (ended, code) in ENDS {
@@ -69,7 +69,7 @@ impl CellStyle {
     }
 }
 
-/// Returns the code of a colour; `base` is 30 for text, and 40 for its background.
+/// Returns the SGR parameters for a colour. `base` is 30 for the text colour, and 40 for the background.
 fn code(color: Color, base: u8, depth: ColorDepth) -> String {
     let index = match color {
         Color::Reset => return (base + 9).to_string(),
@@ -93,23 +93,23 @@ fn code(color: Color, base: u8, depth: ColorDepth) -> String {
         Color::White => 15,
     };
     match index {
-        // The codes that every colour terminal knows.
+        // Use the basic codes, which every colour terminal supports.
         0..8 if depth == ColorDepth::Ansi16 => (base + index).to_string(),
         8..16 if depth == ColorDepth::Ansi16 => (base + 52 + index).to_string(),
         _ => format!("{};5;{index}", base + 8),
     }
 }
 
-/// Neighbouring cells of a row that are drawn in one style.
+/// Adjacent cells in one row that can be drawn with the same style.
 #[derive(Clone, Debug)]
 struct CellRun {
     row: u16,
     column: u16,
-    /// The column behind it.
+    /// The column after the run's last cell.
     end: u16,
     text: String,
     style: CellStyle,
-    /// Set if any style with the same background draws it.
+    /// True if the run has only blanks, so that any style with the same background can draw it.
     is_blank: bool,
 }
 
@@ -119,7 +119,7 @@ impl CellRun {
         Self { row, column, end: column, text: String::new(), style, is_blank: true }
     }
 
-    /// Adds the next cell, if the style of the run draws it.
+    /// Appends a cell if the run's style can draw it. Returns whether the cell was appended.
     fn add(&mut self, cell: &Cell) -> bool {
         let style = CellStyle { text: cell.fg, ground: cell.bg, modifiers: cell.modifier };
         let is_blank = is_blank(cell);
@@ -140,47 +140,48 @@ impl CellRun {
     }
 }
 
-/// Returns whether a cell shows only its background.
+/// True if a cell shows nothing but its background colour.
 fn is_blank(cell: &Cell) -> bool {
     cell.symbol() == " " && !cell.modifier.intersects(ON_BLANKS)
 }
 
-/// Returns the number of cells that a cell's text takes.
+/// Returns the width of a cell's text in columns, which is at least 1.
 fn cells(cell: &Cell) -> u16 {
     u16::try_from(width(cell.symbol())).unwrap_or(1).max(1)
 }
 
-/// The encoder of frames: it knows what the terminal shows.
+/// Turns changed cells into escape sequences. The encoder remembers what the terminal shows, to avoid needless writes.
 #[derive(Debug)]
 pub struct FrameEncoder {
     depth: ColorDepth,
-    /// The cells as they were written, by row and column; `None` where that is not known.
+    /// The cells as last written, indexed by row and column. `None` where the content is unknown.
     screen: Vec<Vec<Option<Cell>>>,
 }
 
 impl FrameEncoder {
-    /// Makes an encoder for a terminal of this colour depth.
     pub fn new(depth: ColorDepth) -> Self {
         Self { depth, screen: Vec::new() }
     }
 
-    /// Forgets the screen, which was cleared.
+    /// Forgets the remembered cells. Call this after the screen has been cleared.
     pub(super) fn clear(&mut self) {
         self.screen.clear();
     }
 
-    /// Returns what to write so that the terminal shows these cells, given in the order of rows and columns.
+    /// Returns the output that makes the terminal show the changed cells. The cells must be sorted by row and then by
+    /// column.
     pub fn encode<'a>(&mut self, changed: impl Iterator<Item = (u16, u16, &'a Cell)>) -> String {
         let runs = self.runs(changed);
         let in_place = FrameText::write(runs.iter(), self.depth);
-        // Among many colours, a style takes more bytes than a way back for the next text of the same style.
+        // With many colours, switching styles costs more bytes than moving the cursor, so also try writing the runs
+        // grouped by style.
         let mut styles: Vec<CellStyle> = Vec::new();
         for run in runs.iter().filter(|run| !run.is_blank) {
             if !styles.contains(&run.style) {
                 styles.push(run.style);
             }
         }
-        // Styles that share a colour follow one another, so that it is set once.
+        // Put styles that share a colour next to each other, so that the colour is set only once.
         let met = styles.clone();
         styles.sort_by_cached_key(|style| {
             (
@@ -198,7 +199,8 @@ impl FrameEncoder {
         if by_style.len() < in_place.len() { by_style } else { in_place }
     }
 
-    /// Gathers changed cells in runs, with the few unchanged ones between them that are sooner written than skipped.
+    /// Groups the changed cells into runs. A run includes short gaps of unchanged cells that are cheaper to rewrite
+    /// than to skip.
     fn runs<'a>(&mut self, changed: impl Iterator<Item = (u16, u16, &'a Cell)>) -> Vec<CellRun> {
         let mut runs: Vec<CellRun> = Vec::new();
         for (column, row, cell) in changed {
@@ -229,16 +231,16 @@ impl FrameEncoder {
             line.push(None);
         }
         line[column] = Some(cell.clone());
-        // A wide character hides the cells behind it.
+        // A wide character covers the following cells.
         line[column + 1..end].fill(None);
     }
 
-    /// Extends a run over unchanged cells up to a column; returns whether it reaches it.
+    /// Extends a run over unchanged cells up to `column`. Returns whether the run now reaches that column.
     fn fill(&self, run: &mut CellRun, column: u16) -> bool {
         if run.end == column {
             return true;
         }
-        // Some terminals draw other characters wider than expected: the unchanged cells would be moved.
+        // Some terminals draw non-ASCII characters wider than expected, which would shift the rewritten cells.
         if column - run.end > GAP || !run.text.is_ascii() {
             return false;
         }
@@ -252,18 +254,18 @@ impl FrameEncoder {
     }
 }
 
-/// A frame under construction.
+/// The output for one frame while it is being built, with the terminal's resulting style and cursor position.
 struct FrameText {
     depth: ColorDepth,
     out: String,
-    /// The style that the terminal has; `None` if it is not known, as before the frame.
+    /// The terminal's current style. `None` if unknown, as at the start of a frame.
     style: Option<CellStyle>,
     /// The cursor's row and column, and whether the column is certain.
     cursor: Option<(u16, u16, bool)>,
 }
 
 impl FrameText {
-    /// Writes runs in the given order.
+    /// Returns the output that draws the runs in the given order, and resets the style at the end.
     fn write<'a>(runs: impl Iterator<Item = &'a CellRun>, depth: ColorDepth) -> String {
         let mut frame = Self { depth, out: String::new(), style: None, cursor: None };
         for run in runs {
@@ -275,7 +277,8 @@ impl FrameText {
                 _ => run.style,
             });
             frame.out.push_str(&run.text);
-            // Some terminals draw other characters wider than expected.
+            // Some terminals draw non-ASCII characters wider than expected, so the column is certain only after ASCII
+            // text.
             frame.cursor = Some((run.row, run.end, run.text.is_ascii()));
         }
         if frame.style.is_some() {
@@ -284,7 +287,7 @@ impl FrameText {
         frame.out
     }
 
-    /// Moves the cursor by the shortest sequence.
+    /// Moves the cursor with the shortest possible escape sequence.
     fn move_to(&mut self, row: u16, column: u16) {
         let sequence = match self.cursor {
             Some((now, end, _)) if now == row && end == column => return,
@@ -298,7 +301,7 @@ impl FrameText {
         self.out.push_str(&sequence);
     }
 
-    /// Gives the terminal a style, by the shorter of two ways: from the present one, or after a reset.
+    /// Switches the terminal to `style`, either relative to the current style or after a reset, whichever is shorter.
     fn set(&mut self, style: CellStyle) {
         if self.style == Some(style) {
             return;
@@ -328,7 +331,7 @@ mod tests {
     use ratatui::layout::Rect;
     use ratatui::style::Style;
 
-    /// Draws texts with their styles over a screen of this text; returns what is written.
+    /// Draws the styled `parts` over a screen that shows `before`, and returns the encoder's output.
     fn written(before: &str, parts: &[(u16, &str, Style)], depth: ColorDepth) -> String {
         let area = Rect::new(0, 0, 40, 2);
         let [empty, mut old] = [Buffer::empty(area), Buffer::empty(area)];

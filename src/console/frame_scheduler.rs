@@ -1,22 +1,22 @@
-//! The schedule of frames: news are drawn at intervals, and the first list and the answer to a key at once.
+//! Decides when to draw a frame. Background updates are rate-limited, but the first service list and the response to a
+//! key are drawn immediately.
 
 use std::collections::VecDeque;
 use std::time::{Duration, Instant};
 
 /// The minimum average interval between frames.
 const FRAME: Duration = Duration::from_millis(50);
-/// The number of frames that may be drawn without that interval.
+/// The number of frames that may be drawn in a burst, ignoring the minimum interval.
 const AT_ONCE: usize = 5;
-/// The longest poll interval while the terminal has not taken the last frame.
+/// The longest polling interval while the terminal has not yet accepted the previous frame.
 const BEHIND: Duration = Duration::from_millis(20);
 
-/// The schedule of frames.
 pub(super) struct FrameScheduler {
-    /// Set if the screen is older than the state.
+    /// True if the state has changed since the last frame.
     pub(super) dirty: bool,
-    /// Set if the next frame shows the effect of a key.
+    /// True if the next frame shows the effect of a key, and so must not be delayed.
     pub(super) answers_key: bool,
-    /// The times of the last frames, the oldest first; at most `AT_ONCE`.
+    /// The times of the last `AT_ONCE` frames, oldest first.
     last: VecDeque<Instant>,
     list: ListStage,
 }
@@ -29,32 +29,31 @@ pub(super) enum ListStage {
 }
 
 impl FrameScheduler {
-    /// Returns the schedule of a console that has drawn nothing yet.
     pub(super) fn new() -> Self {
         Self { dirty: true, answers_key: false, last: VecDeque::new(), list: ListStage::Absent }
     }
 
-    /// Notes whether there is a list of services to show, and whether their tasks are still being read.
+    /// Records how far the service list has loaded.
     ///
-    /// The frames before the list, and before the checked one, do not count: the smaller answers that overtake it would use up those that need no
-    /// interval.
+    /// Each new stage resets the allowance for a burst of frames. Otherwise, the smaller responses that arrive before
+    /// the list would use up the allowance, and delay the list.
     pub(super) fn note_list(&mut self, list: ListStage) {
         if list > self.list {
-            // The newest stays, as it tells how soon the terminal will be ready.
+            // Keep the newest time, which `wait` uses to estimate when the terminal will be ready.
             self.last.drain(..self.last.len().saturating_sub(1));
         }
         self.list = list;
     }
 
-    /// Returns the time until the next frame may be drawn; [`Duration::MAX`] if nothing changed.
+    /// Returns the time until the next frame may be drawn, or [`Duration::MAX`] if nothing has changed.
     ///
-    /// A few frames may follow each other at once, so that data which arrives piece by piece after the first list,
-    /// as the first tasks do, appears without delay. Over any longer time the interval between frames is kept, except
-    /// for keys: nobody presses many, and a held key would stutter.
+    /// A short burst of frames is allowed, so that data that arrives in pieces, such as the first tasks, appears
+    /// without delay. Over longer periods, the minimum interval applies. Keys are exempt, because they are rare, and a
+    /// held key would otherwise stutter.
     pub(super) fn wait(&self, is_ready: bool) -> Duration {
         match (self.dirty, is_ready) {
             (false, _) => Duration::MAX,
-            // A terminal nearby has taken the frame within moments.
+            // A local terminal accepts a frame almost immediately, so poll quickly at first.
             (true, false) => self.last.back().map_or(BEHIND, Instant::elapsed).clamp(BEHIND / 40, BEHIND),
             (true, true) if self.answers_key || self.last.len() < AT_ONCE => Duration::ZERO,
             (true, true) => {
@@ -64,12 +63,12 @@ impl FrameScheduler {
         }
     }
 
-    /// Returns whether a frame has to be drawn now.
+    /// True if the state has changed and a frame may be drawn right now. `is_ready` says whether the terminal can
+    /// accept a frame.
     pub(super) fn is_due(&self, is_ready: bool) -> bool {
         self.dirty && self.wait(is_ready).is_zero()
     }
 
-    /// Records that a frame was drawn.
     pub(super) fn drawn(&mut self) {
         self.dirty = false;
         self.answers_key = false;

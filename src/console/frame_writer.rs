@@ -1,7 +1,5 @@
-//! The writer of frames.
-//!
-//! Frames are written by a separate thread, so that a terminal which takes no bytes (a stopped one, a broken SSH connection)
-//! never blocks anything else.
+//! Writes frames to the terminal on a separate thread. A terminal that accepts no output, such as a stopped terminal or
+//! a broken SSH connection, therefore blocks nothing else.
 
 use std::io::{self, Write};
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
@@ -12,10 +10,10 @@ use std::time::Instant;
 
 use super::flow_control::{FlowControl, QUERY};
 
-/// True while the console owns the terminal; nothing is written to it otherwise.
+/// True while the console owns the terminal. Frames are discarded at all other times.
 pub(super) static OURS: AtomicBool = AtomicBool::new(false);
 
-/// The output of the terminal library: collects the bytes of a frame, and hands it to the writing thread when flushed.
+/// The writer behind ratatui. It buffers the bytes of a frame, and passes the frame to the writer thread on flush.
 #[derive(Clone)]
 pub struct FrameWriter {
     gathered: Vec<u8>,
@@ -25,7 +23,7 @@ pub struct FrameWriter {
 }
 
 impl FrameWriter {
-    /// Starts the writing thread.
+    /// Starts the thread that writes frames to stdout.
     pub fn new() -> io::Result<Self> {
         let (to, frames) = mpsc::channel::<Vec<u8>>();
         let waiting = Arc::new(AtomicUsize::new(0));
@@ -34,7 +32,7 @@ impl FrameWriter {
             let mut out = io::stdout();
             for frame in frames {
                 if OURS.load(Ordering::SeqCst) {
-                    // A closed terminal is reported by the next read, and by a signal.
+                    // Ignore errors. A closed terminal is detected by the next read, and by a signal.
                     let _ = out.write_all(&frame).and_then(|()| out.flush());
                 }
                 count.fetch_sub(1, Ordering::SeqCst);
@@ -43,12 +41,12 @@ impl FrameWriter {
         Ok(Self { gathered: Vec::new(), to, waiting, flow: Arc::default() })
     }
 
-    /// Returns whether the terminal can show another frame soon.
+    /// True if all earlier frames have been written and flow control allows another frame.
     pub fn is_ready(&self) -> bool {
         self.is_written() && lock(&self.flow).is_open(Instant::now())
     }
 
-    /// Returns whether the terminal has shown all frames, as far as it says so.
+    /// True if all frames have been written, and acknowledged if the terminal answers status queries.
     pub fn is_done(&self) -> bool {
         self.is_written() && !lock(&self.flow).awaits_answer()
     }
@@ -57,13 +55,14 @@ impl FrameWriter {
         self.waiting.load(Ordering::SeqCst) == 0
     }
 
-    /// Returns what must be called for each of the terminal's answers to a status query.
+    /// Returns a callback that must be called each time the terminal answers a status query.
     pub fn answers(&self) -> impl Fn() + Send + use<> {
         let flow = Arc::clone(&self.flow);
         move || lock(&flow).answered(Instant::now())
     }
 
-    /// Expects no more answers: whoever had the terminal meanwhile may have read them.
+    /// Stops waiting for answers to the frames already sent. Another program that had the terminal may have consumed
+    /// those answers.
     pub fn forget_frames(&self) {
         lock(&self.flow).forget();
     }
@@ -77,7 +76,7 @@ impl Write for FrameWriter {
 
     fn flush(&mut self) -> io::Result<()> {
         let mut frame = std::mem::take(&mut self.gathered);
-        // A frame made while the shell has the terminal must not wait until it is taken back: it would be written to the
+        // Discard a frame that is drawn while a shell has the terminal. If queued, the frame could end up on the
         // shell's screen.
         if !OURS.load(Ordering::SeqCst) || (says_nothing(&frame) && self.is_written()) {
             return Ok(());
@@ -92,7 +91,8 @@ impl Write for FrameWriter {
     }
 }
 
-/// Returns whether a frame only hides the cursor, which is hidden: an unchanged screen is not written.
+/// True if a frame is empty or only hides the cursor, which is already hidden. An unchanged screen produces such a
+/// frame.
 fn says_nothing(frame: &[u8]) -> bool {
     frame.is_empty() || frame == b"\x1b[?25l"
 }
@@ -121,7 +121,7 @@ mod tests {
             let mut bytes = Vec::new();
             let viewport = ratatui::Viewport::Fixed(ratatui::layout::Rect::new(0, 0, 20, 2));
             let backend = FrameBackend::new(&mut bytes, ColorDepth::True, None);
-            // Its end would show the cursor again.
+            // Dropping the terminal would show the cursor again.
             let mut terminal = std::mem::ManuallyDrop::new(
                 ratatui::Terminal::with_options(backend, ratatui::TerminalOptions { viewport }).unwrap(),
             );

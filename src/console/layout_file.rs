@@ -1,4 +1,4 @@
-//! The file in the state folder that keeps the layout of the console for the next one.
+//! Saves the console's layout in the state folder, so that the next console can restore it.
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -12,15 +12,14 @@ use tokio::task::{JoinHandle, spawn_blocking};
 
 use super::messages::{MsgSender, notice};
 
-/// The name of the file.
 const NAME: &str = "console.json";
-/// The largest size of the file, in bytes; a larger one was not written by this program.
+/// The maximum size of the layout file, in bytes. pinnace never writes a larger one.
 const MOST: u64 = 1 << 16;
 
-/// Reads the layout that the last console left; `None` if there is none.
+/// Reads the layout that the previous console saved. Returns `None` if there is no saved layout.
 ///
 /// # Errors
-/// Returns why the file cannot be used.
+/// If the file cannot be read or parsed. The error is a message for the operator.
 pub fn read_layout(folder: &Path) -> Result<Option<RememberedLayout>, String> {
     let path = folder.join(NAME);
     match read_own_text(&path, MOST) {
@@ -31,18 +30,18 @@ pub fn read_layout(folder: &Path) -> Result<Option<RememberedLayout>, String> {
     .map_err(|why| format!("{} is ignored: {why}", path.display()))
 }
 
-/// The task that writes the newest layout.
+/// A background task that saves the console's layout. If several saves are pending, only the newest is written.
 pub struct LayoutWriter {
     newest: watch::Sender<String>,
     task: JoinHandle<()>,
 }
 
 impl LayoutWriter {
-    /// Starts the task; it writes nothing before the first change.
+    /// Starts the background task, which writes nothing until the first call to `save`.
     pub fn start(handle: &Handle, folder: PathBuf, inbox: MsgSender) -> Self {
         let (newest, mut changes) = watch::channel(String::new());
         let task = handle.spawn(async move {
-            // An order that was given before the end is still carried out.
+            // A save that was requested before the sender was dropped is still written.
             while changes.changed().await.is_ok() {
                 let (folder, text) = (folder.clone(), changes.borrow_and_update().clone());
                 let write = move || private_folder(&folder).and_then(|()| replace(&folder.join(NAME), &text));
@@ -60,7 +59,7 @@ impl LayoutWriter {
         Self { newest, task }
     }
 
-    /// Orders the layout to be written; returns at once.
+    /// Queues the layout for writing, and returns immediately.
     pub fn save(&self, text: String) {
         self.newest.send_replace(text);
     }

@@ -1,4 +1,4 @@
-//! The queue of the event loop, through which everything else in the console reaches it.
+//! The event loop's message queue. All other parts of the console reach the loop through this queue.
 
 use std::sync::mpsc::{Receiver, RecvTimeoutError, Sender};
 use std::time::Duration;
@@ -8,16 +8,18 @@ use pinnace_engine::clock::now;
 use pinnace_tui::model::Notice;
 use pinnace_tui::msg::{ArrivedMsg, Msg};
 
-/// The sending end of the loop's queue; it stamps each message with its time.
+/// The sending end of the event loop's queue. Each message is stamped with the time at which it was sent.
 #[derive(Clone, Debug)]
 pub struct MsgSender {
-    /// `None` only wakes the loop, because a signal or an input waits.
+    /// The channel for ordinary messages. `None` only wakes the loop, because a signal or user input is waiting in
+    /// another channel.
     waiting: Sender<Option<ArrivedMsg>>,
     signals: Sender<ArrivedMsg>,
     input: Sender<ArrivedMsg>,
 }
 
-/// The queue of the loop: signals first, then what the operator does, then all other messages; each in their order.
+/// The receiving end of the event loop's queue. Signals come first, then user input, then all other messages, each in
+/// the order of arrival.
 #[derive(Debug)]
 pub struct MsgQueue {
     waiting: Receiver<Option<ArrivedMsg>>,
@@ -26,7 +28,6 @@ pub struct MsgQueue {
 }
 
 impl MsgSender {
-    /// Creates the queue.
     pub fn new() -> (Self, MsgQueue) {
         let (waiting, all) = std::sync::mpsc::channel();
         let (signals, first) = std::sync::mpsc::channel();
@@ -34,8 +35,8 @@ impl MsgSender {
         (Self { waiting, signals, input }, MsgQueue { waiting: all, signals: first, input: second })
     }
 
-    /// Sends a message; returns `false` once the loop has ended. What the operator does overtakes the news: thousands of
-    /// services can fail at once, and no key waits for all of them.
+    /// Sends a message, and returns `false` if the event loop has ended. User input overtakes other messages, so that a
+    /// key does not wait when thousands of services fail at once.
     pub fn send(&self, msg: Msg) -> bool {
         let message = ArrivedMsg { at: now(), msg };
         if is_input(&message.msg) {
@@ -51,7 +52,7 @@ impl MsgSender {
 }
 
 impl MsgQueue {
-    /// Returns the next message, if there is one.
+    /// Returns the next message by priority, without blocking.
     pub fn try_recv(&self) -> Option<ArrivedMsg> {
         self.try_recv_first().or_else(|| {
             let next = self.waiting.try_iter().flatten().next();
@@ -60,12 +61,11 @@ impl MsgQueue {
         })
     }
 
-    /// Returns the next signal or input, if there is one.
+    /// Returns the next signal or user input without blocking, and leaves all other messages queued.
     pub(super) fn try_recv_first(&self) -> Option<ArrivedMsg> {
         self.signals.try_recv().or_else(|_| self.input.try_recv()).ok()
     }
 
-    /// Waits for the next message.
     pub(super) fn recv_timeout(&self, wait: Duration) -> Result<ArrivedMsg, RecvTimeoutError> {
         if let Some(next) = self.try_recv() {
             return Ok(next);
@@ -75,12 +75,12 @@ impl MsgQueue {
     }
 }
 
-/// Returns whether a message comes from the operator's terminal.
+/// True for a key, a mouse event, a paste or a resize.
 fn is_input(msg: &Msg) -> bool {
     matches!(msg, Msg::Key(_) | Msg::Mouse(_) | Msg::Paste(_) | Msg::Resize(_))
 }
 
-/// Logs a text with its hint, and returns the message that shows them.
+/// Logs a notice with its hint, and returns the message that shows the notice in the console.
 pub(super) fn notice(severity: Severity, text: String, hint: String) -> Msg {
     tracing::info!("{text}; hint: {hint}");
     Msg::Notice(Notice { at: now(), severity, text, hint })

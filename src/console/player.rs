@@ -1,4 +1,4 @@
-//! The player of a recording: its place, its speed, and the screen at that place.
+//! The playback state of a recording: the position, the speed, and the screen at that position.
 
 use std::ops::ControlFlow;
 use std::time::Duration;
@@ -7,28 +7,28 @@ use pinnace_core::time::Time;
 
 use super::screen_recording::{ScreenChange, ScreenRecording};
 
-/// The times before and after a change that are played; a longer pause between two changes is skipped.
+/// How much idle time is played before and after each screen change. The rest of a longer pause is skipped.
 const QUIET: Duration = Duration::from_secs(1);
-/// The time that a key moves.
+/// How far the left and right arrow keys seek.
 const STEP: Duration = Duration::from_secs(10);
-/// The speeds, and the index of the normal one.
+/// The available playback speeds. `NORMAL` is the index of 1x.
 const SPEEDS: [f64; 7] = [0.25, 0.5, 1.0, 2.0, 4.0, 8.0, 16.0];
 const NORMAL: usize = 2;
 
-/// A recording being played.
+/// Plays a screen recording into a virtual terminal. The caller advances the time and draws the screen.
 pub struct Player {
     recording: ScreenRecording,
     screen: vt100::Parser,
-    /// The number of changes that the screen shows.
+    /// The number of recorded events that have been applied to `screen`.
     shown: usize,
-    /// The time since the start of the recording.
+    /// The playback position, measured from the start of the recording.
     at: Duration,
     speed: usize,
     is_paused: bool,
 }
 
 impl Player {
-    /// Starts at the first frame.
+    /// Creates a player that is positioned at the first frame.
     pub fn new(recording: ScreenRecording) -> Self {
         let (width, height) = recording.size;
         let at = recording.events.first().map(|event| event.at).unwrap_or_default();
@@ -38,12 +38,11 @@ impl Player {
         player
     }
 
-    /// Returns the screen at the present place.
     pub fn screen(&self) -> &vt100::Screen {
         self.screen.screen()
     }
 
-    /// Plays on for a time.
+    /// Advances playback by `time`, scaled by the speed, and skips long pauses.
     pub fn pass(&mut self, time: Duration) {
         if self.is_paused || self.is_at_end() {
             return;
@@ -55,13 +54,13 @@ impl Player {
         }
     }
 
-    /// Returns the time until the screen changes.
+    /// Returns the real time until the screen next changes, or [`Duration::MAX`] if playback is paused or has ended.
     pub fn wait(&self) -> Duration {
         let next = self.recording.events.get(self.shown).filter(|_| !self.is_paused);
         next.map_or(Duration::MAX, |next| next.at.saturating_sub(self.at).div_f64(SPEEDS[self.speed]))
     }
 
-    /// Obeys a key; breaks if it ends the player.
+    /// Handles a playback key. Returns `Break` if the key quits the player.
     pub fn press(&mut self, key: &str) -> ControlFlow<()> {
         match key {
             "q" | "esc" | "ctrl-c" => return ControlFlow::Break(()),
@@ -89,7 +88,8 @@ impl Player {
         ControlFlow::Continue(())
     }
 
-    /// Describes the place, the speed and what the screen lacks at this size, the most important first.
+    /// Returns the parts of the status line, most important first: the state, the position, the speed, and whether the
+    /// screen is cropped to this size.
     pub fn status(&self, (width, height): (u16, u16), offset: i32) -> Vec<String> {
         let state = match (self.is_at_end(), self.is_paused) {
             (true, _) => "end",
@@ -117,7 +117,8 @@ impl Player {
         self.shown == self.recording.events.len()
     }
 
-    /// Returns the last change and the next one, if the present place is in a long pause between them.
+    /// If the playback position is inside a long pause, returns the times of the screen changes before and after that
+    /// pause.
     fn pause(&self) -> Option<(Duration, Duration)> {
         let last = self.recording.events.get(self.shown.checked_sub(1)?)?.at;
         let next = self.recording.events.get(self.shown)?.at;
@@ -133,7 +134,7 @@ impl Player {
         self.show();
     }
 
-    /// Applies the changes up to the present place.
+    /// Applies all recorded events up to the playback position to the screen.
     fn show(&mut self) {
         while let Some(event) = self.recording.events.get(self.shown).filter(|event| event.at <= self.at) {
             match &event.change {
@@ -156,7 +157,7 @@ fn minutes(time: Duration) -> String {
 mod tests {
     use super::*;
 
-    /// Returns a player of frames at these seconds; each frame is its number.
+    /// Returns a player with one frame at each of `times`, in seconds. Each frame shows its own index.
     fn player(times: &[u64]) -> Player {
         let event = |(nth, at): (usize, &u64)| format!("[{at}, \"o\", \"\\u001b[H{nth}\"]\n");
         let events: String = times.iter().enumerate().map(event).collect();
@@ -164,7 +165,7 @@ mod tests {
         Player::new(ScreenRecording::read(&text).unwrap())
     }
 
-    /// Presses keys and lets seconds pass; returns the frame and the status after each.
+    /// Runs each step, which is a key or a number of seconds to play. Returns the frame and the status after each step.
     fn played(player: &mut Player, steps: &[&str]) -> Vec<String> {
         let mut seen = Vec::new();
         for step in steps {

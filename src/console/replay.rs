@@ -19,16 +19,16 @@ use pinnace_tui::config::ColorDepth;
 use pinnace_tui::msg::Msg;
 use tokio::task::spawn_blocking;
 
-/// The shortest time between two frames, and the longest one: the clock goes on.
+/// The minimum time between two frames. `CLOCK` is the maximum, which keeps the clock in the status line moving.
 const FRAME: Duration = Duration::from_millis(50);
 const CLOCK: Duration = Duration::from_millis(500);
-/// The keys, for the status line; the first ones are shown on a narrow screen too.
+/// The key hints for the status line, most important first, because a narrow screen omits the later ones.
 const KEYS: [&str; 4] = ["q quit", "space pause", "+ - speed", "left right 10 s"];
 
-/// Plays a recording until the operator ends it; `offset` is that of the time zone, in seconds.
+/// Plays a recording until the operator quits. `offset` is the time zone, in seconds east of UTC.
 ///
 /// # Errors
-/// If there is no terminal, or writing to it fails.
+/// If there is no terminal, or writing to the terminal fails.
 pub async fn replay(recording: ScreenRecording, offset: i32) -> io::Result<()> {
     let handle = Handle::current();
     spawn_blocking(move || play(&handle, recording, offset)).await?
@@ -43,7 +43,7 @@ fn play(handle: &Handle, recording: ScreenRecording, offset: i32) -> io::Result<
     event_loop::watch_size(handle, inbox.clone())?;
     read_terminal(inbox, console.answers())?;
     let mut player = Player::new(recording);
-    // The time runs from the first frame, or a terminal that is not ready yet would miss the start.
+    // Start the clock at the first frame. Otherwise, a terminal that is not ready yet would miss the beginning.
     let mut last: Option<Instant> = None;
     loop {
         // A slow terminal gets fewer frames.
@@ -53,7 +53,7 @@ fn play(handle: &Handle, recording: ScreenRecording, offset: i32) -> io::Result<
         }
         let message = messages.recv_timeout(player.wait().clamp(FRAME, CLOCK));
         if let Some(last) = &mut last {
-            // The process may have been stopped.
+            // Cap the elapsed time, because the process may have been suspended.
             player.pass(last.elapsed().min(CLOCK));
             *last = Instant::now();
         }
@@ -68,7 +68,7 @@ fn play(handle: &Handle, recording: ScreenRecording, offset: i32) -> io::Result<
     }
 }
 
-/// Draws the recorded screen, as far as it fits, and the status below it.
+/// Draws the recorded screen, cropped to the terminal, with the status line below.
 fn draw(frame: &mut Frame<'_>, player: &Player, depth: ColorDepth, offset: i32) {
     let area = frame.area();
     let (width, height) = (area.width, area.height.saturating_sub(1));

@@ -1,10 +1,12 @@
-//! The recording of the screen for `--record FILE`, frame by frame.
+//! Records the screen frame by frame, for `--record FILE`.
 //!
-//! The format is asciicast v2 (<https://docs.asciinema.org/manual/asciicast/v2/>): a line of JSON for each frame. Only what is
-//! drawn is recorded: no keys, no copied texts, no title. A typed password is masked on the screen, so no frame has it. The
-//! values of variables and of a rollback's parts are drawn on the terminal alone.
+//! The format is asciicast v2 (<https://docs.asciinema.org/manual/asciicast/v2/>), with one line of JSON per frame.
+//! Only what is drawn is recorded: no keys, no copied text and no window title. A typed password is masked on the
+//! screen, so no frame contains it. The values of environment variables and of a rollback's spec parts are drawn only
+//! on the terminal.
 //!
-//! Frames rather than messages keep it small, and a colleague can play it without this version of pinnace.
+//! Recording frames instead of messages keeps the file small, and lets a colleague play it without this version of
+//! pinnace.
 
 use std::io::{self, Write as _};
 use std::ops::ControlFlow;
@@ -21,10 +23,10 @@ use pinnace_tui::layout::TerminalSize;
 use super::messages::{MsgSender, notice};
 use crate::background_writer::{BackgroundWriter, Unwritten};
 
-/// The size at which a recording ends: more than a day of a busy console.
+/// The file size in bytes at which a recording stops. This is enough for more than a day of a busy console.
 const LARGEST: u64 = 200_000_000;
 
-/// The sending end of a recording.
+/// Collects the console's frames, and passes them to a thread that writes the recording.
 pub struct ScreenRecorder {
     writer: BackgroundWriter,
     inbox: MsgSender,
@@ -32,13 +34,13 @@ pub struct ScreenRecorder {
     /// The time of the last event, in milliseconds since the start.
     last: u64,
     size: TerminalSize,
-    /// The part of the frame that was drawn so far.
+    /// The output of the current frame so far.
     frame: String,
 }
 
 impl ScreenRecorder {
-    /// Creates the file, which must not exist, for a screen of this size. If it cannot be written later, the recording ends,
-    /// and the console shows why.
+    /// Creates the recording file, which must not exist yet. If a later write fails, the recording stops and the
+    /// console shows the reason.
     pub fn start(path: &Path, size: TerminalSize, inbox: MsgSender) -> io::Result<Self> {
         let (mut file, began) = (new_private_file(path)?, now());
         let header = serde_json::json!({
@@ -56,19 +58,19 @@ impl ScreenRecorder {
         Ok(Self { writer, inbox, began, last: 0, size, frame: String::new() })
     }
 
-    /// Records the size of the following frames.
+    /// Writes a resize event to the recording, if the size has changed.
     pub(super) fn resize(&mut self, size: TerminalSize) {
         if std::mem::replace(&mut self.size, size) != size {
             self.write("r", &format!("{}x{}", size.width, size.height));
         }
     }
 
-    /// Adds to the present frame.
+    /// Appends terminal output to the current frame.
     pub(super) fn draw(&mut self, text: &str) {
         self.frame.push_str(text);
     }
 
-    /// Records the present frame, unless nothing was drawn.
+    /// Writes the current frame to the recording, unless the frame is empty.
     pub(super) fn end_frame(&mut self) {
         let frame = std::mem::take(&mut self.frame);
         if !frame.is_empty() {
@@ -77,7 +79,7 @@ impl ScreenRecorder {
     }
 
     fn write(&mut self, kind: &str, data: &str) {
-        // The clock may have been put back.
+        // The system clock may have been set back, but event times must not decrease.
         self.last = self.last.max(u64::try_from(now().0 - self.began.0).unwrap_or(0));
         let seconds = Duration::from_millis(self.last).as_secs_f64();
         let Ok(line) = serde_json::to_string(&(seconds, kind, data)) else { return };

@@ -1,43 +1,40 @@
-//! The reader of recordings: asciicast v2, as pinnace and asciinema write it.
+//! Parses screen recordings in the asciicast v2 format, as written by pinnace and asciinema.
 
 use std::time::Duration;
 
 use pinnace_core::time::Time;
 use serde::Deserialize;
 
-/// The largest width and height of a recorded screen.
+/// The maximum width and height of a recorded screen, in cells.
 const LARGEST: u16 = 1000;
-/// The longest time of a recording, in seconds.
+/// The maximum length of a recording, in seconds.
 const LONGEST: f64 = 1e8;
 
-/// A recorded screen.
+/// The parsed content of an asciicast file.
 #[derive(Debug, PartialEq)]
 pub struct ScreenRecording {
-    /// The size at the start: width and height.
+    /// The initial width and height of the screen.
     pub size: (u16, u16),
-    /// The time of the start, if the recording has it.
+    /// The wall-clock time at which the recording started, if the header has a timestamp.
     pub began: Option<Time>,
-    /// The changes in the order of time.
+    /// The screen changes, sorted by time.
     pub events: Vec<ScreenEvent>,
-    /// The lines that cannot be read, from 1; the frames after them may be incomplete.
+    /// The numbers of the lines that could not be parsed, starting at 1. Frames after such a line may be incomplete.
     pub unreadable: Vec<usize>,
 }
 
-/// A change of the screen, at a time since the start.
 #[derive(Debug, PartialEq)]
 pub struct ScreenEvent {
-    /// The time since the start.
+    /// The time since the start of the recording.
     pub at: Duration,
-    /// Its effect on the screen.
     pub change: ScreenChange,
 }
 
-/// The kinds of changes.
 #[derive(Debug, PartialEq)]
 pub enum ScreenChange {
-    /// Text with its control sequences.
+    /// Terminal output, including its control sequences.
     Output(String),
-    /// Another width and height.
+    /// The screen's new width and height.
     Resize(u16, u16),
 }
 
@@ -50,10 +47,10 @@ struct Header {
 }
 
 impl ScreenRecording {
-    /// Reads a recording; lines that cannot be read are left out.
+    /// Parses a recording. Invalid event lines are skipped, and listed in `unreadable`.
     ///
     /// # Errors
-    /// If the first line is not that of a recording.
+    /// If the first line is not an asciicast v2 header.
     pub fn read(text: &str) -> Result<Self, String> {
         let mut lines = text.lines().zip(1..).filter(|(line, _)| !line.trim().is_empty());
         let (first, _) = lines.next().ok_or("the file is empty")?;
@@ -76,13 +73,14 @@ impl ScreenRecording {
         Ok(recording)
     }
 
-    /// Returns the time of the last change.
+    /// Returns the duration of the recording, up to its last screen change.
     pub fn length(&self) -> Duration {
         self.events.last().map(|event| event.at).unwrap_or_default()
     }
 }
 
-/// Reads a line: its time, and its change unless it is a key or a marker; `None` if it is no line of a recording.
+/// Parses an event line into its time and its screen change. Key and marker events have no change. Returns `None` if
+/// the line is invalid.
 fn read_event(line: &str) -> Option<(Duration, Option<ScreenChange>)> {
     let (at, kind, data): (f64, String, String) = serde_json::from_str(line).ok()?;
     let at = Duration::try_from_secs_f64(at).ok().filter(|_| at < LONGEST)?;

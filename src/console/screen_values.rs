@@ -1,4 +1,5 @@
-//! The values of variables and parts, on their way from the engine to the terminal. They go past the messages.
+//! Carries the values of environment variables and spec parts from the engine to the terminal. The values may be
+//! secret, so they bypass the message queue.
 
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
@@ -9,7 +10,8 @@ use pinnace_tui::app::{Dialog, State};
 use pinnace_tui::dialogs::part_values::ShownValues;
 use pinnace_tui::dialogs::variables::RevealedVariable;
 
-/// The values that were read last; all clones share them.
+/// The spec values that were last read for display, such as those of environment variables. All clones share the same
+/// values.
 #[derive(Clone, Default)]
 pub struct ScreenValues {
     parts: Arc<Mutex<Vec<ShownValues>>>,
@@ -17,7 +19,8 @@ pub struct ScreenValues {
 }
 
 impl ScreenValues {
-    /// Reads the values of a step's parts, in place of the earlier ones; the error is a sentence for the operator.
+    /// Reads the current and earlier values of the spec parts in a rollback step, and replaces the stored values. The
+    /// error is a message for the operator.
     pub(super) async fn read(&self, docker: &Docker, step: &ImageStep) -> Result<(), String> {
         let values = docker.part_values(step).await.map_err(|fault| fault.to_string())?;
         let values = values.ok_or("Docker no longer has a copy of the earlier revision")?;
@@ -31,7 +34,8 @@ impl ScreenValues {
         Ok(())
     }
 
-    /// Reads the limits and variables of a service, and keeps the value of the one to `reveal`.
+    /// Reads a service's limits and the names of its environment variables. If `reveal` names a variable, its value is
+    /// stored for [`Self::hand_to`].
     pub(super) async fn read_variables(
         &self,
         docker: &Docker,
@@ -44,7 +48,8 @@ impl ScreenValues {
         Ok(targets)
     }
 
-    /// Gives a revealed variable to its window, which may edit it. It is dropped if that has closed.
+    /// Passes a revealed environment variable to the dialog that edits variables. The value is dropped if that dialog
+    /// has been closed.
     pub fn hand_to(&self, state: &mut State) {
         let revealed = self.variable.lock().unwrap_or_else(PoisonError::into_inner).take();
         if let (Some(revealed), Some(Dialog::Variables(dialog))) = (revealed, &mut state.modal) {

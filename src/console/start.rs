@@ -1,4 +1,5 @@
-//! The start of the console: observers, keyboard reader and signal handlers; at its end, the running changes.
+//! Starts and stops the console. Start-up launches the cluster watches, the keyboard reader and the signal handlers.
+//! Shutdown waits for the running changes.
 
 use std::env;
 use std::io::{self, IsTerminal as _};
@@ -32,44 +33,42 @@ use super::terminal_input::read_terminal;
 use crate::out::charset;
 use crate::{program_log, recorder};
 
-/// The arguments of the console.
 pub struct ConsoleSetup {
-    /// The clusters; the selected one is first.
+    /// The clusters to list, starting with the selected cluster.
     pub clusters: Vec<ConsoleCluster>,
-    /// The clusters of the configuration that cannot be used: a message and a hint for each.
+    /// A message and a hint for each configured cluster that cannot be used.
     pub unusable: Vec<(String, String)>,
-    /// True if the operator named the first cluster; else the console may begin with the one it showed last.
+    /// True if the operator explicitly selected the first cluster. Otherwise, the console may start on the cluster that
+    /// it showed last time.
     pub is_named: bool,
-    /// The state folder, for changes and drafts; `None` if there is none.
+    /// The folder for local state, such as change logs and pin drafts. `None` if there is no such folder.
     pub state: Option<PathBuf>,
-    /// The user's configuration.
     pub config: Config,
-    /// Warnings about mistakes in the user's configuration files.
     pub warnings: Vec<ConfigWarning>,
-    /// The time zone of the clock, in seconds east of UTC.
+    /// The time zone for displayed times, in seconds east of UTC.
     pub offset: i32,
-    /// The file to record the screen to.
+    /// The file from `--record`, to which the screen is recorded.
     pub record: Option<PathBuf>,
 }
 
-/// Opens the console; returns when the operator has left it and no step is being updated any more.
+/// Runs the console. Returns once the operator has quit and no step of a change is still running.
 ///
 /// # Errors
-/// If there is no terminal, or writing to it fails.
+/// If there is no terminal, or writing to the terminal fails.
 pub async fn console(parts: ConsoleSetup) -> io::Result<()> {
     shown(parts, None).await
 }
 
-/// Opens the console with the guided tour.
+/// Runs the console with the guided tour.
 ///
 /// # Errors
-/// If there is no terminal, or writing to it fails.
+/// If there is no terminal, or writing to the terminal fails.
 pub async fn demo(parts: ConsoleSetup) -> io::Result<()> {
     shown(parts, Some(Tour::default())).await
 }
 
-/// Watches the first cluster without a screen, and records what a console would. `look` receives the cluster after each change.
-/// Ends on SIGTERM, SIGINT, SIGHUP and SIGQUIT.
+/// Watches the first cluster without a screen, and records what a console would record. Calls `look` whenever the known
+/// state changes. Ends on SIGTERM, SIGINT, SIGHUP or SIGQUIT.
 pub async fn record(parts: ConsoleSetup, mut look: impl FnMut(&World)) -> io::Result<()> {
     let Some(first) = parts.clusters.into_iter().next() else { return Ok(()) };
     let look = |world: &World| {
@@ -85,7 +84,7 @@ async fn shown(parts: ConsoleSetup, tour: Option<Tour>) -> io::Result<()> {
     spawn_blocking(move || open(&handle, parts, tour)).await?
 }
 
-/// Returns the state of a cluster that was not observed yet.
+/// Returns the console's initial state for a cluster that has not been observed yet.
 fn listed(one: &ConsoleCluster) -> ClusterState {
     let shown = ClusterState {
         guard: one.guard,
@@ -96,7 +95,7 @@ fn listed(one: &ConsoleCluster) -> ClusterState {
     if one.is_open { shown } else { shown.closed() }
 }
 
-/// Returns the colour depth of the terminal.
+/// Detects the terminal's colour depth from the environment. `--color` overrides `NO_COLOR`.
 pub(super) fn color_depth() -> ColorDepth {
     ColorDepth::detect(|name| match (name, ColorChoice::global()) {
         ("NO_COLOR", ColorChoice::Never) => Some("1".to_owned()),
@@ -110,7 +109,7 @@ fn screen_recorder(path: &Path, inbox: &MsgSender) -> io::Result<ScreenRecorder>
     started.map_err(|error| io::Error::other(format!("cannot record to {}: {error}", path.display())))
 }
 
-/// Notes what is wrong with the configuration and the clusters.
+/// Adds a notice to the console for each problem with the configuration or the clusters.
 fn note_warnings(state: &mut State, parts: &ConsoleSetup) {
     let mut note =
         |text: String, hint| state.model.note(Notice { at: clock::now(), severity: Severity::Warning, text, hint });
@@ -124,7 +123,7 @@ fn note_warnings(state: &mut State, parts: &ConsoleSetup) {
         let hint = "use `--journal swarm` if pinnace may create configs in the swarm".to_owned();
         note(LOCAL_JOURNAL.to_owned(), hint);
     }
-    // Last, so that it is the one on the screen.
+    // Add this notice last, so that it is the one on the screen.
     if let Some(mistake) = &parts.config.settings.locked_by {
         let text = format!("read-only: line {} of the configuration: {}", mistake.line, mistake.message);
         note(text, format!("correct {}, and start pinnace again", mistake.file));
@@ -134,7 +133,7 @@ fn note_warnings(state: &mut State, parts: &ConsoleSetup) {
 fn open(handle: &Handle, parts: ConsoleSetup, tour: Option<Tour>) -> io::Result<()> {
     let depth = color_depth();
     let (inbox, messages) = MsgSender::new();
-    // A mistake in the file's name is reported while there is no screen yet.
+    // Open the recording first, so that a bad path is reported before the console takes over the screen.
     let recorder = parts.record.as_ref().map(|path| screen_recorder(path, &inbox)).transpose()?;
     let mut screen = ConsoleTerminal::enter(depth)?;
     if let Some(recorder) = recorder {
@@ -198,11 +197,11 @@ fn open(handle: &Handle, parts: ConsoleSetup, tour: Option<Tour>) -> io::Result<
             message.msg,
             Msg::ChangeStarted { .. } | Msg::ChangeEvent { .. } | Msg::ChangeEnded { .. } | Msg::ChangeRefused { .. }
         ) {
-            // Its effects are those of a console, which has ended.
+            // Discard the effects, because the console has closed.
             let _ = take_in(&mut state, message);
         }
     }
     left.outcomes(&state).iter().for_each(|line| note(line));
-    // Drawing on a terminal that hung up fails; that is no fault of the console.
+    // Drawing fails once the terminal has hung up, which is not an error of the console.
     if io::stdin().is_terminal() { ended.map_err(|error| ConsoleFault::wrap(error, &state)) } else { Ok(()) }
 }

@@ -1,4 +1,4 @@
-//! The reader of the logs that a pane shows beside the selected row.
+//! Reads the task logs that the pane beside the selected row shows.
 
 use std::time::Duration;
 
@@ -7,11 +7,11 @@ use pinnace_tui::msg::Msg;
 
 use super::messages::MsgSender;
 
-/// The time that the cursor has to rest on a row before its log is read.
+/// How long the cursor must rest on a row before that row's log is read.
 const CURSOR_RESTS: Duration = Duration::from_millis(400);
 const READ_INTERVAL: Duration = Duration::from_secs(2);
 
-/// Reads the ends of the logs of some tasks again and again, and sends those that have changed.
+/// Polls the last log lines of each task, and sends a message whenever the lines have changed.
 pub(super) async fn follow(cluster: Cluster, tasks: Vec<String>, inbox: MsgSender) {
     tokio::time::sleep(CURSOR_RESTS).await;
     let mut sent = vec![None; tasks.len()];

@@ -1,4 +1,5 @@
-//! A shell in a task: the program that has the terminal while the console stands aside. The console goes on watching meanwhile.
+//! Runs an interactive shell in a task's container. The shell takes over the terminal, while the console keeps watching
+//! the clusters in the background.
 
 use std::io::{self, Write as _};
 use std::process::{Child, Command};
@@ -21,7 +22,8 @@ pub(super) fn is_open() -> bool {
     *lent()
 }
 
-/// Reads from the terminal, unless its input belongs to a shell; then it waits for the shell's end, and returns `None`.
+/// Calls `read` if the console owns the terminal. If a shell owns the terminal, waits for the shell to exit and returns
+/// `None`.
 pub(super) fn unless_open<T>(read: impl FnOnce() -> T) -> Option<T> {
     let is_lent = lent();
     if !*is_lent {
@@ -32,13 +34,13 @@ pub(super) fn unless_open<T>(read: impl FnOnce() -> T) -> Option<T> {
 }
 
 pub(super) struct TaskShell {
-    /// `None` once it has failed, while the operator reads why.
+    /// The shell's process. `None` after a failure, while the operator reads the error message.
     program: Option<Child>,
     modes: Option<Termios>,
 }
 
 impl TaskShell {
-    /// Starts a command on a terminal that the console has left.
+    /// Starts the command `words` on the terminal. The console must have restored the terminal first.
     pub(super) fn start(words: &[String]) -> Self {
         *lent() = true;
         let _ = writeln!(io::stdout(), "$ {}", command_line(words));
@@ -53,7 +55,7 @@ impl TaskShell {
         }
     }
 
-    /// Returns whether the console may come back. It never waits.
+    /// True if the shell has exited successfully, or the operator has pressed enter after a failure. Never blocks.
     pub(super) fn is_over(&mut self) -> io::Result<bool> {
         let Some(program) = &mut self.program else {
             return Ok(poll(&mut [PollFd::new(&stdin(), PollFlags::IN)], Some(&Timespec::default())) == Ok(1));
@@ -78,7 +80,8 @@ impl Drop for TaskShell {
         if let Some(program) = &mut self.program {
             let _ = program.kill().and_then(|()| program.wait());
         }
-        // A program that was killed has left the terminal raw, and what was typed for it must not become the console's keys.
+        // A killed program may leave the terminal in raw mode. Also discard unread input, which must not reach the
+        // console as keys.
         if let Some(modes) = &self.modes {
             let _ = tcsetattr(stdin(), OptionalActions::Flush, modes);
         }

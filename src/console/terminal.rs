@@ -1,6 +1,7 @@
-//! The terminal: set up for the console, written to, and restored in every case.
+//! Sets up the terminal for the console, draws on it, and always restores it, even after a panic. Start at
+//! [`ConsoleTerminal`].
 //!
-//! Frames are skipped, not queued, while the terminal has not shown those before.
+//! Frames are skipped, not queued, while the terminal has not yet shown the earlier frames.
 
 use std::io::{self, IsTerminal as _, Write};
 use std::panic;
@@ -29,37 +30,38 @@ use super::screen_recorder::ScreenRecorder;
 use super::screen_values::ScreenValues;
 use super::task_shell::TaskShell;
 
-/// The thread that draws; only a panic of this thread ends the console.
+/// The id of the drawing thread. Only a panic on this thread ends the console.
 static DRAWS: OnceLock<ThreadId> = OnceLock::new();
 
-/// True while the terminal reports the mouse.
+/// True while mouse reporting is enabled.
 static MOUSE: AtomicBool = AtomicBool::new(false);
 
-/// The sequences that make the terminal report clicks and the wheel, and end that. crossterm's own also ask for every
-/// movement, which would be sent over slow lines for nothing.
+/// Enables reporting of clicks and the wheel. crossterm's own sequence also requests every mouse movement, which would
+/// waste bandwidth on slow connections.
 const MOUSE_ON: &str = "\x1b[?1000h\x1b[?1006h";
 const MOUSE_OFF: &str = "\x1b[?1006l\x1b[?1000l";
 
-/// The timeout for a terminal that takes no bytes while it is restored.
+/// How long restoring the terminal may take, in case the terminal accepts no output.
 const RESTORE_TIMEOUT: Duration = Duration::from_secs(1);
 
-/// The terminal while the console owns it; restored on drop.
+/// The terminal while the console owns it. Dropping this value restores the terminal.
 pub struct ConsoleTerminal {
     terminal: Terminal<FrameBackend<FrameWriter>>,
-    /// The screen of the recording. Its frames are drawn on their own, so that it never has what only the operator may see.
+    /// A second screen for `--record`. Its frames are drawn separately, so that the recording never contains values
+    /// that only the operator may see.
     recorded: Option<Terminal<FrameBackend<io::Sink>>>,
-    /// The values of a rollback's parts, shown while their window is open.
+    /// The values of a rollback's spec parts, which are shown while their dialog is open.
     pub(super) values: ScreenValues,
     outlet: FrameWriter,
-    /// The title of the window, once it was set.
+    /// The window title that was last set, to avoid sending the same title again.
     title: Option<String>,
-    /// Set when the screen may differ from the last frame.
+    /// True if the screen may differ from the last frame, so that the next frame must be drawn in full.
     is_stale: bool,
     shell: Option<TaskShell>,
 }
 
 impl ConsoleTerminal {
-    /// Sets up the terminal for this colour depth. Fails if stdin or stdout is not a terminal.
+    /// Switches the terminal to raw mode and the alternate screen. Fails if stdin or stdout is not a terminal.
     pub fn enter(depth: ColorDepth) -> io::Result<Self> {
         if !io::stdin().is_terminal() || !io::stdout().is_terminal() {
             return Err(io::Error::new(
@@ -91,24 +93,25 @@ impl ConsoleTerminal {
         })
     }
 
-    /// Gives the terminal back to the shell and stops the process group.
+    /// Restores the terminal for the shell, and stops the process group.
     ///
-    /// It may return before the process has stopped: the signal can reach another thread first. Therefore the terminal
-    /// is not taken back here, which would take it from the shell, but when SIGCONT is reported.
+    /// This may return before the process has stopped, because the signal can reach another thread first. Setting the
+    /// terminal up again here could take it away from the shell, so that happens only on SIGCONT.
     pub fn suspend(&self) -> io::Result<()> {
         self.wait_for_frames();
         restore();
         Ok(kill_current_process_group(Signal::STOP)?)
     }
 
-    /// Leaves the terminal to a command. Frames are dropped until [`Self::return_from_shell`] has taken it back.
+    /// Hands the terminal to the command `words`. Frames are dropped until [`Self::return_from_shell`] takes the
+    /// terminal back.
     pub(super) fn open_shell(&mut self, words: &[String]) {
         self.wait_for_frames();
         restore();
         self.shell = Some(TaskShell::start(words));
     }
 
-    /// Takes the terminal back if a shell has just ended, and returns whether it did.
+    /// Takes the terminal back if an interactive shell has just exited. Returns true in that case.
     pub(super) fn return_from_shell(&mut self) -> io::Result<bool> {
         let is_over = self.shell.as_mut().map_or(Ok(false), TaskShell::is_over)?;
         if is_over {
@@ -118,25 +121,26 @@ impl ConsoleTerminal {
         Ok(is_over)
     }
 
-    /// Sets the terminal up again, whatever became of it while the process was stopped.
+    /// Sets the terminal up again after a suspend or a shell, either of which may have changed its modes.
     pub fn take_back(&mut self) -> io::Result<()> {
         if self.shell.is_some() {
             return Ok(());
         }
-        // Without this, raw mode counts as set.
+        // Disable raw mode first, because crossterm does nothing if it believes that raw mode is already on.
         disable_raw_mode()?;
         enable_raw_mode()?;
         OURS.store(true, Ordering::SeqCst);
         self.outlet.forget_frames();
         set_up(&mut self.outlet)?;
-        // The next frame sets title and mouse again.
+        // The next frame sets the title and the mouse mode again.
         self.title = None;
         MOUSE.store(false, Ordering::SeqCst);
         self.is_stale = true;
         Ok(())
     }
 
-    /// Waits until the terminal has shown all frames, but not for ever. The shell would take its answers for keys.
+    /// Waits, with a timeout, until the terminal has acknowledged all frames. Otherwise, the shell would read the
+    /// terminal's answers as keys.
     fn wait_for_frames(&self) {
         let mut waited = Duration::ZERO;
         while !self.outlet.is_done() && waited < RESTORE_TIMEOUT {
@@ -145,24 +149,24 @@ impl ConsoleTerminal {
         }
     }
 
-    /// Returns whether the terminal can show another frame soon.
+    /// True if the terminal has caught up enough to accept another frame.
     pub fn is_ready(&self) -> bool {
         self.outlet.is_ready()
     }
 
-    /// Returns what must be called for each of the terminal's answers to a status query.
+    /// Returns a callback that must be called each time the terminal answers a status query.
     pub fn answers(&self) -> impl Fn() + Send + use<> {
         self.outlet.answers()
     }
 
-    /// Draws the state in the size of its layout.
+    /// Draws a frame, at the size that the state was laid out for.
     pub fn draw(&mut self, state: &State) -> io::Result<()> {
         let size = state.model.size;
         if let Some(recorded) = &mut self.recorded {
             draw_on(recorded, size, self.is_stale, |frame| view::view(frame, state))?;
         }
         let values = self.values.clone();
-        // They are kept only as long as they are shown.
+        // Spec values are kept in memory only while a dialog shows them.
         if !state.modal.as_ref().is_some_and(Dialog::shows_values) {
             values.lock().clear();
         }
@@ -176,7 +180,7 @@ impl ConsoleTerminal {
         draw_on(&mut self.terminal, size, std::mem::take(&mut self.is_stale), view)
     }
 
-    /// Records all frames of the console from now on, in this colour depth.
+    /// Sends all following frames to `recorder` as well, encoded with the colour depth `depth`.
     pub fn record(&mut self, recorder: ScreenRecorder, depth: ColorDepth) -> io::Result<()> {
         self.recorded = Some(fixed(FrameBackend::new(io::sink(), depth, Some(recorder)))?);
         Ok(())
@@ -192,7 +196,7 @@ impl ConsoleTerminal {
         if title == self.title || !has_title() {
             return Ok(());
         }
-        // A control character ends the title, and would write the rest on the screen.
+        // A control character would end the title sequence, and print the rest of the title on the screen.
         let text: String =
             title.iter().flat_map(|title| title.chars()).filter(|character| !character.is_control()).collect();
         self.title = title;
@@ -200,7 +204,7 @@ impl ConsoleTerminal {
         self.outlet.flush()
     }
 
-    /// Makes the terminal report the mouse, or keep it to select text.
+    /// Turns mouse reporting on or off. While reporting is off, the terminal uses the mouse to select text.
     pub fn set_mouse(&mut self, is_on: bool) -> io::Result<()> {
         if MOUSE.swap(is_on, Ordering::SeqCst) == is_on {
             return Ok(());
@@ -209,7 +213,7 @@ impl ConsoleTerminal {
         self.outlet.flush()
     }
 
-    /// Calls the operator.
+    /// Alerts the operator with the terminal bell or a desktop notification, depending on `kind`.
     pub fn notify(&mut self, kind: NotificationKind, text: &str) -> io::Result<()> {
         let text: String = text.chars().filter(|character| !character.is_control()).collect();
         match kind {
@@ -225,8 +229,8 @@ impl ConsoleTerminal {
         self.outlet.flush()
     }
 
-    /// Asks the terminal to copy a text to the clipboard of the operator's machine (OSC 52). Whether it did cannot be
-    /// known.
+    /// Asks the terminal to copy a text to the operator's clipboard (OSC 52). The terminal does not report whether the
+    /// copy worked.
     pub fn copy(&mut self, text: &str) -> io::Result<()> {
         let mut sequence = String::new();
         CopyToClipboard::to_clipboard_from(text).write_ansi(&mut sequence).map_err(io::Error::other)?;
@@ -234,14 +238,15 @@ impl ConsoleTerminal {
         self.outlet.write_all(around.passed_through(&sequence).as_bytes())?;
         if around == Multiplexer::Tmux {
             let text = text.to_owned();
-            // The notice names the file that has the text in any case.
+            // Ignore a failure: the notice names a file that contains the text anyway.
             std::thread::spawn(move || drop(load_tmux_buffer(&text)));
         }
         self.outlet.flush()
     }
 }
 
-/// Gives a text to tmux, which by default takes none from a control sequence. `-w` passes it on to the terminal, since tmux 3.2.
+/// Loads a text into tmux's paste buffer, because tmux ignores the clipboard sequence by default. Since tmux 3.2, `-w`
+/// also forwards the text to the outer terminal.
 fn load_tmux_buffer(text: &str) -> io::Result<()> {
     for arguments in [&["load-buffer", "-w", "-"][..], &["load-buffer", "-"]] {
         let mut tmux = Command::new("tmux");
@@ -263,12 +268,13 @@ fn set_up(outlet: &mut FrameWriter) -> io::Result<()> {
     outlet.flush()
 }
 
-/// Makes a screen with a fixed viewport, which only `draw_on` resizes: ratatui must not use another size than the state's.
+/// Creates a ratatui terminal with a fixed viewport, which only `draw_on` resizes. ratatui must never use a different
+/// size than the state does.
 fn fixed<W: Write>(backend: FrameBackend<W>) -> io::Result<Terminal<FrameBackend<W>>> {
     Terminal::with_options(backend, TerminalOptions { viewport: Viewport::Fixed(Rect::ZERO) })
 }
 
-/// Draws a frame; in full if `is_stale` is set, or if its size is new.
+/// Draws a frame. The whole screen is redrawn if `is_stale` is set or the size has changed.
 fn draw_on<W: Write>(
     terminal: &mut Terminal<FrameBackend<W>>,
     size: TerminalSize,
@@ -277,8 +283,8 @@ fn draw_on<W: Write>(
 ) -> io::Result<()> {
     let area = Rect::new(0, 0, size.width, size.height);
     if is_stale || terminal.get_frame().area() != area {
-        // `Terminal::clear` is no alternative: it asks the terminal for its cursor position and fails
-        // without an answer in time, and a slow connection must not keep the console from starting.
+        // Do not use `Terminal::clear`. It queries the cursor position and fails if the answer is late, so a slow
+        // connection could keep the console from starting.
         terminal.backend_mut().resize(size);
         terminal.resize(area)?;
     }
@@ -286,7 +292,7 @@ fn draw_on<W: Write>(
     Ok(())
 }
 
-/// The program between the console and the terminal, which may keep control sequences for itself.
+/// The terminal multiplexer that the console runs in, which may intercept control sequences.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Multiplexer {
     None,
@@ -295,7 +301,7 @@ enum Multiplexer {
 }
 
 impl Multiplexer {
-    /// Tells it by the environment variables that are set.
+    /// Detects the multiplexer from the environment variables `TMUX` and `STY`.
     fn of(is_set: impl Fn(&str) -> bool) -> Self {
         match (is_set("TMUX"), is_set("STY")) {
             (true, _) => Self::Tmux,
@@ -304,9 +310,10 @@ impl Multiplexer {
         }
     }
 
-    /// Returns the sequence as it is, and once more wrapped for the terminal around the multiplexer: tmux takes the first
-    /// if `set-clipboard` is on and passes the second on if `allow-passthrough` is; GNU screen passes on at most 768
-    /// bytes at a time.
+    /// Wraps a control sequence so that it reaches the terminal outside the multiplexer.
+    ///
+    /// tmux gets a plain copy, which works if `set-clipboard` is on, and a wrapped copy, which works if
+    /// `allow-passthrough` is on. GNU screen gets chunks, because it forwards at most 768 bytes at a time.
     fn passed_through(self, sequence: &str) -> String {
         match self {
             Self::None => sequence.to_owned(),
@@ -319,13 +326,13 @@ impl Multiplexer {
     }
 }
 
-/// Returns whether the terminal has a window with a title. Others may print the sequence.
+/// True if `TERM` suggests a terminal with a window title. Other terminals may print the title sequence as text.
 fn has_title() -> bool {
     let term = std::env::var("TERM").unwrap_or_default();
     !["", "dumb", "linux", "unknown"].contains(&term.as_str()) && !term.starts_with("vt")
 }
 
-/// The sequences that save the window's title, and restore it.
+/// Saves the window title on the terminal's title stack. `RESTORE_TITLE` restores the title.
 const SAVE_TITLE: &str = "\x1b[22;2t";
 const RESTORE_TITLE: &str = "\x1b[23;2t";
 
@@ -337,7 +344,8 @@ impl Drop for ConsoleTerminal {
     }
 }
 
-/// Restores the terminal once, with a timeout for a terminal that takes no bytes.
+/// Restores the terminal, unless that has already been done. Gives up after a timeout if the terminal accepts no
+/// output.
 fn restore() {
     if !OURS.swap(false, Ordering::SeqCst) {
         return;
@@ -361,9 +369,10 @@ fn restore() {
     }
 }
 
-/// Installs a panic hook: a panic of the calling thread restores the terminal first, and is reported then.
+/// Installs a panic hook. A panic on the calling thread restores the terminal before the panic is printed.
 ///
-/// A panic of any other thread ends only the work of that thread: it is passed to `report`, and the screen stays.
+/// A panic on any other thread ends only that thread's work. Its message is passed to `report`, and the console stays
+/// on the screen.
 pub fn install_panic_hook(report: impl Fn(String) + Send + Sync + 'static) {
     let _ = DRAWS.set(thread::current().id());
     let before = panic::take_hook();

@@ -1,4 +1,4 @@
-//! What the terminal sends: keys, pastes, the mouse, and answers to status queries.
+//! Reads and decodes the terminal's input: keys, pastes, mouse events, and answers to status queries.
 
 use std::{io, thread};
 
@@ -14,10 +14,11 @@ use super::flow_control::ANSWER;
 use super::messages::MsgSender;
 
 const ESC: u8 = 0x1b;
-/// The time for the rest of an escape sequence that was cut apart on its way.
+/// How long to wait after an escape byte for the rest of a sequence that was split in transit.
 const REST: Timespec = Timespec { tv_sec: 0, tv_nsec: 5_000_000 };
 
-/// Starts the thread that reads from the terminal until the loop ends, and reports each answer to a status query.
+/// Starts the thread that reads terminal input until the event loop ends. The thread calls `answered` for each answer
+/// to a status query.
 pub fn read_terminal(inbox: MsgSender, answered: impl Fn() + Send + 'static) -> io::Result<()> {
     thread::Builder::new().name("keys".into()).spawn(move || {
         let mut decoder = InputDecoder::default();
@@ -28,17 +29,17 @@ pub fn read_terminal(inbox: MsgSender, answered: impl Fn() + Send + 'static) -> 
                 return;
             }
         }
-        // The terminal vanished, and nobody may be sent SIGHUP for it.
+        // The terminal has vanished, and SIGHUP may never arrive.
         inbox.send_signal(Msg::Terminate);
     })?;
     Ok(())
 }
 
-/// Waits for input; returns nothing at its end.
+/// Blocks until the terminal has input, and returns the bytes. Returns `None` at the end of the input.
 fn read_input() -> Option<Vec<u8>> {
     let (mut input, mut buffer) = (Vec::new(), [0; 4096]);
     while input.is_empty() || input.ends_with(&[ESC]) {
-        // A read that waits would stop the process once the shell has the terminal.
+        // Poll first, because a blocking read would stop the process once the shell has the terminal.
         match poll(&mut [PollFd::new(&stdin(), PollFlags::IN)], input.last().map(|_| &REST)) {
             Ok(0) => break,
             Err(Errno::INTR) => continue,
@@ -54,29 +55,29 @@ fn read_input() -> Option<Vec<u8>> {
     Some(input)
 }
 
-/// A decoder of what the terminal sends.
+/// Decodes raw terminal input into messages, and separates out the answers to status queries.
 #[derive(Debug, Default)]
 pub struct InputDecoder {
     parser: Parser,
-    /// The beginning of an answer whose rest is still to come.
+    /// The first bytes of a status answer whose remainder has not arrived yet.
     cut: Vec<u8>,
 }
 
-/// Input that was decoded.
 #[derive(Debug, Default)]
 pub struct TerminalInput {
-    /// What the operator did.
+    /// The operator's keys, mouse events and pastes.
     pub messages: Vec<Msg>,
-    /// The number of answers to status queries.
+    /// The number of answers to status queries in the input.
     pub answers: usize,
 }
 
 impl InputDecoder {
-    /// Decodes the next bytes, which end a key unless they are in the middle of an escape sequence.
+    /// Decodes the next chunk of input. The chunk is assumed to end with a complete key, unless it stops in the middle
+    /// of an escape sequence.
     pub fn decode(&mut self, bytes: &[u8]) -> TerminalInput {
         let all = [&std::mem::take(&mut self.cut), bytes].concat();
         let (mut rest, mut answers) = (all.as_slice(), 0);
-        // Answers arrive at any time, also within a paste or right after esc.
+        // An answer can arrive at any time, even within a paste or right after the escape key.
         while let Some(at) = rest.windows(ANSWER.len()).position(|part| part == ANSWER) {
             self.parse(&rest[..at]);
             (rest, answers) = (&rest[at + ANSWER.len()..], answers + 1);
@@ -90,7 +91,8 @@ impl InputDecoder {
     }
 
     fn parse(&mut self, bytes: &[u8]) {
-        // The parser takes two esc as one, and would read the rest of an arrow that came with the esc before it as letters.
+        // Split between two escape bytes. The parser would merge them, and read the rest of a following arrow key as
+        // letters.
         for part in bytes.chunk_by(|one, next| (*one, *next) != (ESC, ESC)) {
             self.parser.parse(part, false);
         }

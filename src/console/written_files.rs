@@ -1,4 +1,4 @@
-//! The files that the console writes for the operator: saved plans and copied texts.
+//! Writes files for the operator from the console: saved plans, saved logs and copied text.
 
 use std::path::PathBuf;
 
@@ -12,7 +12,7 @@ use super::effects::EffectRunner;
 use super::messages::notice;
 
 impl EffectRunner {
-    /// Keeps a copied text in a file: a terminal may drop what is sent to its clipboard without saying so.
+    /// Saves copied text to a file as well, because a terminal may silently ignore the clipboard request.
     pub(super) fn keep_copy(&self, text: String) {
         let (state, inbox) = (self.state.clone(), self.inbox.clone());
         self.handle.spawn_blocking(move || {
@@ -55,7 +55,7 @@ impl EffectRunner {
     }
 }
 
-/// Writes a file into a folder of the state folder, and returns its path.
+/// Writes a file to a subfolder of the state folder, and returns the file's path.
 fn save(state: Option<PathBuf>, folder: &str, name: &str, text: &str) -> std::io::Result<PathBuf> {
     let folder = state.ok_or_else(|| std::io::Error::other("no state folder is available"))?.join(folder);
     let path = folder.join(name);

@@ -1,7 +1,7 @@
-//! Whether the terminal can show more than ASCII.
+//! Detects whether the terminal can show characters beyond ASCII.
 
-/// Returns whether the environment says that the terminal has no UTF-8. No locale at all says nothing: `ssh` and `docker exec`
-/// often pass none.
+/// True if the environment indicates a terminal without UTF-8. A missing locale does not count, because `ssh` and
+/// `docker exec` often pass none.
 pub(crate) fn is_ascii_only(variable: impl Fn(&str) -> Option<String>) -> bool {
     let locale = ["LC_ALL", "LC_CTYPE", "LANG"].into_iter().filter_map(&variable).find(|locale| !locale.is_empty());
     match locale {

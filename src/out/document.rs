@@ -1,4 +1,5 @@
-//! What a verb says to people: paragraphs and tables, which are laid out for their stream when they are printed.
+//! A command's text output, as paragraphs and tables. A [`Document`] is laid out only when it is printed, to fit its
+//! stream.
 
 use pinnace_core::finding::{Finding, Severity};
 use pinnace_core::report::inspect::Section;
@@ -19,12 +20,12 @@ enum Block {
 pub struct Document(Vec<Block>);
 
 impl Document {
-    /// Begins another section. It takes a blank line only between two that have something.
+    /// Starts a new section. A blank line is printed only between two sections that both have content.
     pub fn gap(&mut self) {
         self.0.push(Block::Gap);
     }
 
-    /// Adds a paragraph whose further lines are indented as far as `lead` reaches.
+    /// Adds a paragraph with the prefix `lead`. Wrapped lines are indented by the width of that prefix.
     pub fn paragraph(&mut self, lead: impl Into<Text>, text: impl Into<Text>) {
         self.0.push(Block::Paragraph { lead: lead.into(), text: text.into() });
     }
@@ -46,14 +47,14 @@ impl Document {
         self.paragraph(Tone::Warning.of("warning:") + " ", Tone::Plain.prose(text));
     }
 
-    /// Adds nothing for an empty text.
+    /// Adds a `hint:` line, unless `text` is empty.
     pub fn hint(&mut self, indent: usize, text: &str) {
         if !text.is_empty() {
             self.paragraph(Text::blank(indent) + Tone::Strong.of("hint:") + " ", Tone::Plain.prose(text));
         }
     }
 
-    /// Offers a command, with what it does below it.
+    /// Adds a suggested command, with a description of its effect on the next line.
     pub fn choice(&mut self, command: &Command, effect: &str) {
         self.paragraph("", Tone::Command.of(command.line()));
         self.paragraph("    ", effect);
@@ -65,7 +66,7 @@ impl Document {
         }
     }
 
-    /// Adds lines with labels. One without a label continues the line before.
+    /// Adds pairs of label and text in two aligned columns. A pair with an empty label continues the previous one.
     pub fn labelled(&mut self, indent: usize, lines: &[(&str, String)]) {
         let mut table = Table::labelled(indent);
         for (label, text) in lines {
@@ -95,7 +96,7 @@ impl Document {
         self.table(table);
     }
 
-    /// Adds the cluster to each command.
+    /// Returns a copy of the document in which every suggested command has the user's cluster options.
     pub(super) fn completed(&self, invocation: &Invocation) -> Self {
         let mut document = self.clone();
         for block in &mut document.0 {
@@ -108,7 +109,7 @@ impl Document {
         document
     }
 
-    /// Lays it out in so many cells, or in whole lines.
+    /// Lays the document out for a width of `room` columns. With `None`, lines are not wrapped.
     pub(super) fn lines(&self, room: Option<usize>) -> Vec<Text> {
         let mut lines = Vec::new();
         let mut has_gap = false;

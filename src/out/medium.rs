@@ -1,4 +1,5 @@
-//! What a stream can show, and a stand-in for a terminal that keeps what it is sent.
+//! Describes what an output stream can show, and provides [`Transcript`], which captures output in place of a terminal
+//! or a pipe.
 
 use std::io::{self, IsTerminal as _};
 use std::sync::{Arc, Mutex, PoisonError};
@@ -11,20 +12,21 @@ pub(crate) enum Stream {
     Error,
 }
 
-/// The default is a pipe.
+/// The capabilities of an output stream. The default value describes a pipe.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct Medium {
-    /// The width of the terminal.
+    /// The width of the terminal, or `None` if the stream is not a terminal.
     pub columns: Option<usize>,
     pub has_colour: bool,
-    /// Set if a line can be drawn again.
+    /// True if a line can be redrawn in place, as for a progress bar.
     pub is_live: bool,
-    /// Set for a terminal that cannot show more than ASCII.
+    /// True for a terminal that can show only ASCII.
     pub is_ascii: bool,
 }
 
 impl Medium {
-    /// The colours follow `--color`, `NO_COLOR` and `CLICOLOR_FORCE`.
+    /// Detects the capabilities of the process's stdout or stderr. Colour support follows `--color`, `NO_COLOR` and
+    /// `CLICOLOR_FORCE`.
     pub fn of_process(stream: Stream) -> Self {
         let (is_terminal, colours) = match stream {
             Stream::Output => (io::stdout().is_terminal(), AutoStream::choice(&io::stdout())),
@@ -38,7 +40,7 @@ impl Medium {
     }
 }
 
-/// All that a verb has written to both streams, in its order.
+/// Captures everything that a command writes to stdout and stderr, in the order of writing.
 #[derive(Clone, Debug)]
 pub struct Transcript {
     pub(super) medium: Medium,
@@ -46,7 +48,7 @@ pub struct Transcript {
 }
 
 impl Transcript {
-    /// Stands for a terminal of this width, with colours.
+    /// Creates a transcript that imitates a colour terminal of this width.
     pub fn terminal(columns: usize) -> Self {
         Self::new(Medium { columns: Some(columns), has_colour: true, is_live: true, is_ascii: false })
     }

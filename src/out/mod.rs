@@ -1,4 +1,12 @@
-//! The output of verbs: text for people, JSON for programs. All of it reaches the standard streams through here.
+//! The output of all commands: text for people, and JSON for programs. Everything reaches stdout and stderr through
+//! this module.
+//!
+//! A command builds a [`Document`] of paragraphs and tables, and prints it with a [`Printer`]. Only this module knows
+//! about terminal widths and colours. The printer also adds the user's cluster options to every suggested command, so
+//! that a copied command reaches the same cluster.
+//!
+//! [`Out`] is the destination. `text.rs` has coloured text and line wrapping, and `table.rs` fits tables to the
+//! terminal. `medium.rs` and `charset.rs` detect what a stream can show, and `standard_output.rs` handles write errors.
 
 pub(crate) mod charset;
 mod document;
@@ -27,35 +35,35 @@ pub(crate) use table::{Fit, Table};
 pub(crate) use text::{Text, Tone};
 use tokio::sync::mpsc::UnboundedSender;
 
-/// Clears the line from the cursor on.
+/// The escape sequence that clears from the cursor to the end of the line.
 const CLEAR: &str = "\x1b[K";
 
-/// The destination of a verb's output.
+/// The destination of a command's output.
 #[derive(Clone, Debug, Default)]
 pub enum Out {
     /// The standard output and error streams of the process.
     #[default]
     Standard,
-    /// Two buffers, for output and error stream, for callers that run verbs within their process.
+    /// Captures stdout and stderr in two buffers, for callers that run a command inside their own process.
     Kept(Arc<Mutex<(String, String)>>),
-    /// A command on one of several clusters, which merges the lines of all.
+    /// Sends the lines to a channel, where they are merged with the lines from other clusters.
     Merged(ClusterLines),
-    /// Like `Kept`, but laid out for a terminal if it stands for one.
+    /// Captures both streams in the order of writing, and can imitate a terminal's layout.
     Transcript(Transcript),
 }
 
-/// The lines of one of several clusters, on their way to be merged.
+/// The channel through which one cluster's output is merged with that of other clusters.
 #[derive(Clone, Debug)]
 pub struct ClusterLines {
     pub cluster: String,
     pub lines: UnboundedSender<MergedLine>,
 }
 
-/// A line of one of several clusters.
+/// A line from one cluster, to be merged with the output of other clusters.
 #[derive(Debug)]
 pub enum MergedLine {
     Output(Option<Time>, String),
-    /// A line for the error stream.
+    /// A line for stderr, which is printed without reordering.
     Note(String),
 }
 
@@ -83,17 +91,18 @@ impl Out {
         }
     }
 
-    /// A terminal has little room, and a log is searched by full names.
+    /// Chooses short service names for a terminal, where space is tight, and full names for logs, which people search.
     pub(crate) fn naming(&self) -> Naming {
         if self.medium(Stream::Output).columns.is_some() { Naming::Short } else { Naming::Full }
     }
 
-    /// Prints a line as it is; if that fails, the verb goes on without its output, and a change is not left half done.
+    /// Prints a line to stdout unchanged. If the write fails, the command continues without output, so that a change is
+    /// not left half done.
     pub fn line(&self, text: &str) {
         self.write(Stream::Output, &format!("{text}\n"));
     }
 
-    /// Prints the content of a file as it is.
+    /// Writes raw bytes to stdout, such as the content of a file.
     pub(crate) fn bytes(&self, bytes: &[u8]) {
         match self {
             Self::Standard => standard_output::write_bytes(bytes),
@@ -101,7 +110,8 @@ impl Out {
         }
     }
 
-    /// Prints a line of a stream that may have no end, about this time; returns false once nobody reads it.
+    /// Prints one line of a possibly endless stream, such as a followed log. `at` orders the line among those of other
+    /// clusters. Returns false once stdout is closed.
     pub fn stream_line(&self, at: Option<Time>, text: &str) -> bool {
         if let Self::Merged(to) = self {
             return to.lines.send(MergedLine::Output(at, format!("{}  {text}", clean(&to.cluster)))).is_ok();
@@ -110,7 +120,7 @@ impl Out {
         !matches!(self, Self::Standard) || standard_output::is_open()
     }
 
-    /// Prints a value as JSON on one line of a stream, like [`Out::stream_line`].
+    /// Prints a value as one line of JSON in a stream. Returns false once stdout is closed. See [`Out::stream_line`].
     pub fn json_line(&self, at: Option<Time>, value: &impl Serialize) -> bool {
         let text = match self {
             Self::Merged(to) => serde_json::to_string(&ClusterLine { cluster: &to.cluster, line: value }),
@@ -123,17 +133,18 @@ impl Out {
         }
     }
 
-    /// Returns whether output was lost, and not because its reader had enough.
+    /// True if a write to stdout failed. A closed pipe does not count as a failure.
     pub(crate) fn has_failed(&self) -> bool {
         matches!(self, Self::Standard) && standard_output::has_failed()
     }
 
-    /// Prints a line to the error stream as it is.
+    /// Prints a line to stderr unchanged.
     pub fn note(&self, text: &str) {
         self.write(Stream::Error, &format!("{text}\n"));
     }
 
-    /// Prints an error message and its hint to the error stream, and logs them. They may quote any argument.
+    /// Prints an error and its hint to stderr, and logs both. Credentials are removed first, so the texts may quote any
+    /// argument.
     pub fn failure(&self, message: &str, hint: &str) {
         Printer::from(self.clone()).failure(message, hint);
     }
@@ -158,14 +169,15 @@ impl Out {
         Printer::from(self.clone()).sections(sections);
     }
 
-    /// Sets what follows apart on a terminal.
+    /// Prints a blank line, but only on a terminal.
     pub(crate) fn gap(&self) {
         if self.medium(Stream::Output).columns.is_some() {
             self.line("");
         }
     }
 
-    /// Draws the last line of a terminal again, and leaves the cursor at its beginning. An empty text clears it.
+    /// Replaces the terminal's status line, and leaves the cursor at the start of that line. An empty text clears the
+    /// line.
     pub(crate) fn redraw(&self, text: &Text) {
         let medium = self.medium(Stream::Output);
         if let Some(columns) = medium.columns.filter(|_| medium.is_live) {
@@ -173,13 +185,14 @@ impl Out {
         }
     }
 
-    /// Returns an image for a table: its name and tag on a terminal, else all but most of its digest.
+    /// Formats an image for a table: name and tag on a terminal, and otherwise the full reference with a shortened
+    /// digest.
     pub(crate) fn image(&self, image: &str) -> String {
         if self.naming() == Naming::Short { pinnace_core::reference::short_named(image) } else { short(image) }
     }
 }
 
-/// Shortens the digest of an image reference to the eight digits that screens show.
+/// Shortens the digest in an image reference to eight digits, as the console does.
 pub fn short(image: &str) -> String {
     match (image.split_once('@'), digest_of(image)) {
         (Some((name, _)), Some(digest)) => format!("{name}@{}", digest.short()),

@@ -1,4 +1,5 @@
-//! Prints what a verb says. Every command in it gets the options with which the verb reached its cluster.
+//! Prints a command's output. Every suggested command in the output gets the options that the user gave to select the
+//! cluster.
 
 use std::sync::Arc;
 
@@ -38,7 +39,8 @@ impl Printer {
         Arc::make_mut(&mut self.invocation)
     }
 
-    /// Like [`Out::stream_line`], but a terminal gets a paragraph in place of the line.
+    /// Prints one entry of a stream: as a wrapped paragraph of `lead` and `text` on a terminal, and as the plain `line`
+    /// elsewhere. Returns false once stdout is closed.
     pub fn stream_entry(&self, at: Option<Time>, line: &str, lead: Text, text: Text) -> bool {
         if self.medium(Stream::Output).columns.is_none() {
             return self.stream_line(at, line);
@@ -70,17 +72,17 @@ impl Printer {
         self.compose(Stream::Output, |document| document.say(text));
     }
 
-    /// Says that all is well, or that something was done.
+    /// Prints a line with a green check mark to stdout.
     pub fn success(&self, text: &str) {
         self.compose(Stream::Output, |document| document.paragraph(Tone::Good.of("✓ "), Tone::Plain.prose(text)));
     }
 
-    /// Says something beside the result, on the error stream.
+    /// Prints a side note to stderr, so that it stays out of the command's result.
     pub fn remark(&self, text: &str) {
         self.compose(Stream::Error, |document| document.say(text));
     }
 
-    /// The hint may be empty.
+    /// Prints a warning to stderr, followed by the hint unless the hint is empty.
     pub fn warn(&self, message: &str, hint: &str) {
         self.compose(Stream::Error, |document| document.warning(message));
         self.hint(hint);
@@ -90,7 +92,8 @@ impl Printer {
         self.compose(Stream::Error, |document| document.hint(0, text));
     }
 
-    /// Prints an error message and its hint to the error stream, and logs them. They may quote any argument.
+    /// Prints an error and its hint to stderr, and logs both. Credentials are removed first, so the texts may quote any
+    /// argument.
     pub fn failure(&self, message: &str, hint: &str) {
         let message = &without_logins(message);
         let hint = &without_logins(hint);
@@ -139,9 +142,10 @@ impl Printer {
         self.compose(Stream::Output, |document| sections.iter().for_each(|section| document.section(section)));
     }
 
-    /// Completes the hints and commands in indented JSON. Line by line, keys keep their order.
+    /// Adds the user's cluster options to the `hint` and `command` fields of pretty-printed JSON. The text is edited
+    /// line by line, so that the keys keep their order.
     fn completed(&self, json: &str) -> String {
-        // A program that reads it has its rights already.
+        // Omit `sudo`, because a program that reads the JSON already has the necessary rights.
         let invocation = Invocation { sudo: None, ..Invocation::clone(&self.invocation) };
         let mut lines = Vec::new();
 

@@ -1,30 +1,30 @@
-//! Tables that fit a terminal. A pipe gets every cell whole.
+//! Tables that shrink to fit a terminal. In a pipe, cells are not shortened to fit.
 
 use super::text::hanging;
 use super::{Text, Tone};
 use pinnace_core::text::invocation::Invocation;
 
 const GAP: usize = 2;
-/// The fewest cells to which a column is cut.
+/// The minimum width to which a column is truncated.
 const NARROWEST: usize = 12;
-/// The fewest cells in which prose stays beside the other columns.
+/// The minimum width of a wrapping column. With less room, its text moves below the row.
 const NARROWEST_PROSE: usize = 22;
-/// The fewest cells to which an image is cut for prose.
+/// The minimum width to which an image column is truncated to make room for a wrapping column.
 const NARROWEST_IMAGE: usize = 22;
-/// How far a line below a row is indented.
+/// The indentation of a line below a row.
 const BELOW: usize = 4;
-/// The most cells of a column: one hostile label must not push all others away.
+/// The maximum width of a column, so that one hostile label cannot push all other columns out of view.
 const WIDEST: usize = 400;
 
-/// What a column does when its table is too wide. They give way in this order.
+/// How a column shrinks when its table is too wide. Columns shrink in the order of these variants.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Fit {
-    /// It is wrapped, or goes below its row; only for the last column.
+    /// The text wraps, or moves below its row. Only the last column may use this.
     Wrap,
     Cut,
-    /// It is cut like `Cut`, but its name gives way before its tag.
+    /// The column is truncated like `Cut`, but an image's name is shortened before its tag.
     Image,
-    /// It names a service or a node, and is cut last.
+    /// The column has service or node names, and is truncated last.
     Name,
     Whole,
 }
@@ -32,14 +32,14 @@ pub enum Fit {
 #[derive(Clone, Debug)]
 enum Row {
     Cells(Vec<Text>),
-    /// It spans all columns.
+    /// A line of text that spans all columns.
     Line {
         lead: Text,
         text: Text,
     },
 }
 
-/// A column without any content is left out.
+/// A table that adapts to the terminal's width. A column whose cells are all empty is omitted.
 #[derive(Clone, Debug)]
 pub struct Table {
     indent: usize,
@@ -48,12 +48,13 @@ pub struct Table {
 }
 
 impl Table {
-    /// Creates a table with these headings; it has no row for them if all are empty.
+    /// Creates a table from the heading and the shrinking rule of each column. If all headings are empty, there is no
+    /// heading row.
     pub fn new(indent: usize, columns: &[(&'static str, Fit)]) -> Self {
         Self { indent, columns: columns.to_vec(), rows: Vec::new() }
     }
 
-    /// Creates a table of labels and their texts.
+    /// Creates a table without headings that has two columns: a label, and a text that wraps.
     pub fn labelled(indent: usize) -> Self {
         Self::new(indent, &[("", Fit::Whole), ("", Fit::Wrap)])
     }
@@ -68,7 +69,7 @@ impl Table {
         self.rows.push(Row::Cells(cells));
     }
 
-    /// Adds a line across the table, from the left edge. Its text is wrapped after `lead`.
+    /// Adds a line that spans the table, starting at the left edge. Wrapped lines are indented by the width of `lead`.
     pub fn line(&mut self, lead: impl Into<Text>, text: Text) {
         self.rows.push(Row::Line { lead: lead.into(), text });
     }
@@ -82,7 +83,7 @@ impl Table {
         }
     }
 
-    /// Adds a remark on the last row.
+    /// Adds an indented remark below the previous row.
     pub fn below(&mut self, text: Text) {
         self.line(Text::blank(self.indent + BELOW), text);
     }
@@ -105,7 +106,8 @@ impl Table {
         lines
     }
 
-    /// Returns the width of each column: 0 if it is empty, or goes below its rows.
+    /// Returns the width of each column. The width is 0 for an empty column, and for a column whose text moves below
+    /// its rows.
     fn widths(&self, room: Option<usize>) -> Vec<usize> {
         let mut widths = vec![0; self.columns.len()];
         for row in &self.rows {
@@ -125,7 +127,7 @@ impl Table {
         if let Some(last) = self.columns.iter().position(|(_, fit)| *fit == Fit::Wrap)
             && excess(&widths) > 0
         {
-            // Images are cut to keep the prose beside them.
+            // Truncate images if that lets the wrapping column stay beside them.
             let images = widths.iter().zip(&self.columns).filter(|(_, (_, fit))| *fit == Fit::Image);
             let spare: usize = images.map(|(width, _)| width.saturating_sub(NARROWEST_IMAGE)).sum();
             let least = widths[last].min(NARROWEST_PROSE);

@@ -1,4 +1,5 @@
-//! Text with tones. Each tone has one meaning, and none is needed to understand the words.
+//! Text with *tones*, which are colours that each have one meaning. The words must always be understandable without the
+//! colours.
 
 use std::ops::Add;
 
@@ -10,23 +11,23 @@ use pinnace_tui::wrap::{end, middle, width};
 use textwrap::core::Fragment;
 use textwrap::wrap_algorithms::wrap_first_fit;
 
-/// The fewest cells to which the name of an image is cut.
+/// The minimum width to which an image's name is truncated.
 const SHORTEST_NAME: usize = 5;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Tone {
     Plain,
-    /// A title, or the name of what a section is about.
+    /// Bold, for titles and for the subject of a section.
     Strong,
-    /// What may be skipped.
+    /// Dimmed, for details that the reader may skip.
     Quiet,
-    /// It works, or it is new.
+    /// Green, for something that works or is new.
     Good,
-    /// It needs a look.
+    /// Yellow, for something that needs attention.
     Warning,
-    /// It has failed, or it is removed.
+    /// Bold red, for something that failed or is being removed.
     Bad,
-    /// What can be typed. It is broken only as a shell allows, so that it can be copied.
+    /// Cyan, for a command that the user can type. It wraps only where a shell allows, so that it can be copied.
     Command,
 }
 
@@ -47,7 +48,7 @@ impl Tone {
         Text(vec![Span { tone: self, text: clean(text.as_ref()) }])
     }
 
-    /// Like [`Tone::of`], for our own sentences: what stands in backquotes can be typed.
+    /// Gives one of pinnace's own sentences this tone, and styles the parts in backquotes as commands.
     pub fn prose(self, text: impl AsRef<str>) -> Text {
         let mut prose = Text::default();
         let mut rest = text.as_ref();
@@ -79,7 +80,7 @@ struct Span {
     text: String,
 }
 
-/// One line, or one paragraph, without control characters.
+/// A styled line or paragraph that contains no control characters.
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Text(Vec<Span>);
 
@@ -117,7 +118,7 @@ impl Text {
         self.0.iter().all(|span| span.text.is_empty())
     }
 
-    /// Adds the cluster to what can be typed.
+    /// Adds the user's cluster options to each command in the text.
     pub(super) fn complete(&mut self, invocation: &Invocation) {
         for span in self.0.iter_mut().filter(|span| span.tone == Tone::Command) {
             let is_quoted = span.text.starts_with('`');
@@ -130,7 +131,7 @@ impl Text {
         Self::from(" ".repeat(cells))
     }
 
-    /// Takes cells out of the middle of its widest part.
+    /// Shortens the text to `cells` columns by removing the middle of its widest span.
     pub fn cut(&self, cells: usize) -> Self {
         let excess = self.width().saturating_sub(cells);
         let mut cut = self.clone();
@@ -140,7 +141,7 @@ impl Text {
         cut
     }
 
-    /// Takes cells from the name of an image, and only then from its tag.
+    /// Shortens an image reference to `cells` columns. The name is shortened first, and the tag only if necessary.
     pub(super) fn cut_image(&self, cells: usize) -> Self {
         let excess = self.width().saturating_sub(cells);
         let mut cut = self.clone();
@@ -154,7 +155,8 @@ impl Text {
         cut.cut(cells)
     }
 
-    /// Breaks it at blanks. A word that is wider than a line stays whole, and such a command goes on after a backslash.
+    /// Wraps the text at spaces to `cells` columns. An overlong word is not split, and an overlong command is continued
+    /// with a backslash.
     pub(super) fn wrapped(&self, cells: usize) -> Vec<Self> {
         let words: Vec<Word> = self.words().into_iter().flat_map(|word| word.continued(cells)).collect();
         let mut lines = Vec::new();
@@ -202,12 +204,13 @@ impl Text {
 #[derive(Debug, Default)]
 struct Word {
     text: Text,
-    /// The blanks after it.
+    /// The number of spaces after the word.
     blanks: usize,
 }
 
 impl Word {
-    /// Splits a command that is wider than a line where a shell allows it: at blanks outside of quotes.
+    /// Splits a command that is wider than a line at spaces outside quotes, and ends each part but the last with a
+    /// backslash.
     fn continued(self, cells: usize) -> Vec<Self> {
         const MARK: &str = " \\";
         if self.text.width() <= cells {
@@ -267,14 +270,15 @@ fn as_width(cells: usize) -> f64 {
     u32::try_from(cells).unwrap_or(u32::MAX).into()
 }
 
-/// Wraps a text beside its lead.
+/// Wraps `text` with a hanging indent. The first line starts with `lead`, and the other lines are indented to match.
 pub(super) fn hanging(lead: &Text, text: &Text, room: Option<usize>) -> Vec<Text> {
     let Some(room) = room else { return vec![lead.clone() + text.clone()] };
     let leads = std::iter::once(lead.clone()).chain(std::iter::repeat(Text::blank(lead.width())));
     leads.zip(text.wrapped(room.saturating_sub(lead.width()))).map(|(lead, line)| lead + line).collect()
 }
 
-/// Cuts a tag, and keeps its last part whole where it can: the end of a commit would pass for another one.
+/// Shortens a tag, but keeps the part after the last `-` whole if possible. A truncated commit hash could be mistaken
+/// for another commit.
 fn cut_tag(tag: &str, cells: usize) -> String {
     match tag.rsplit_once('-') {
         Some((_, last)) if width(tag) > cells && width(last) < cells => end(tag, cells - width(last)) + last,

@@ -31,7 +31,8 @@ use crate::cli::end_signals::EndSignals;
 use crate::cli::{Exit, Failure, releases, trouble, usage};
 use crate::out::{Printer, Stream};
 
-/// Plans an edit of the pins, or the resolution of drift, and applies it; or applies the plan of a file.
+/// Runs `pinnace apply`: plans a pin edit or a drift resolution, and applies the plan. If `group` is the path of a
+/// saved plan, applies that plan instead.
 pub async fn apply(
     cli: &CliContext,
     group: &str,
@@ -48,7 +49,7 @@ pub async fn apply(
             return Err(usage("a saved plan cannot be combined with pin edits or plan options", hint));
         }
         let drawn = PlanWithInput::from_file(&session, &mut world, Path::new(group)).await?;
-        // A stale plan is not even shown.
+        // A stale plan is rejected before it is printed.
         let needs = drawn.request().needs(session.own_guard(), &consent(how));
         if let Some(Need::Stale(what)) = needs.iter().find(|need| matches!(need, Need::Stale(_))) {
             let hint = "run the command that saved the plan again".to_owned();
@@ -69,7 +70,8 @@ pub async fn update(cli: &CliContext, target: &str, image: String, how: &PlanApp
     show_or_apply(&session, drawn, &how.apply, how.dry_run, how.out.as_deref(), how.json).await
 }
 
-/// Plans the goal for a target, and applies it unless it has only to be shown or saved.
+/// Resolves `target`, plans the goal that `goal` builds, and applies the plan. With `--dry-run` or `--out`, the plan is
+/// only printed or saved.
 pub async fn towards(
     cli: &CliContext,
     target: &str,
@@ -95,7 +97,8 @@ pub async fn towards(
     show_or_apply(&session, drawn, &how.apply, how.dry_run, how.out.as_deref(), how.json).await
 }
 
-/// Applies a plan, unless it has only to be shown or saved, it has nothing to do, or something forbids it.
+/// Prints a plan and applies it. Nothing is applied for a dry run, if the plan is saved to `out`, if there is nothing
+/// to do, or if admission refuses the plan.
 pub async fn show_or_apply(
     session: &Session,
     drawn: PlanWithInput,
@@ -109,7 +112,8 @@ pub async fn show_or_apply(
     }
     let plan = &drawn.draft.plan;
     if !json {
-        // Whoever pins an image at a terminal may not have seen the last time.
+        // Routine runs omit the notes that earlier plans already had. A person who pins an image at a terminal may not
+        // have seen those plans, and gets all notes.
         let is_routine = (plan.deploys_file() || progress_text::is_logged(session)) && !session.is_verbose;
         let shown = plan.without_notes_of(if is_routine { &drawn.earlier } else { &[] });
         plan_text::print(session, Stream::Output, &shown, planning::settle(session, how.settle));
@@ -147,7 +151,7 @@ pub async fn show_or_apply(
     }
 }
 
-/// Refuses a deploy whose secrets have other content than those of the same names in the swarm.
+/// Fails if any of the named secrets already exists in the swarm with different content. Docker cannot update a secret.
 pub(super) async fn compare_secrets(session: &Session, names: &[String]) -> Result<(), Failure> {
     for name in names {
         if !session.cluster.docker.is_same_secret(name).await? {
@@ -168,15 +172,16 @@ pub fn not_taken_over(change: &str, refusal: TakeoverRefusal) -> Failure {
     Failure { message: why, hint: hint.into(), exit: Exit::Choice }
 }
 
-/// The takeover of a change by the next deploy.
+/// Marks a run that takes over an unfinished change without `resume`, as the next deploy or refresh does.
 #[derive(Clone, Copy)]
 pub struct Rerun {
-    /// The version of the ticket at which its owner was found silent.
+    /// The version of the change's ticket at which its owner stopped showing signs of life. `None` if the owner was not
+    /// found silent.
     silent_at: Option<u64>,
 }
 
 impl Rerun {
-    /// `rested` is the change as it was last read after waiting for it.
+    /// Prepares the takeover. `rested` is the unfinished change's ticket, as last read after waiting for its owner.
     pub fn after(rested: Option<&ChangeTicket>) -> Self {
         Self { silent_at: rested.filter(|ticket| ticket.labels.question().is_none()).map(|ticket| ticket.index) }
     }
@@ -186,7 +191,7 @@ impl Rerun {
     }
 }
 
-/// Applies a change, and prints its events and its outcome.
+/// Applies a change, prints its progress and its outcome, and returns the exit code.
 pub async fn follow(
     session: &Session,
     admitted: Admitted,
@@ -204,7 +209,8 @@ pub async fn follow(
     Ok(result.exit())
 }
 
-/// Applies a change and prints its events. A signal lets the current step finish and detaches the change.
+/// Applies a change, and prints its progress unless `json` is set. On a signal, the current step finishes and the
+/// change is left unfinished.
 pub(super) async fn carry_out(
     session: &Session,
     admitted: Admitted,
@@ -260,7 +266,7 @@ pub(super) async fn carry_out(
     Ok((progress, outcome))
 }
 
-/// Orders the change to stop after the current step on the first signal, and to detach at once on the second.
+/// Stops the change after the current step on the first signal, and detaches immediately on the second signal.
 async fn stop_on_signal(out: Printer, orders: mpsc::UnboundedSender<SentCommand>) {
     let Ok(mut signals) = EndSignals::listen() else { return std::future::pending().await };
     let signal = Some(signals.next().await);

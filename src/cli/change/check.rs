@@ -19,7 +19,8 @@ use crate::cli::connect::session::{CliContext, Session};
 use crate::cli::{Exit, Failure, usage};
 use crate::out::Printer;
 
-/// Prints the findings about the pins in force, with an edit applied, and about what runs; an error is exit code 1.
+/// Runs `pinnace check GROUP`: prints the findings about the current pins, with `edit` applied, and about the running
+/// images. Exits with 1 if a finding is an error.
 pub async fn run(
     cli: &CliContext,
     group: &str,
@@ -46,7 +47,7 @@ pub async fn run(
     Ok(report(&session.out, &group, &checked, findings, allow, json))
 }
 
-/// Checks every group of the swarm as [`run`] checks one.
+/// Runs `pinnace check` without a target: checks the pins and running images of every group in the swarm.
 pub async fn run_on_swarm(cli: &CliContext, allow: &[Code], json: bool) -> Result<Exit, Failure> {
     let session = Session::open(cli)?;
     let (mut world, mut facts) = (session.world().await?, session.facts());
@@ -84,7 +85,8 @@ pub async fn run_on_swarm(cli: &CliContext, allow: &[Code], json: bool) -> Resul
     Ok(exit)
 }
 
-/// Returns the findings about a group's edited pins, about their plan, and about what runs.
+/// Returns the findings about a group's edited pins, about the plan that would apply them, and about the running
+/// services.
 pub(super) async fn findings(
     session: &Session,
     world: &mut World,
@@ -124,12 +126,12 @@ pub(super) async fn findings(
 }
 
 pub(super) struct Checked {
-    /// A count with its noun.
+    /// What was checked, as it appears in messages, such as `3 pins`.
     pub what: String,
     pub trust: Vec<Coverage>,
 }
 
-/// Prints findings; an error that is not allowed is exit code 1.
+/// Prints the findings of a check. Returns exit code 1 if there is an error that `allow` does not cover.
 pub(super) fn report(
     out: &Printer,
     group: &GroupKey,
@@ -154,10 +156,10 @@ pub(super) fn report(
     exit
 }
 
-/// Turns the allowed errors into warnings, and returns the exit code for the rest.
+/// Downgrades the errors whose codes are in `allow` to warnings. Returns exit code 1 if any error remains.
 fn apply_allowances(findings: &mut [Finding], allow: &[Code]) -> Exit {
     let mut exit = Exit::Done;
-    // A contract that could not be checked is a warning in a plan; a gate must not pass on it.
+    // A plan only warns of a contract that could not be checked, but `check` guards pipelines and must fail.
     for finding in
         findings.iter_mut().filter(|finding| finding.severity == Severity::Error || finding.is(Code::ContractBroken))
     {
@@ -173,7 +175,7 @@ fn apply_allowances(findings: &mut [Finding], allow: &[Code]) -> Exit {
     exit
 }
 
-/// Prints the explanation of one finding code, or of all codes.
+/// Prints the explanation of a finding code, or of every code if `code` is `all`.
 pub fn explain(out: &Printer, code: &str, json: bool) -> Result<Exit, Failure> {
     let codes: Vec<Code> = match (code, Code::named(code)) {
         ("all", _) => Code::ALL.to_vec(),

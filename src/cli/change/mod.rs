@@ -1,4 +1,14 @@
-//! The verbs that plan and apply changes.
+//! The commands that plan and apply changes.
+//!
+//! Most commands build a goal, turn the goal into a plan with `PlanWithInput` (`planning.rs`), and pass the plan to
+//! `show_or_apply` (`apply.rs`). Start reading there.
+//!
+//! The output has three parts: `plan_text.rs` prints the plan, `progress_text.rs` the progress, and `outcome_text.rs`
+//! the result, which `result.rs` collects. The core crate decides what a plan and an outcome contain; these files only
+//! lay them out.
+//!
+//! `pin_edit.rs`, `update.rs`, `paused_update.rs` and `trust_coverage.rs` are helpers. Each of the other modules
+//! implements the commands that its first comment names.
 
 pub(super) mod apply;
 pub(super) mod check;

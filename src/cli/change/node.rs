@@ -12,7 +12,8 @@ use crate::cli::failure::usage;
 use crate::cli::live::status;
 use crate::cli::{Exit, Failure};
 
-/// Plans a change of nodes, and applies it unless it has only to be shown or saved.
+/// Runs a `pinnace node` subcommand. All subcommands except `ls` create a plan and apply it, unless the plan is only to
+/// be printed or saved.
 pub async fn run(cli: &CliContext, verb: &NodeVerb) -> Result<Exit, Failure> {
     let (action, how) = match verb {
         NodeVerb::Drain(how) => (NodeAction::Drain, how),

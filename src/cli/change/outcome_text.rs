@@ -1,4 +1,5 @@
-//! Lays out the end of a change: what became of each service, the verdict, what runs now, and the next commands.
+//! Prints the end of a change: the result for each service, the verdict, what is running, and the suggested next
+//! commands.
 
 use pinnace_core::change::{NewsKind, READ_THE_LOGS, ServiceEffect, StepProgress};
 use pinnace_core::diagnosis::Diagnosis;
@@ -20,10 +21,10 @@ use pinnace_core::report::outcome::Outcome;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-/// The most services that share a line.
+/// The maximum number of service names on one line.
 const NAMED: usize = 6;
 
-/// Beside JSON, only the next commands are printed.
+/// Prints the outcome of a change. With `json`, only the hints are printed, on stderr.
 pub fn print(session: &Session, result: &ChangeResult<'_>, json: bool) {
     let out = &session.out;
     let change = result.plan.change_name();
@@ -32,7 +33,8 @@ pub fn print(session: &Session, result: &ChangeResult<'_>, json: bool) {
         out.print(&services(session, result));
         if !(is_done && session.is_nested) {
             let now = session.cluster.docker.clock().now();
-            // A hold is ended before the change begins, so its time would be missing.
+            // Omit the duration if the plan first ended a canary hold: that happens before the change begins, and would
+            // not be counted.
             let begun = result.progress.begun.filter(|_| result.plan.ends_hold.is_none());
             let ending = Ending {
                 outcome: &result.outcome,
@@ -57,7 +59,8 @@ pub fn print(session: &Session, result: &ChangeResult<'_>, json: bool) {
     }
 }
 
-/// Repeats what the plan of a direct change said about the database spec, which would bring the other image back.
+/// Returns a reminder that the control plane's database spec will restore the previous image. Applies only to a
+/// database that was changed directly, and whose plan had that finding.
 fn undone_by_control_plane(result: &ChangeResult<'_>) -> Option<Hint> {
     let plan = &result.plan;
     let finding = plan.findings.iter().find(|finding| finding.is(Code::WillBeOverwritten))?;
@@ -66,7 +69,7 @@ fn undone_by_control_plane(result: &ChangeResult<'_>) -> Option<Hint> {
 }
 
 fn hints_after_failure(session: &Session, result: &ChangeResult<'_>, json: bool) -> Vec<Hint> {
-    // The program's own error says more than the advice for its kind of failure.
+    // Drop the generic advice for a failure if the diagnosis quotes the service's own error, which is more useful.
     let is_needless = |step: &Step, hint: &str| {
         let says_more = |found: &Diagnosis| found.quotes_error || (hint == READ_THE_LOGS && !found.excerpt.is_empty());
         hint.is_empty() || result.diagnosis(&step.name).is_some_and(says_more)
@@ -77,7 +80,8 @@ fn hints_after_failure(session: &Session, result: &ChangeResult<'_>, json: bool)
     advice.into_iter().chain(result.outcome.next.iter().cloned()).collect()
 }
 
-/// Lists the services that failed, with their errors. A terminal, which has kept no line of the progress, gets the others too.
+/// Lists the services that failed, with their errors. On a terminal, where no progress lines remain visible, the other
+/// services are listed too.
 fn services(session: &Session, result: &ChangeResult<'_>) -> Document {
     let naming = session.out.naming();
     let steps = || result.plan.active().map(|(at, step)| (step, &result.progress.steps[at]));
@@ -89,7 +93,8 @@ fn services(session: &Session, result: &ChangeResult<'_>) -> Document {
             Tone::Strong.of(step.named(naming) + ": ") + Tone::Plain.prose(&failure.why),
         );
         let diagnosis = result.diagnosis(&step.name);
-        // Then the diagnosis is about the revision that came back, whose error may be another one.
+        // If the service still fails after the rollback, the diagnosis describes the restored revision, which may have
+        // a different error.
         let fails_again = progress.state == StepState::RolledBack
             && !progress.is_refused
             && diagnosis.is_some_and(|found| found.is_wrong);
@@ -134,7 +139,7 @@ fn services(session: &Session, result: &ChangeResult<'_>) -> Document {
     document
 }
 
-/// Adds what the change has done to the services, the bad news last.
+/// Adds a line for each effect that the change had on a service. Harmful effects come last.
 pub(super) fn add_effects(
     document: &mut Document,
     effects: &BTreeMap<String, ServiceEffect>,
@@ -150,9 +155,9 @@ pub(super) fn add_effects(
     }
 }
 
-/// Says why a change that has succeeded did not fail for the errors that [`add_effects`] has listed.
+/// Explains why a change succeeded despite the errors that [`add_effects`] has listed.
 pub(super) fn explain_pass(document: &mut Document, effects: &BTreeMap<String, ServiceEffect>) {
-    // A broken service is part of a success only with that option.
+    // A change can succeed with a broken service only under `--on-errors report`.
     let reason = |effect: &ServiceEffect| {
         if effect.is_broken() { Some("`--on-errors report` was given") } else { effect.why_tolerated() }
     };
@@ -163,7 +168,8 @@ pub(super) fn explain_pass(document: &mut Document, effects: &BTreeMap<String, S
     }
 }
 
-/// `None` if the step was not begun, its failure says it all, or it only made way for others.
+/// Describes the final state of a step. Returns `None` if the step needs no line: it never began, its failure is
+/// printed separately, or it only prepared for other steps.
 fn final_state(step: &Step, progress: &StepProgress) -> Option<(Tone, String)> {
     let is_minor = step.watches_client() || (step.object().is_some() && !step.changes_service() && !step.verifies());
     let tone = match progress.state {
@@ -173,7 +179,7 @@ fn final_state(step: &Step, progress: &StepProgress) -> Option<(Tone, String)> {
         {
             return None;
         }
-        // Its note has said why it was not asked.
+        // The step's note has already explained why the site was not requested.
         StepState::Done if step.verifies() && !progress.notes.is_empty() => return None,
         StepState::Updating if progress.hold.stands() => return None,
         StepState::RolledBack if progress.is_refused => return None,
@@ -184,13 +190,13 @@ fn final_state(step: &Step, progress: &StepProgress) -> Option<(Tone, String)> {
     Some((tone, describe_state(step, progress)))
 }
 
-/// The last lines of a change, and of `wait`.
+/// The closing lines of a change or of `pinnace wait`: the verdict, and what is running.
 pub(super) struct Ending<'a> {
     pub outcome: &'a Outcome,
-    /// The name of the change, or of what was waited for.
+    /// The name of the change, or the target of `pinnace wait`.
     pub subject: &'a str,
     pub took: Option<Duration>,
-    /// The release that it is kept as.
+    /// The number of the release that stores the result, if one was stored.
     pub release: Option<u64>,
     pub running: Option<&'a str>,
 }

@@ -16,7 +16,8 @@ use crate::out::Document;
 
 const EFFECT: &str = "finish the update: Docker replaces the remaining old tasks";
 
-/// Returns the service of this name, or of this stack, whose update is paused. An unfinished change of the stack comes first.
+/// Finds the service whose update Docker has paused. `name` is a service or a stack. Returns `None` if the stack has an
+/// unfinished pinnace change, which takes precedence.
 ///
 /// # Errors
 /// If several services of the stack are paused.

@@ -1,4 +1,4 @@
-//! The edit of a group's pins that a command line asks for: `--image`, `--pin`, `--unpin` or `--pins`.
+//! Applies `--image`, `--pin`, `--unpin` and `--pins` to a group's pin document.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -19,21 +19,22 @@ use crate::cli::connect::session::Session;
 use crate::cli::images::short_forms::whole_reference;
 use crate::cli::{Failure, usage};
 
-/// An edited pin document, with findings about its import.
+/// A group's pin document after the edits from the command line.
 #[derive(Default)]
 pub struct EditedPinDoc {
     /// The TOML text of the document.
     pub text: String,
-    /// Findings about parts of another format that could not be imported.
+    /// Findings about the parts of an imported JSON file that could not be converted to pins.
     pub remarks: Vec<Finding>,
-    /// The pins that the command line sets or clears by name.
+    /// The pins that the command line explicitly sets or clears.
     pub set: BTreeSet<PinScope>,
 }
 
-/// Returns the group's pin document in force with an edit applied.
+/// Returns the group's current pin document with `edit` applied.
 ///
 /// # Errors
-/// If the edit names something unknown or contradicts itself, or the record in force cannot be read.
+/// If the edit names an unknown service or contradicts itself, or the journal record with the current pins cannot be
+/// read.
 pub async fn edited(
     session: &Session,
     world: &mut World,
@@ -53,7 +54,7 @@ pub async fn edited(
         }
         let taken =
             pinning::import(&text, group, world).map_err(|error| usage(format!("{name}: {error}"), error.hint()))?;
-        // What a spec leaves out, it clears in the control plane's spec too.
+        // A pin that the imported spec omits is also cleared in the control plane's spec.
         let instances = world.members(group).filter(|service| is_postgres(service));
         let mut set: BTreeSet<_> = instances.map(|service| PinScope::Member(member_of(service))).collect();
         set.insert(PinScope::Group);
@@ -79,7 +80,7 @@ pub async fn edited(
             let hint = format!("write the image after `=`; `--unpin {}` clears the pin", member.unwrap_or("."));
             return Err(usage(format!("`{typed}` has no image"), hint));
         }
-        // Pins are printed and stored.
+        // Reject credentials, because pins are printed and stored.
         if without_logins(image) != image {
             return Err(usage(
                 format!("`{typed}` contains credentials"),
@@ -91,7 +92,7 @@ pub async fn edited(
     }
     let in_force = pins::read(&text).pins;
     for member in &edit.unpin {
-        // A pin outlives its service.
+        // A pin can outlive its service, and must still be removable.
         let left_over = [PinScope::Service(member.clone()), PinScope::Member(member.clone())];
         let key = key(world, (group, scope), (member != ".").then_some(member.as_str())).or_else(|unknown| {
             left_over.into_iter().find(|key| *scope == Scope::Group && in_force.contains_key(key)).ok_or(unknown)
@@ -118,12 +119,12 @@ pub async fn edited(
     Ok(EditedPinDoc { text, set, ..EditedPinDoc::default() })
 }
 
-/// One `--pin` or `--unpin`.
+/// A single `--image`, `--pin` or `--unpin` option, resolved to the pin that it changes.
 struct PinChange<'a> {
-    /// The option as it was typed.
+    /// The option as the user typed it, for error messages.
     typed: String,
     key: PinScope,
-    /// `None` clears the pin.
+    /// The image to pin. `None` clears the pin.
     image: Option<&'a str>,
 }
 

@@ -12,7 +12,7 @@ use crate::cli::args::{DriftChoice, PinArgs, PlanArgs};
 use crate::cli::connect::session::{CliContext, Session};
 use crate::cli::{Exit, Failure};
 
-/// Prints the plan, and saves it to `out` if given; an error among its findings is exit code 1.
+/// Prints the plan, and saves it to the file `out` if one is given. Exits with 1 if a finding is an error.
 pub async fn run(
     cli: &CliContext,
     group: &str,
@@ -26,10 +26,10 @@ pub async fn run(
     of_pins(&session, &mut world, group, pin_args, ways).await?.show(&session, out, None, json)
 }
 
-/// Plans what the command line asks for: an edit of the pins, the resolution of drift, or the newest images.
+/// Plans what `pin_args` asks for: a pin edit, a drift resolution, or an update to the newest images.
 ///
 /// # Errors
-/// If it names something unknown, or the record in force cannot be read.
+/// If an argument names an unknown service, or the journal record with the current pins cannot be read.
 pub async fn of_pins(
     session: &Session,
     world: &mut World,

@@ -1,4 +1,5 @@
-//! Lays out the document of a plan: the difference, then the risks, then what else is special about it.
+//! Prints a plan: first the differences, then the risks, then the remaining notes. `Plan::document` in the core crate
+//! decides the content.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -16,12 +17,12 @@ use pinnace_core::text::sanitize::quoted;
 use crate::cli::connect::session::Session;
 use crate::out::{self, Document, Stream, Table, Text, Tone};
 
-/// The indentation of what stands below the names of a section.
+/// The indentation of the rows under a section's heading.
 const BELOW: usize = 6;
-/// The most services that a terminal gets in the heading of a section.
+/// The maximum number of service names in a section's heading on a terminal.
 const NAMED: usize = 12;
 
-/// Prints a plan. Its time counts `settle` for each step whose tasks have to stay up.
+/// Prints a plan. The estimated duration includes `settle` for each step whose tasks must stay up.
 pub fn print(session: &Session, stream: Stream, plan: &Plan, settle: Duration) {
     let view = PlanView { session, plan, detail: session.detail(), naming: session.out.naming() };
     session.out.print_to(stream, &view.lay_out(settle));
@@ -34,7 +35,7 @@ struct PlanView<'a> {
     naming: Naming,
 }
 
-/// What a step does to its target, as the sign before its name.
+/// What a step does to its target, shown as a sign such as `+` or `~` before the target's name.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Mark {
     Create,
@@ -44,14 +45,14 @@ enum Mark {
     Blocked,
 }
 
-/// A line of a step. One without a word spans both columns.
+/// One line of a step's details: a label (`word`) and a text. A row with an empty label spans both columns.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
 struct Row {
     word: String,
     text: Text,
 }
 
-/// The rows that some steps have in common.
+/// A heading that names one or more steps, followed by the rows that those steps share.
 struct Section {
     mark: Mark,
     steps: Vec<usize>,
@@ -159,7 +160,8 @@ impl PlanView<'_> {
         table
     }
 
-    /// The brief view has each row once, with all steps that have it. The full one has a section for each step.
+    /// Groups the plan's rows into sections. The brief view prints each row once, under all steps that share the row.
+    /// The full view has one section per step.
     fn sections(&self, content: &PlanDocument<'_>) -> Vec<Section> {
         let mut sections = Vec::new();
         for (at, entry) in
@@ -193,7 +195,8 @@ impl PlanView<'_> {
         let mut rows = Vec::new();
         let mut add = |word: &str, text: Text| rows.push(Row { word: word.to_owned(), text });
         if let Some(difference) = &entry.difference {
-            // A step that does something else need not name what stays, and a finding says it of a node.
+            // An unchanged value is shown only if the step has nothing else to show. For a node, a finding already
+            // reports that nothing changes.
             let only_restarts = self.detail != Detail::Full && step.image().is_some_and(ImageStep::only_restarts);
             let is_alone =
                 step.parts().is_empty() && entry.changes.is_empty() && !only_restarts && step.node().is_none();
@@ -253,7 +256,8 @@ pub(super) fn add_note(document: &mut Document, is_risk: bool, text: &str) {
     }
 }
 
-/// Says what becomes of a part of a rollback. The option that decides otherwise is named for one that stays, and in the full plan.
+/// Describes whether a rollback restores or keeps one part of the spec. The overriding option is shown for a kept part
+/// (`--with`), and in the full plan also for a restored part (`--without`).
 fn part_text(part: &PlannedPart, shown: Detail) -> Text {
     let detail = Text::from(if part.detail.is_empty() { String::new() } else { format!("{} ", part.detail) });
     let option = |flag: &str| Tone::Quiet.of(format!(" (unless {flag} {})", quoted(&part.name())));
@@ -287,7 +291,7 @@ impl Mark {
     }
 }
 
-/// Sums up what some steps do to their tasks.
+/// Summarizes how many tasks the steps restart, start or stop, for the heading of a section.
 fn effect(mark: Mark, steps: &[&Step]) -> Option<String> {
     let mut sum = TaskImpact::default();
     for effect in steps.iter().map(|step| step.effect) {
@@ -300,7 +304,7 @@ fn effect(mark: Mark, steps: &[&Step]) -> Option<String> {
     match (mark, sum.moves()) {
         (Mark::Blocked, _) => Some("blocked by an error".to_owned()),
         (Mark::Keep, _) => Some("no change".to_owned()),
-        // The rows of a node say what becomes of its tasks.
+        // For a node, the rows already describe what happens to its tasks.
         _ if steps.iter().any(|step| step.node().is_some()) => None,
         (_, moves) if sum.restarts > 0 && sum.stays > 0 => Some(format!("{moves}, {} unchanged", sum.stays)),
         (_, moves) if !moves.is_empty() => Some(moves),

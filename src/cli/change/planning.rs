@@ -1,4 +1,5 @@
-//! The plan of a verb: created from a goal and options or read from a file, then shown or saved.
+//! Creates a command's plan, from a goal or from a saved file, and prints or saves the plan. Start at
+//! [`PlanWithInput`].
 
 use std::path::Path;
 use std::time::Duration;
@@ -23,23 +24,23 @@ use crate::out::Stream;
 use pinnace_core::change::ChangeState;
 use pinnace_core::plan::Plan;
 
-/// The number of changes whose notes a plan does not repeat.
+/// The number of recent changes whose notes a routine plan does not repeat.
 const EARLIER: usize = 5;
 
-/// A plan with the goal and the options that it was made from.
+/// A plan, together with the goal and the options that it was created from.
 pub struct PlanWithInput {
     pub goal: Goal,
     pub options: PlanOptions,
-    /// The plan, and the queries that are still open.
+    /// The plan, and the planner's queries that are still unanswered.
     pub draft: PlanDraft,
-    /// How a saved plan compares with the plan that was made again; any other plan is up to date.
+    /// For a plan from a file, whether planning again gave the same plan. Any other plan is always up to date.
     pub freshness: Freshness,
-    /// The plans of the last changes of its group that were done, as far as they were read.
+    /// The plans of the group's most recent successful changes, limited to those whose journal records have been read.
     pub earlier: Vec<Plan>,
 }
 
 impl PlanWithInput {
-    /// Creates the plan, after all queries of the planner were answered.
+    /// Plans a goal with the options from the command line, and answers the planner's queries along the way.
     ///
     /// # Errors
     /// If an option names an unknown service, or the cluster stops answering.
@@ -48,7 +49,8 @@ impl PlanWithInput {
         Self::with_options(session, world, goal, options).await
     }
 
-    /// Creates the plan like [`Self::up`], from options that are resolved already.
+    /// Plans a goal with options whose service names are already resolved, and answers the planner's queries along the
+    /// way.
     ///
     /// # Errors
     /// If the cluster stops answering.
@@ -65,7 +67,7 @@ impl PlanWithInput {
         Ok(Self { goal, options, draft, freshness: Freshness::UpToDate, earlier })
     }
 
-    /// Reads a plan from a file and plans its goal again.
+    /// Reads a saved plan, and plans its goal again to find out whether the saved plan is stale.
     ///
     /// # Errors
     /// If the file is not a plan, or the cluster stops answering.
@@ -90,11 +92,11 @@ impl PlanWithInput {
         Request::Apply { draft: &self.draft, freshness: &self.freshness }
     }
 
-    /// Prints the plan, and saves it to a file if one is given; an error among its findings is exit code 1. `seconds` is the
-    /// value of `--settle`.
+    /// Prints the plan, and saves it to the file `out` if one is given. Returns exit code 1 if a finding is an error.
+    /// `seconds` is the value of `--settle`.
     ///
     /// # Errors
-    /// If the file cannot be written, or exists and is something else than a saved plan.
+    /// If the file cannot be written, or already exists and is not a saved plan.
     pub fn show(
         self,
         session: &Session,
@@ -108,7 +110,7 @@ impl PlanWithInput {
         }
         let print = |stream| plan_text::print(session, stream, &self.draft.plan, settle(session, seconds));
         if out.is_some_and(is_standard_stream) {
-            // The output is the saved plan alone.
+            // With `--out -`, stdout must contain nothing but the saved plan.
             print(Stream::Error);
         } else if json {
             session.out.json(&without_spec_hashes(&self.draft.plan));
@@ -142,18 +144,20 @@ impl PlanWithInput {
     }
 }
 
-/// Returns the time for which tasks have to stay up: the seconds of `--settle`, else the setting.
+/// Returns how long new tasks must stay up: the `seconds` of `--settle` if given, or else the configured time.
 pub fn settle(session: &Session, seconds: Option<u64>) -> Duration {
     seconds.map_or_else(|| session.config.settings.settle(), Duration::from_secs)
 }
 
-/// Returns whether nothing but an earlier plan is lost if a plan is saved to this path. An empty file is what `mktemp` makes.
+/// True if a plan may be saved to this path: the file is missing, contains an earlier plan, or is empty, as after
+/// `mktemp`.
 fn is_replaceable(file: &Path) -> bool {
     let is_plan = |text: String| text.trim().is_empty() || SavedPlan::is_one(&text);
     !file.exists() || (file.is_file() && read_text(file, FileKind::Plan).is_ok_and(is_plan))
 }
 
-/// Returns whether an argument names a plan's file. A name that may be both is a group, unless it looks like a file.
+/// True if the argument of `apply` is the path of a saved plan. An argument that matches both a file and a group counts
+/// as the group, unless it contains a `/` or ends in `.json` or `.plan`.
 pub fn is_file(argument: &str, world: &World) -> bool {
     let path = Path::new(argument);
     let has_ending = path.extension().is_some_and(|end| end == "json" || end == "plan");
@@ -164,7 +168,7 @@ pub fn is_file(argument: &str, world: &World) -> bool {
         || (is_unknown && (exists || has_ending || argument.starts_with(['.', '/'])))
 }
 
-/// Converts the options of the command line, and resolves the names of services.
+/// Converts the command-line options to planner options, and resolves the service names in them.
 ///
 /// # Errors
 /// If an option names an unknown service.
@@ -177,7 +181,7 @@ pub fn options(world: &World, group: &GroupKey, ways: &PlanArgs) -> Result<PlanO
     let replacing = update_order(ways);
     let order = services_named(world, group, &ways.order)?;
     let via = ways.via.map(|via| if via == ViaArg::Direct { Via::Direct } else { Via::ControlPlane });
-    // Whoever resumes the change may be in another folder.
+    // Store an absolute path, because the change may be resumed from another folder.
     let spec_file =
         ways.spec.as_ref().map(|file| std::path::absolute(file).unwrap_or_else(|_| file.clone()).display().to_string());
     Ok(PlanOptions {
@@ -193,10 +197,10 @@ pub fn options(world: &World, group: &GroupKey, ways: &PlanArgs) -> Result<PlanO
     })
 }
 
-/// Resolves the names of members or services of a group, in their order.
+/// Resolves member or service names within a group to service ids, in the order of `names`.
 ///
 /// # Errors
-/// If one is unknown.
+/// If a name is unknown.
 pub fn services_named(world: &World, group: &GroupKey, names: &[String]) -> Result<Vec<ServiceId>, Failure> {
     let mut services = Vec::new();
     for name in names {

@@ -1,5 +1,7 @@
-//! The progress of a change for people. A log gets a line with its time for each thing that happens. A terminal gets one line that is
-//! drawn again, and keeps only what the outcome will not say.
+//! Prints the progress of a change.
+//!
+//! In a log, such as the output of a CI job, each event gets a line with a timestamp. A terminal shows one progress bar
+//! that is redrawn, and keeps only the lines that the outcome will not repeat.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -20,27 +22,28 @@ use crate::cli::connect::session::Session;
 use crate::out::{Document, Printer, Stream, Text, Tone};
 use pinnace_core::plan::ObjectStep;
 
-/// The time after which the reason for a wait is worth a line.
+/// How long a wait must last before its reason is printed.
 const LONG_WAIT: Duration = Duration::from_secs(10);
-/// After this silence, a deploy's log says what the deploy waits for.
+/// If a deploy has logged nothing for this long, it logs what it is waiting for.
 const SILENCE: Duration = Duration::from_secs(13);
-/// A log repeats a wait only after this time. Some CI systems end a job that has printed nothing for ten minutes.
+/// How often a log repeats the reason for a wait. Some CI systems kill a job that prints nothing for ten minutes.
 const REMINDER: Duration = Duration::from_secs(300);
 const BAR: u64 = 20;
 
-/// Returns whether each event gets a line of its own.
+/// True if progress is printed as one line per event instead of a progress bar: with `--verbose`, or if stdout cannot
+/// redraw a line.
 pub(super) fn is_logged(session: &Session) -> bool {
     session.is_verbose || !session.out.medium(Stream::Output).is_live
 }
 
-/// Prints a line of a log, with its time.
+/// Prints a progress line, prefixed with the time of day in UTC.
 pub(super) fn log(out: &Printer, at: Time, text: Text) {
     let mut document = Document::default();
     document.paragraph(Tone::Quiet.of(at.clock(0)) + "  ", text);
     out.print(&document);
 }
 
-/// Prints the events of a change until there are no more, and applies them to its progress.
+/// Prints the events of a change and applies them to `progress`, until the channel closes.
 pub async fn print(
     session: &Session,
     plan: &Plan,
@@ -48,7 +51,7 @@ pub async fn print(
     events: &mut UnboundedReceiver<ChangeEvent>,
     progress: &mut Progress,
 ) {
-    // The updates of a refresh stand one below the other.
+    // The updates of a refresh are printed without blank lines between them.
     if !plan.refresh {
         session.out.gap();
     }
@@ -81,7 +84,8 @@ pub async fn print(
     }
 }
 
-/// Says what a command waits for, outside the steps of a change.
+/// Shows what a command is waiting for, outside the steps of a change. On a terminal, the text replaces the previous
+/// status line.
 pub(super) fn tell(session: &Session, text: &str) {
     if is_logged(session) {
         log(&session.out, session.cluster.docker.clock().now(), Text::from(text));
@@ -90,7 +94,7 @@ pub(super) fn tell(session: &Session, text: &str) {
     }
 }
 
-/// Awaits `work`, and says what a deploy waits for if that takes long.
+/// Awaits `work`. If that takes long, prints "waiting for" and `what` to stderr, and repeats the line periodically.
 pub(super) fn awaiting<T>(session: &Session, what: &str, work: impl Future<Output = T>) -> impl Future<Output = T> {
     let mut work = Box::pin(work);
     async move {
@@ -112,15 +116,16 @@ struct ProgressPrinter<'a> {
     plan: &'a Plan,
     is_verbose: bool,
     wait: Option<Wait>,
-    /// The waits that the log has, by their step. They are forgotten when the step changes its state.
+    /// The waits that have already been logged, as step index and text. A step's entries are removed when its state
+    /// changes.
     told_waits: BTreeSet<(Option<usize>, String)>,
     has_bar: bool,
     last_line: Time,
 }
 
-/// What a step waits for.
+/// What a step or the whole change is currently waiting for.
 struct Wait {
-    /// `None` if the whole change waits.
+    /// The index of the waiting step, or `None` if the whole change is waiting.
     step: Option<usize>,
     text: String,
     since: Time,
@@ -183,7 +188,8 @@ impl ProgressPrinter<'_> {
         format!("{}: {text}", self.name(step))
     }
 
-    /// Returns the lines for an event of the usual course, which the bar and the outcome tell on a terminal.
+    /// Returns the log lines for a routine event. A terminal does not need these lines, because the progress bar and
+    /// the outcome cover them.
     fn describe_course(&self, event: &ChangeEventKind, progress: &Progress) -> Vec<Text> {
         let text = match event {
             ChangeEventKind::Begun { by, .. } => format!("change {} started by {by}", self.plan.change_name()),
@@ -226,11 +232,13 @@ impl ProgressPrinter<'_> {
         vec![Text::from(text)]
     }
 
-    /// Returns the line for an event that nobody expects.
+    /// Returns the line for an unexpected event, which is printed on a terminal too. Returns `None` for a routine
+    /// event.
     fn describe_news(&self, event: &ChangeEventKind, progress: &Progress) -> Option<String> {
         Some(match event {
             ChangeEventKind::Trouble { text } if text.is_empty() => return None,
-            // Only the end of a hold comes before the claim, and the plan has shown it.
+            // Before the change has begun, the only such event is the end of a canary hold. The plan announced that, so
+            // it is not a problem.
             ChangeEventKind::Trouble { text } if progress.begun.is_none() => format!("{text} …"),
             ChangeEventKind::Trouble { text } => format!("problem: {text}"),
             // A terminal gets the failure only with the outcome, and these notes must follow the failure.
@@ -252,7 +260,8 @@ impl ProgressPrinter<'_> {
         })
     }
 
-    /// Logs the reason for a wait, once. A step's wait is worth a line only if it lasts.
+    /// Logs the reason for the current wait, once. A single step's wait is logged only after [`LONG_WAIT`], except with
+    /// `--verbose`.
     fn tell_wait(&mut self, now: Time) {
         let is_due = |wait: &&Wait| wait.step.is_none() || self.is_verbose || now.since(wait.since) >= LONG_WAIT;
         if self.is_logged
@@ -267,7 +276,7 @@ impl ProgressPrinter<'_> {
         wait.step.map_or_else(|| wait.text.clone(), |step| self.about(step, &wait.text))
     }
 
-    /// Logs what a deploy waits for if the log has been silent, and does not say so yet.
+    /// Logs what a deploy is waiting for, if the log has been silent for a while and does not mention that wait yet.
     fn break_silence(&mut self, progress: &Progress, now: Time) {
         let silence = now.since(self.last_line);
         if self.plan.deploy.is_none()
@@ -335,7 +344,7 @@ impl ProgressPrinter<'_> {
     }
 }
 
-/// Prints the new tasks of a hold beside the old ones.
+/// Prints the comparison between a held canary's new tasks and the service's old tasks.
 pub fn compare(out: &Printer, comparison: &Comparison) {
     let mut document = Document::default();
     for line in comparison.lines() {
@@ -347,7 +356,7 @@ pub fn compare(out: &Printer, comparison: &Comparison) {
     out.print(&document);
 }
 
-/// Says where a step stands; of one that is done, what was checked.
+/// Describes the state of a step. For a completed step, describes what was checked.
 pub(super) fn describe_state(step: &Step, progress: &StepProgress) -> String {
     match (progress.state, &progress.checked, &progress.doubt) {
         (StepState::Done, Some(checked), Some(doubt)) => format!("{doubt}; {checked}"),
@@ -356,7 +365,8 @@ pub(super) fn describe_state(step: &Step, progress: &StepProgress) -> String {
     }
 }
 
-/// Formats the phases of a step: ` (update 0.1 s, starting 6.2 s)`; empty while one is running.
+/// Formats the duration of each phase of a step, such as ` (update 0.1 s, starting 6.2 s)`. Empty while a phase is
+/// still running.
 fn took(step: &StepProgress, planned: Option<&Step>) -> String {
     let mut phases = Vec::new();
     for (phase, _, took) in step.steps() {

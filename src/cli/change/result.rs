@@ -1,4 +1,5 @@
-//! The result of a change that a verb has run: its outcome, what the swarm shows afterwards, its exit code and its JSON.
+//! Collects the result of a change that a command has applied: the outcome, the state of the swarm afterwards, the exit
+//! code and the JSON output.
 
 use std::collections::BTreeSet;
 
@@ -16,7 +17,7 @@ use crate::cli::args::OnErrors;
 use crate::cli::connect::session::Session;
 use crate::cli::live::diagnoses;
 
-/// The hint of a command that has failed for logged errors.
+/// The hint for a command that failed because a service logs new errors.
 pub(super) const ON_ERRORS: &str =
     "when a deploy causes new errors, `--on-errors roll-back` rolls it back, and `--on-errors report` lets it pass";
 
@@ -25,11 +26,11 @@ pub struct ChangeResult<'a> {
     pub progress: Progress,
     run: RunOutcome,
     pub outcome: Outcome,
-    /// By the names of the services that failed.
+    /// The diagnosis of each failed service, with the service's name.
     diagnoses: Vec<(String, Diagnosis)>,
-    /// The names of the services that it has created.
+    /// The names of the services that the change created.
     pub created: Vec<String>,
-    /// What runs now; `None` if the swarm cannot be read.
+    /// A summary of what runs after the change. `None` if the swarm was not read or could not be read.
     pub running: Option<String>,
 }
 
@@ -39,7 +40,7 @@ impl<'a> ChangeResult<'a> {
         let mut created = Vec::new();
         for (at, step) in plan.steps.iter().enumerate() {
             let mut id = step.service().map(|service| service.id.clone());
-            // Only the swarm knows the id of a service that the plan did not edit.
+            // The plan has no id for a service that it creates or only watches, so look the service up by name.
             if (step.creates_service() || step.only_watches())
                 && progress.carries(at)
                 && let Ok(service) = session.cluster.docker.service(&step.name).await
@@ -62,7 +63,7 @@ impl<'a> ChangeResult<'a> {
             judged.effects.values_mut().filter(|effect| !effect.crashes()).for_each(|effect| effect.harm = None);
         }
         let mut outcome = EndedChange { plan, progress: &judged, state, edited: &BTreeSet::new() }.outcome(naming);
-        // Only a deploy has that option, and it does not cover crashes.
+        // Only `deploy` has `--on-errors`, and the option does not cover crashes.
         if let Some((_, effect)) =
             judged.broken_service().filter(|(_, effect)| plan.deploys_file() && !effect.crashes())
         {
@@ -84,7 +85,7 @@ impl<'a> ChangeResult<'a> {
         self.outcome.verdict.into()
     }
 
-    /// Returns the word for the outcome in JSON.
+    /// Returns the value of the `outcome` field in the JSON output.
     pub fn label(&self) -> &'static str {
         match &self.run {
             RunOutcome::Ended(ChangeState::Done) if self.outcome.verdict == Verdict::TooEarly => "too-early",

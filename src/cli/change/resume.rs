@@ -26,10 +26,11 @@ use crate::cli::connect::session::{CliContext, Session, offset};
 use crate::cli::{Exit, Failure, usage};
 use crate::out::{Document, Fit, Table, Text, Tone};
 
-/// The number of earlier changes that are read to describe how the images fared.
+/// The number of earlier changes that are read to describe how well each image has worked.
 const EARLIER: usize = 20;
 
-/// Takes over an unfinished change and carries out the choice; without a choice, prints the choices.
+/// Takes over an unfinished change, and continues it, rolls it back or closes it. Without a `choice`, prints the
+/// available choices.
 pub async fn run(
     cli: &CliContext,
     change: &str,
@@ -107,7 +108,7 @@ pub async fn run(
         }
         return Err(StartRefusal::Newer { change: ticket.name() }.into());
     }
-    // `--json` has the plan as `apply` printed it, whatever format its policy needs.
+    // `--json` must show the plan as `apply` printed it, even if the change's policy needed a newer stored format.
     record.plan.use_oldest_format();
     let Some(order) = order else {
         let group = record.plan.group.clone();
@@ -119,7 +120,7 @@ pub async fn run(
     };
     let progress = Progress::of_ticket(&ticket, record.plan.steps.len());
     let request = Request::TakeOver { change: &ticket.change, plan: &record.plan, progress: &progress, order };
-    // The risk to the data comes first: it may change the operator's mind about all the rest.
+    // Report the risk to the data first, because it may change the operator's mind about everything else.
     let needs = request.needs(session.own_guard(), &consent(how));
     if let Some(need) = needs.iter().find(|need| matches!(need, Need::DataChanged { .. })) {
         let hint = "add `--ack` to roll back anyway, or use `--keep`".into();
@@ -129,7 +130,8 @@ pub async fn run(
     apply::follow(&session, admitted, how, None, json).await
 }
 
-/// Admits a takeover, and says so if it has to wait for the owner.
+/// Admits the takeover of a change. Tells the user if pinnace must first wait to see whether the change's owner is
+/// still running.
 async fn admit_takeover(
     session: &Session,
     ticket: &ChangeTicket,
@@ -147,7 +149,7 @@ async fn admit_takeover(
     Ok(admitted)
 }
 
-/// Says that another tool's deploy has replaced a hold, and how the change is ended.
+/// Reports that another tool's deploy has replaced a held canary, and prints the command that ends the change.
 fn offer_end_of_hold(session: &Session, change: &str, service: &Service) {
     let mut document = Document::default();
     let image = short_named(service.image());
@@ -166,7 +168,8 @@ fn offer_end_of_hold(session: &Session, change: &str, service: &Service) {
     session.out.print(&document);
 }
 
-/// Prints the choices, each described by the resulting images; for a held change, how its new tasks fare first.
+/// Prints the ways to resume a change, each with the images that would result. For a held canary, first prints how the
+/// new tasks are doing.
 async fn offer(session: &Session, entry: &ChangeEntry, record: &ChangeRecord, world: &World, json: bool) {
     let (out, ticket) = (&session.out, &entry.ticket);
     if !json
@@ -213,7 +216,7 @@ async fn offer(session: &Session, entry: &ChangeEntry, record: &ChangeRecord, wo
     out.print(&document);
 }
 
-/// Describes the state of a change, and that of each of its steps.
+/// Describes the state of a change and of each of its steps.
 fn steps(session: &Session, entry: &ChangeEntry, record: &ChangeRecord) -> Document {
     let ticket = &entry.ticket;
     let mut document = Document::default();

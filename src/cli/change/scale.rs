@@ -13,7 +13,7 @@ use crate::cli::args::{PlanArgs, ScaleArgs};
 use crate::cli::connect::session::{CliContext, Session};
 use crate::cli::{Exit, Failure, usage};
 
-/// Plans the numbers of replicas, and applies the plan unless it has only to be shown or saved.
+/// Plans the new replica counts and applies the plan, unless the plan is only to be printed or saved.
 pub async fn run(cli: &CliContext, args: &ScaleArgs) -> Result<Exit, Failure> {
     let session = Session::open(cli)?;
     let mut world = session.world().await?;
@@ -23,7 +23,7 @@ pub async fn run(cli: &CliContext, args: &ScaleArgs) -> Result<Exit, Failure> {
     apply::show_or_apply(&session, planned, &args.apply, args.dry_run, args.out.as_deref(), args.json).await
 }
 
-/// Returns the goal for arguments such as `web_api=5` or `web_api=+1`; all services have to be of one group.
+/// Builds the goal from arguments such as `web_api=5` or `web_api=+1`. All services must belong to the same group.
 fn goal(world: &World, args: &[String]) -> Result<Goal, Failure> {
     let mut replicas = BTreeMap::new();
     let mut groups: Vec<GroupKey> = Vec::new();
@@ -37,7 +37,7 @@ fn goal(world: &World, args: &[String]) -> Result<Goal, Failure> {
                 ServiceMode::Replicated(now) => {
                     ReplicaTarget::read(count, now).map_err(|why| usage(format!("{}: {why}", service.name), hint))?
                 }
-                // The plan says why it cannot be scaled to any number.
+                // The plan will explain why a service in this mode cannot be scaled.
                 _ => ReplicaTarget::Start,
             };
             if replicas.insert(service.name.clone(), target).is_some() {
@@ -59,7 +59,8 @@ fn goal(world: &World, args: &[String]) -> Result<Goal, Failure> {
     }
 }
 
-/// Resolves a name. Several services can be stopped and started by one name, but share no other number.
+/// Resolves the name in `NAME=COUNT`. The name may match several services, such as a whole stack, only if the count is
+/// `0` or `start`.
 fn services<'a>(world: &'a World, name: &str, count: &str) -> Result<(GroupKey, Vec<&'a Service>), Failure> {
     let (group, scope) = selector::target(world, name)?;
     let has_replicas = |service: &&Service| scope.holds(service) && matches!(service.mode, ServiceMode::Replicated(_));
@@ -70,7 +71,7 @@ fn services<'a>(world: &'a World, name: &str, count: &str) -> Result<(GroupKey, 
     service(world, name).map(|(group, service)| (group, vec![service]))
 }
 
-/// Resolves the name of a service, or of a member with a single service.
+/// Resolves a name to exactly one service. Fails if the name matches a stack or a member that has several services.
 pub(super) fn service<'a>(world: &'a World, name: &str) -> Result<(GroupKey, &'a Service), Failure> {
     let (group, scope): (GroupKey, Scope) = selector::target(world, name)?;
     let found: Vec<&Service> = world.members(&group).filter(|service| scope.holds(service)).collect();

@@ -1,4 +1,5 @@
-//! `pinnace pins --write` and `pinnace check --stack-file`: a stack's file beside its pins.
+//! `pinnace pins --write` writes a stack's pins into its stack file, and `pinnace check --stack-file` checks a stack
+//! file before a deploy.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
@@ -53,7 +54,7 @@ fn stack(world: &World, name: &str) -> Result<(GroupKey, Scope), Failure> {
     Ok((group, scope))
 }
 
-/// Returns the stack of exactly this name, which need not exist.
+/// Validates a stack name and returns its key. The name is taken literally, and the stack does not have to exist.
 pub(super) fn named_stack(name: &str) -> Result<GroupKey, Failure> {
     let name = name.strip_prefix("stack/").unwrap_or(name).to_owned();
     let is_letter = |character: char| character.is_ascii_alphanumeric();
@@ -67,7 +68,7 @@ pub(super) fn named_stack(name: &str) -> Result<GroupKey, Failure> {
     Ok(GroupKey { kind: GroupKind::Stack, name })
 }
 
-/// Writes the images of pins and rollbacks into a stack file; exit code 1 if the operator has to set some.
+/// Writes the images from pins and rollbacks into a stack file. Exits with 1 if some images must be set by hand.
 pub async fn write(cli: &CliContext, name: &str, file: &Path, json: bool) -> Result<Exit, Failure> {
     let session = Session::open(cli)?;
     let mut world = session.world().await?;
@@ -119,7 +120,8 @@ pub async fn write(cli: &CliContext, name: &str, file: &Path, json: bool) -> Res
     Ok(if written.left.is_empty() { Exit::Done } else { Exit::Trouble })
 }
 
-/// Says what the new databases of a file would lose later. `None` without `docker`, which alone knows the specs that a file means.
+/// Returns findings about the data that the new databases in a stack file could lose later. Returns `None` if the
+/// Docker CLI is unavailable, because only the Docker CLI can turn a stack file into service specs.
 async fn new_databases(
     session: &Session,
     world: &World,
@@ -141,7 +143,7 @@ async fn new_databases(
     Some(new.filter_map(|service| data_at_stake_later(world, &service.after)).collect())
 }
 
-/// Checks the images of stack files before their deploy; an error is exit code 1.
+/// Checks the images in stack files before a deploy. Exits with 1 if a finding is an error.
 pub async fn check(
     cli: &CliContext,
     name: &str,
@@ -190,7 +192,7 @@ pub async fn check(
     session.cluster.learn(&past, &mut world, &mut facts).await?;
     session.cluster.learn_all(&mut facts, |facts| check::stack_file::queries(&images, facts)).await;
     let mut found = Vec::from_iter(similar_stack(&group, &images, &world));
-    // Docker takes `latest` for an image without a tag.
+    // Docker uses `latest` for an image without a tag.
     let texts: Vec<String> = images.iter().map(|file| file.image.with_tag()).collect();
     let as_pins = images.iter().zip(&texts).map(|(one, text)| (one.service.as_str(), text.as_str()));
     if let Goal::Pins { text, set, .. } = pinning::goal(&world, &group, &in_force, as_pins) {

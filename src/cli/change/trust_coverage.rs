@@ -1,4 +1,5 @@
-//! What the rules of trust cover. A rule that misses its images lets them pass unsigned.
+//! Reports which images the `[[trust]]` rules cover. A rule whose pattern misses the intended images would let them
+//! pass unsigned.
 
 use pinnace_core::image::registry::signature::TrustRule;
 use pinnace_core::reference::ImageRef;
@@ -21,7 +22,7 @@ impl Coverage {
     }
 }
 
-/// Names the repositories of rules that cover neither one of these images nor one of the swarm.
+/// Warns of each `[[trust]]` pattern that matches neither one of `images` nor an image in the swarm.
 pub(super) fn warn_of_idle_rules(session: &Session, world: &World, mut images: Vec<ImageRef>) {
     images.extend(world.services.values().filter_map(|service| ImageRef::parse(service.image()).ok()));
     for pattern in session.config.settings.trust.iter().flat_map(|rule| rule.unmatched(&images)) {

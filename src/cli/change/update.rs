@@ -1,4 +1,4 @@
-//! `--update`: the plan that takes the newest safe image of each service.
+//! `--update`: plans an update of each service to its newest safe image.
 
 use pinnace_core::finding::{Code, Finding, Severity};
 use pinnace_core::image::registry::tags::DateReach;
@@ -14,7 +14,7 @@ use crate::cli::args::{PlanArgs, UpdateLevel};
 use crate::cli::connect::session::Session;
 use crate::cli::images::outdated::survey;
 
-/// Plans the updates up to a level. What was left out is among the findings.
+/// Plans the updates up to `level`, such as patch or minor. The plan's findings list the skipped updates.
 pub(super) async fn plan(
     session: &Session,
     world: &mut World,
@@ -38,7 +38,8 @@ pub(super) async fn plan(
         let images = rows.iter().filter_map(|row| Some((row.name.as_str(), taken(row, level)?.image.as_str())));
         let goal = pinning::goal(world, group, &in_force, images);
         let mut drawn = PlanWithInput::up(session, world, goal, ways).await?;
-        // A moved tag, or one without a version, shows only in the image that it changes the data.
+        // For a new digest of the same tag, or a tag without a version, only the image itself reveals a risk to the
+        // data. Drop such updates, and plan again.
         let is_risk = |finding: &&Finding| refresh::risks_data(finding);
         let before = remarks.len();
         for row in &mut rows {
@@ -72,7 +73,7 @@ fn remarks(row: &Outdated, level: Level) -> Vec<Finding> {
         .iter()
         .filter(|_| level > Level::Digest)
         .map(|why| format!("could not check for newer tags: {why}"));
-    // For cron, a registry that does not answer must not look like one with nothing new.
+    // In a cron job, an unreachable registry must not look like a registry without updates.
     let severity = if row.has_failed { Severity::Error } else { Severity::Info };
     let all = risky.chain(row.label_remarks(level)).chain(unknown).chain(row.notes.iter().cloned());
     all.map(|message| Finding { severity, ..left_out(row, message) }.on([row.name.clone()])).collect()

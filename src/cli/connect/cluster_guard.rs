@@ -1,7 +1,12 @@
-//! The admission of a verb's writes: finds the guard of the swarm, and turns what [`pinnace_core::admission`] asks for into a hint.
+//! Admits a command's writes. Every command that writes gets its permission here.
 //!
-//! A guard follows the id of its swarm, because a swarm has many addresses, and during an incident the configured one is down. The
-//! configuration names that id: ids that were remembered on disk would not be on the other managers.
+//! This module finds the swarm's *guard*, which says whether the swarm is protected or read-only, and calls
+//! [`pinnace_core::admission`]. Admission returns a `Need` for anything that is missing, such as an acknowledgement.
+//! Commands never prompt, so a need becomes an error whose hint names the flag to add.
+//!
+//! A guard follows the id of its swarm, because a swarm has many addresses, and the configured address may be down
+//! during an incident. The id comes from the configuration, because ids remembered on disk would be missing on the
+//! other managers.
 
 use std::time::Duration;
 
@@ -20,10 +25,10 @@ use super::session::Session;
 use crate::cli::args::SharedApplyArgs;
 use crate::cli::{Exit, Failure};
 
-/// The time that a protected cluster has to say whether it is the one to be changed.
+/// How long a guarded cluster gets to report its swarm id, which shows whether it is the swarm about to be changed.
 const IDENTITY_TIMEOUT: Duration = Duration::from_secs(3);
 
-/// Returns what the flags agree to.
+/// Collects what the operator has agreed to with flags such as `--ack` and `--partial`.
 pub fn consent(how: &SharedApplyArgs) -> Consent {
     Consent {
         warnings: how.ack.warnings.as_ref().is_some_and(Vec::is_empty),
@@ -35,10 +40,11 @@ pub fn consent(how: &SharedApplyArgs) -> Consent {
     }
 }
 
-/// Admits a change.
+/// Checks a change against the swarm's guard and the operator's flags, and returns the permission to execute the
+/// change.
 ///
 /// # Errors
-/// The first thing that it needs, with the flag that gives it.
+/// If a requirement is not met. The error describes the first such requirement, and the flag that meets it.
 pub async fn admit_change(session: &Session, request: Request<'_>, how: &SharedApplyArgs) -> Result<Admitted, Failure> {
     let (protection, cluster) = &guard_before_write(session).await?;
     let guard = Guard { cluster, protection: *protection, ..session.own_guard() };
@@ -47,29 +53,32 @@ pub async fn admit_change(session: &Session, request: Request<'_>, how: &SharedA
         .map_err(|needs| guard_refusal(&needs[0], cluster).unwrap_or_else(|| plan_refusal(&needs[0], plan, how)))
 }
 
-/// Admits a write to the journal that is no change; `named` is the cluster that the operator named.
+/// Admits a write that is not part of a change, such as recording a deploy in the journal. `named` is the value of
+/// `--ack-cluster`.
 ///
 /// # Errors
-/// If the cluster is read-only, or protected and not named.
+/// If the cluster is read-only, or is protected and `named` does not match.
 pub async fn admit_journal_write(session: &Session, named: Option<&str>) -> Result<(), Failure> {
     let (protection, cluster) = &guard_before_write(session).await?;
     let guard = Guard { cluster, protection: *protection, ..session.own_guard() };
     guard.journal_need(named).and_then(|need| guard_refusal(&need, cluster)).map_or(Ok(()), Err)
 }
 
-/// Returns whether a verb stores releases. To enable them was the consent for a protected cluster too.
+/// True if releases are enabled and the cluster is not read-only. A protected cluster needs no confirmation, because
+/// enabling releases already gave that consent.
 pub async fn stores_releases(session: &Session) -> bool {
     session.cluster.docker.keeps_releases()
         && ask_guarded_clusters(session).await.is_ok_and(|(guard, _)| guard != WriteProtection::ReadOnly)
 }
 
-/// Gives a session the protection that its swarm has under any address, for a watch that goes on while the swarm does not answer.
+/// Returns the session with the strictest protection that its swarm has under any address. If the swarm does not
+/// answer, the session keeps its own protection, so that a long-running watch can still start.
 pub async fn guarded(session: Session) -> Session {
     let guard = ask_guarded_clusters(&session).await.map_or(session.guard, |(guard, _)| guard);
     Session { guard, ..session }
 }
 
-/// Explains a need of the cluster of this name; `None` for a need of the plan.
+/// Builds the error for a need that comes from the cluster's guard. Returns `None` for a need that comes from the plan.
 fn guard_refusal(need: &Need, cluster: &str) -> Option<Failure> {
     let (why, hint) = match need {
         Need::Locked(mistake) => (
@@ -100,7 +109,7 @@ fn plan_refusal(need: &Need, plan: &Plan, how: &SharedApplyArgs) -> Failure {
     let acknowledge = format!("to go ahead anyway, add `--ack={list}`{step}");
     let (hint, exit) = match need {
         Need::Partial { .. } => ("correct the errors above; `--partial` applies the other steps", Exit::Choice),
-        // Each error has its own hint.
+        // Each error in the plan already has its own hint.
         _ if plan.count(Severity::Error) > 0 => ("", Exit::Trouble),
         Need::Unverified(_) => (
             "check above which nodes have the image; add `--unverified` to continue without the registry",
@@ -111,7 +120,7 @@ fn plan_refusal(need: &Need, plan: &Plan, how: &SharedApplyArgs) -> Failure {
     Failure { message: format!("not started: {need}"), hint: hint.to_owned(), exit }
 }
 
-/// Returns the swarm's protection with the name of the cluster that has it.
+/// Returns the swarm's strictest protection, and the name of the cluster that this protection is configured for.
 async fn guard_before_write(session: &Session) -> Result<(WriteProtection, String), Failure> {
     ask_guarded_clusters(session).await.map_err(|fault| Failure {
         message: format!("not started: cannot check whether a guard applies to this swarm: {}", fault.why()),
@@ -119,8 +128,8 @@ async fn guard_before_write(session: &Session) -> Result<(WriteProtection, Strin
     })
 }
 
-/// Finds a stricter protection under another address: asks the guarded clusters and contexts whether they are this swarm, and
-/// warns of those that do not answer.
+/// Looks for a stricter protection of this swarm under another address. Asks each guarded cluster and Docker context
+/// for its swarm id, and warns of those that do not answer.
 async fn ask_guarded_clusters(session: &Session) -> Result<(WriteProtection, String), DockerError> {
     let settings = &session.config.settings;
     let mut found = (session.guard, session.name.clone());
@@ -139,7 +148,7 @@ async fn ask_guarded_clusters(session: &Session) -> Result<(WriteProtection, Str
     let own = session.cluster.docker.info().await?;
     let own = &own.engine.swarm;
     let ask = async |(guard, choice, configured): (WriteProtection, ClusterChoice, Option<&String>)| {
-        // The configuration may name a swarm that the cluster had before.
+        // The configured id may be outdated, so ask the cluster unless that id already matches.
         let answer = if configured == Some(own) { None } else { swarm_of(&choice).await };
         (guard, choice.name, answer.or_else(|| configured.cloned()))
     };
@@ -160,10 +169,10 @@ async fn ask_guarded_clusters(session: &Session) -> Result<(WriteProtection, Str
     Ok(found)
 }
 
-/// Asks a cluster for the id of its swarm; `None` if no manager says it.
+/// Asks a cluster for its swarm id. Returns `None` if no manager reports the id in time.
 async fn swarm_of(choice: &ClusterChoice) -> Option<String> {
     let Ok(ClusterReach::Endpoint(endpoint)) = &choice.reach else { return None };
     let info = tokio::time::timeout(IDENTITY_TIMEOUT, endpoint.connect(true).ok()?.info()).await.ok()?.ok()?;
-    // A manager without a leader does not name its swarm.
+    // A manager without a leader does not report its swarm id.
     Some(info.engine.swarm).filter(|id| !id.is_empty() || info.state == "inactive")
 }

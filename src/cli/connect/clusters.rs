@@ -1,4 +1,7 @@
-//! The clusters that a command line or the configuration names, how each is reached, and its protection.
+//! Resolves the clusters that the command line or the configuration names, with their addresses and their write
+//! protection.
+//!
+//! Start at [`one`] for a command on a single cluster, or at [`several`].
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
@@ -9,26 +12,26 @@ use pinnace_core::settings::{ClusterSettings, EndpointSetting, Settings, WritePr
 use pinnace_engine::cluster::Cluster;
 use pinnace_engine::docker::{Docker, DockerError, Endpoint, EndpointInputs, EngineAddress};
 
-/// The name of Docker's own context: `DOCKER_HOST`, else the socket of this machine.
+/// The name of Docker's built-in context, which uses `DOCKER_HOST` or else the local socket.
 const DEFAULT: &str = "default";
 
-/// The managers of a cluster.
+/// The addresses of a cluster's managers, in the order in which they are tried.
 #[derive(Clone, Debug)]
 pub struct ClusterEndpoint {
-    /// The manager to use first.
     pub first: Endpoint,
-    /// The managers to use when the first one does not answer.
+    /// The fallback managers, used when the preferred manager does not answer.
     others: Vec<EngineAddress>,
 }
 
 impl ClusterEndpoint {
-    /// Creates the client; nothing is sent yet.
+    /// Creates a Docker client for the cluster, without sending a request yet.
     pub fn connect(&self, read_only: bool) -> Result<Docker, DockerError> {
         let headers = EndpointInputs::from_env(None, None).headers()?;
         Docker::with_other_managers(self.first.clone(), &self.others, &headers, read_only)
     }
 
-    /// Logs in to the first manager that lets the operator in; the error is that of the first one.
+    /// Logs in interactively, trying each manager until one accepts the operator. If all fail, returns the first
+    /// manager's error.
     pub fn log_in_at_terminal(&self) -> Result<(), DockerError> {
         match self.first.host.log_in_at_terminal() {
             Err(_) if self.others.iter().any(|host| host.log_in_at_terminal().is_ok()) => Ok(()),
@@ -36,7 +39,7 @@ impl ClusterEndpoint {
         }
     }
 
-    /// Returns the addresses of all managers.
+    /// Returns the address of every manager in canonical form, so that addresses can be compared.
     pub fn addresses(&self) -> Vec<String> {
         std::iter::once(&self.first.host).chain(&self.others).map(|host| canonical(&host.address())).collect()
     }
@@ -45,7 +48,7 @@ impl ClusterEndpoint {
         self.addresses().iter().any(|own| addresses.contains(own))
     }
 
-    /// Returns the endpoint that flags and environment select for a command without a choice of its own.
+    /// Returns the endpoint that `--host` or Docker's environment selects, for a command that names no cluster.
     fn current(host: Option<String>) -> Result<Self, DockerError> {
         EndpointInputs::from_env(host, None).endpoint().map(Self::from)
     }
@@ -54,7 +57,7 @@ impl ClusterEndpoint {
         EndpointInputs::from_env(None, Some(name.to_owned())).endpoint().map(Self::from)
     }
 
-    /// Returns the endpoint of a cluster of the configuration.
+    /// Returns the endpoint of a cluster that is defined in the configuration file.
     pub fn configured(settings: &ClusterSettings) -> Result<Self, DockerError> {
         let hosts = match &settings.reach {
             EndpointSetting::Context(context) => return Self::of_context(context),
@@ -70,7 +73,7 @@ impl ClusterEndpoint {
     }
 }
 
-/// Returns an address in the one form that all ways to write it share: a socket without links and `..`.
+/// Normalizes an engine address for comparison, by resolving symbolic links and `..` in the path of a Unix socket.
 pub fn canonical(address: &str) -> String {
     let path = address.strip_prefix("unix://").and_then(|path| Path::new(path).canonicalize().ok());
     path.map_or_else(|| address.to_owned(), |path| EngineAddress::Unix(path).address())
@@ -82,25 +85,26 @@ impl From<Endpoint> for ClusterEndpoint {
     }
 }
 
-/// A cluster that a command works on.
+/// A cluster that was selected for a command, but is not connected yet.
 #[derive(Clone)]
 pub struct ClusterChoice {
-    /// The name of the cluster: that of the configuration, its Docker context, or its address.
+    /// The cluster's name in the configuration, or else the name of its Docker context, or else its address.
     pub name: String,
-    /// The way to reach it, or the reason why there is none.
+    /// How to connect to the cluster, or the error that makes a connection impossible.
     pub reach: Result<ClusterReach, DockerError>,
-    /// Set for a Docker context that neither the command line nor the configuration names. Its engine may be in no swarm.
+    /// True for a Docker context that neither the command line nor the configuration names. Its engine may not be part
+    /// of a swarm.
     pub is_unnamed: bool,
 }
 
 #[derive(Clone)]
 pub enum ClusterReach {
     Endpoint(ClusterEndpoint),
-    /// A swarm that the caller provides.
+    /// A ready-made swarm from a test or from the demo.
     Given(TestContext),
 }
 
-/// A swarm that the caller provides, with a state folder.
+/// A ready-made swarm with its own state folder, which tests and the demo use in place of a real cluster.
 #[derive(Clone)]
 pub struct TestContext {
     pub cluster: Cluster,
@@ -117,7 +121,7 @@ impl ClusterChoice {
         Self::new(&settings.name, ClusterEndpoint::configured(settings))
     }
 
-    /// Returns the addresses of its managers; none if it cannot be reached.
+    /// Returns the addresses of the cluster's managers. Empty if the cluster has no usable endpoint.
     pub fn addresses(&self) -> Vec<String> {
         match &self.reach {
             Ok(ClusterReach::Endpoint(endpoint)) => endpoint.addresses(),
@@ -126,10 +130,10 @@ impl ClusterChoice {
     }
 }
 
-/// Returns the one cluster that a command line selects.
+/// Returns the single cluster that the command line selects.
 ///
 /// # Errors
-/// If no endpoint can be determined, or the name means two clusters.
+/// If no endpoint can be determined, or the name matches two different clusters.
 pub fn one(common: &CommonArgs, settings: &Settings) -> Result<ClusterChoice, Failure> {
     let Some(name) = common.context.first() else {
         let endpoint = ClusterEndpoint::current(common.host.clone()).map_err(|fault| unusable(&fault))?;
@@ -140,19 +144,19 @@ pub fn one(common: &CommonArgs, settings: &Settings) -> Result<ClusterChoice, Fa
     Ok(choice)
 }
 
-/// Returns the failure of a command line that names an unusable endpoint.
+/// Converts an endpoint error to a usage error, for an endpoint that the command line selected.
 fn unusable(fault: &DockerError) -> Failure {
     usage(fault.to_string(), fault.hint())
 }
 
-/// Finds a cluster by its name: a Docker context, or a cluster of the configuration.
+/// Looks up a cluster name in the configuration and among the Docker contexts.
 fn named(name: &str, settings: &Settings) -> Result<ClusterChoice, Failure> {
     let context = ClusterEndpoint::of_context(name);
     let Some(table) = settings.clusters.iter().find(|cluster| cluster.name == name) else {
         return Ok(ClusterChoice::new(name, context));
     };
     let configured = ClusterChoice::configured(table);
-    // A command must not go to the other cluster of the same name.
+    // Refuse an ambiguous name, so that a command never reaches the wrong cluster.
     if context.is_ok_and(|context| !configured.addresses().contains(&canonical(&context.first.host.address()))) {
         return Err(usage(
             format!("`{name}` is both a Docker context and a configured cluster, and their addresses differ"),
@@ -162,11 +166,11 @@ fn named(name: &str, settings: &Settings) -> Result<ClusterChoice, Failure> {
     Ok(configured)
 }
 
-/// Returns the clusters that a command line selects: those that it names, else those of the configuration and the present one.
-/// `--all` adds all Docker contexts.
+/// Returns the clusters that the command line names. Without names, returns the configured clusters and the current
+/// endpoint, and with `--all` also every Docker context.
 ///
 /// # Errors
-/// If a name means two clusters, or no cluster is known.
+/// If a name matches two different clusters, or no cluster is known.
 pub fn several(common: &CommonArgs, settings: &Settings) -> Result<Vec<ClusterChoice>, Failure> {
     if common.host.is_some() {
         return one(common, settings).map(|cluster| vec![cluster]);
@@ -177,7 +181,7 @@ pub fn several(common: &CommonArgs, settings: &Settings) -> Result<Vec<ClusterCh
     }
     let mut all = configured(settings);
     let current = ClusterEndpoint::current(None);
-    // The socket of a machine without an engine is no cluster.
+    // On a machine without an engine, the default socket does not count as a cluster.
     let is_absent = matches!(&current, Ok(ClusterEndpoint { first: Endpoint { host: EngineAddress::Unix(path), .. }, .. })
         if !path.exists());
     let is_named = EndpointInputs::from_env(None, None).names_endpoint();
@@ -197,7 +201,7 @@ pub fn several(common: &CommonArgs, settings: &Settings) -> Result<Vec<ClusterCh
     Ok(without_doubles(all))
 }
 
-/// Returns the clusters that a console lists beside the one that it opens on.
+/// Returns the clusters that the console lists in addition to its initial cluster.
 pub fn of_console(common: &CommonArgs, settings: &Settings) -> Vec<ClusterChoice> {
     if common.context.len() > 1 {
         return common.context.iter().skip(1).filter_map(|name| named(name, settings).ok()).collect();
@@ -209,7 +213,7 @@ fn configured(settings: &Settings) -> Vec<ClusterChoice> {
     settings.clusters.iter().map(ClusterChoice::configured).collect()
 }
 
-/// Returns Docker's contexts, and those that cannot be read with the reason.
+/// Returns a choice for each Docker context. A context that cannot be read is included, with its error.
 pub fn contexts() -> Vec<ClusterChoice> {
     let list = EndpointInputs::from_env(None, None).contexts();
     let context = |name: &String| ClusterChoice::new(name, ClusterEndpoint::of_context(name));
@@ -221,8 +225,8 @@ pub fn contexts() -> Vec<ClusterChoice> {
     all.map(|choice| ClusterChoice { is_unnamed: true, ..choice }).collect()
 }
 
-/// Removes clusters whose addresses all belong to an earlier one, and distinguishes Docker contexts from other clusters with
-/// their name.
+/// Removes each cluster whose addresses all belong to an earlier cluster. If a Docker context has the same name as
+/// another cluster, ` (context)` is appended to its name.
 fn without_doubles(all: Vec<ClusterChoice>) -> Vec<ClusterChoice> {
     let mut left: Vec<ClusterChoice> = Vec::new();
     for mut choice in all {
@@ -242,8 +246,8 @@ fn without_doubles(all: Vec<ClusterChoice>) -> Vec<ClusterChoice> {
     left
 }
 
-/// Returns every name that a guard can match here: those of the configuration's clusters, of Docker's contexts, and of the
-/// engine that flags and environment select.
+/// Returns every cluster name that a guard could match on this machine: the configured clusters, the Docker contexts,
+/// and the currently selected engine.
 pub fn known_names(common: &CommonArgs, settings: &Settings) -> Vec<String> {
     let configured = settings.clusters.iter().map(|cluster| cluster.name.clone());
     let contexts = EndpointInputs::from_env(None, None).contexts().names;
@@ -251,7 +255,7 @@ pub fn known_names(common: &CommonArgs, settings: &Settings) -> Vec<String> {
     configured.chain(contexts).chain(selected).collect::<BTreeSet<_>>().into_iter().collect()
 }
 
-/// Returns the given swarms that a command line selects: those that it names, else all.
+/// Selects among the ready-made swarms of a test or the demo: those that `--context` names, or else all of them.
 pub fn given(common: &CommonArgs, given: &[(String, TestContext)]) -> Vec<ClusterChoice> {
     let choice = |(name, context): &(String, TestContext)| ClusterChoice {
         name: name.clone(),
@@ -264,8 +268,8 @@ pub fn given(common: &CommonArgs, given: &[(String, TestContext)]) -> Vec<Cluste
     common.context.iter().filter_map(|wanted| given.iter().find(|(name, _)| name == wanted)).map(choice).collect()
 }
 
-/// Returns the strictest protection of a cluster: by its name, by the tables of the configuration with its name or one of its
-/// addresses, and by the names of Docker's contexts with one of them.
+/// Returns the strictest protection that applies to a cluster. This considers the cluster's name, the configured
+/// clusters with the same name or a shared address, and the Docker contexts with a shared address.
 pub fn guard_of(settings: &Settings, name: &str, addresses: &[String], read_only: bool) -> WriteProtection {
     let tables = tables(settings, name, addresses);
     let mut names: Vec<String> = tables.iter().map(|table| table.name.clone()).collect();
@@ -280,7 +284,8 @@ pub fn guard_of(settings: &Settings, name: &str, addresses: &[String], read_only
     if read_only { WriteProtection::ReadOnly } else { WriteProtection::of(settings, &tables, &names) }
 }
 
-/// Returns the tables of the configuration for a cluster, that of its name first.
+/// Returns the configuration's entries for a cluster: first the entry with its name, then the entries that share one of
+/// its addresses.
 pub fn tables<'s>(settings: &'s Settings, name: &str, addresses: &[String]) -> Vec<&'s ClusterSettings> {
     let has_address =
         |cluster: &&ClusterSettings| ClusterEndpoint::configured(cluster).is_ok_and(|known| known.has_any(addresses));

@@ -1,4 +1,4 @@
-//! The files of the user's configuration.
+//! Finds and reads the user's configuration file, keymaps, themes and contracts.
 
 use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
@@ -11,10 +11,10 @@ use pinnace_core::settings::{ConfigWarning, Settings, SourceText};
 use pinnace_engine::text_files::{FileKind, is_standard_stream, read_text};
 use pinnace_tui::config::{Config, ConfigTexts, load};
 
-/// The most keymaps, themes and contracts that are read, each.
+/// The maximum number of files that are read from each of the keymap, theme and contract folders.
 const MOST: usize = 100;
 
-/// The user's configuration as a verb needs it: of keymaps and themes, only their mistakes.
+/// The part of the user's configuration that commands need. Keymaps and themes contribute only their warnings.
 #[derive(Clone)]
 pub struct Configuration {
     pub settings: Settings,
@@ -32,16 +32,16 @@ pub fn config_folder() -> Option<PathBuf> {
     directories::ProjectDirs::from("", "", "pinnace").map(|folders| folders.config_dir().to_owned())
 }
 
-/// Returns the path of the configuration file, which may not exist.
+/// Returns the path from `--config`, or else the default path of the configuration file. The file may not exist.
 pub fn config_file(common: &CommonArgs) -> Option<PathBuf> {
     common.config.clone().or_else(|| config_folder().map(|folder| folder.join("config.toml")))
 }
 
-/// Reads the user's configuration, keymaps, themes and contracts, the first hundred of each. A file that cannot be read is a
+/// Reads the user's configuration, and up to 100 keymaps, themes and contracts each. An unreadable file becomes a
 /// warning.
 ///
 /// # Errors
-/// If the file that the command line names does not exist.
+/// If the `--config` file does not exist.
 pub fn settings(common: &CommonArgs) -> Result<(Config, Vec<ConfigWarning>), Failure> {
     require_named_file(common)?;
     let (config, mut warnings) = read(config_file(common).as_deref(), config_folder().as_deref());
@@ -51,14 +51,15 @@ pub fn settings(common: &CommonArgs) -> Result<(Config, Vec<ConfigWarning>), Fai
     Ok((config, warnings))
 }
 
-/// Reads only what the command line names: its configuration file, and the keymaps, themes and contracts beside that.
+/// Reads only the `--config` file and the keymaps, themes and contracts next to it. The user's default configuration is
+/// ignored.
 pub fn named_settings(common: &CommonArgs) -> Result<(Config, Vec<ConfigWarning>), Failure> {
     require_named_file(common)?;
     let file = common.config.as_deref();
     Ok(read(file, file.and_then(Path::parent)))
 }
 
-/// Refuses a `--config` file that does not exist: the defaults have none of its guards.
+/// Fails if the `--config` file does not exist. Falling back to the defaults would drop the guards in that file.
 fn require_named_file(common: &CommonArgs) -> Result<(), Failure> {
     match &common.config {
         Some(file) if is_standard_stream(file) => Err(usage(
@@ -101,7 +102,7 @@ fn read(main: Option<&Path>, folder: Option<&Path>) -> (Config, Vec<ConfigWarnin
     (config, unread)
 }
 
-/// Reads a file; one that exists and cannot be read becomes a warning.
+/// Returns the path and the content of a file. If the file exists but cannot be read, adds a warning to `unread`.
 fn text(path: &Path, unread: &mut Vec<ConfigWarning>) -> Option<(String, String)> {
     let file = path.display().to_string();
     match read_text(path, FileKind::Configuration) {
@@ -116,7 +117,8 @@ fn text(path: &Path, unread: &mut Vec<ConfigWarning>) -> Option<(String, String)
     None
 }
 
-/// Returns whether a file was never put there. One behind a broken link, or in a folder that may not be read, may have guards.
+/// True if the file definitely does not exist. A file behind a broken link or in an unreadable folder does not count as
+/// absent, because it may contain guards.
 fn is_absent(path: &Path) -> bool {
     let is_missing = |error: std::io::Error| matches!(error.kind(), ErrorKind::NotFound | ErrorKind::NotADirectory);
     path.symlink_metadata().is_err_and(is_missing) && !path.ancestors().any(|part| part.is_symlink() && !part.exists())
@@ -134,7 +136,7 @@ mod tests {
         let main = home.path().join("config.toml");
         std::fs::write(&main, "theme = 'mine'\n").unwrap();
         std::fs::write(themes.join("mine.toml"), "inherits = 'night'\n").unwrap();
-        // 50 MB that take no room on the disk.
+        // A sparse file of 50 MB, which takes no disk space.
         std::fs::File::create(themes.join("huge.toml")).unwrap().set_len(50_000_000).unwrap();
         let (config, warnings) = read(Some(&main), Some(home.path()));
         assert_eq!(config.theme.name(), "mine");

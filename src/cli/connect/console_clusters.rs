@@ -1,7 +1,7 @@
-//! The clusters of a console: the one that it opens on, those of the configuration, and Docker's contexts.
+//! Collects the console's clusters: the initial cluster, the configured clusters, and the Docker contexts.
 //!
-//! A context that the configuration does not name is connected only when it is opened, or with `--all`: a login to every host
-//! of a laptop, unasked, can lock accounts or ask for a second factor.
+//! A context that the configuration does not name is connected only when the user opens it, or with `--all`. Logging in
+//! to every host that a laptop knows could lock accounts or prompt for a second factor.
 
 use pinnace_core::settings::WriteProtection;
 use pinnace_engine::cluster::Cluster;
@@ -15,7 +15,7 @@ use crate::cli::Failure;
 use crate::cli::args::CommonArgs;
 use crate::console::{ConsoleCluster, ConsoleSetup};
 
-/// Collects the clusters, the one that the command line selects first.
+/// Builds the console's setup. The cluster that the command line selects comes first.
 pub fn console_setup(cli: &CliContext) -> Result<ConsoleSetup, Failure> {
     let (config, warnings) = settings(&cli.common)?;
     let of_verbs = Configuration::from((config.clone(), warnings));
@@ -30,8 +30,8 @@ pub fn console_setup(cli: &CliContext) -> Result<ConsoleSetup, Failure> {
     Ok(setup)
 }
 
-/// Removes the first cluster if its unix socket does not exist and others are configured: the socket of a machine without an
-/// engine is no cluster.
+/// Removes the first cluster if its Unix socket does not exist and other clusters are configured. This is the case on a
+/// machine without a Docker engine.
 fn drop_absent(clusters: &mut Vec<ConsoleCluster>) {
     let has_others = clusters.iter().skip(1).any(|other| other.is_open);
     let address = clusters.first().map(|first| first.cluster.docker.address()).unwrap_or_default();
@@ -41,8 +41,8 @@ fn drop_absent(clusters: &mut Vec<ConsoleCluster>) {
 }
 
 impl Session {
-    /// Converts the session into the arguments of the console: this cluster first, then those of the configuration file, then
-    /// Docker's other contexts, which are connected once they are opened, or at once with `--all`.
+    /// Converts the session to the console's setup. The session's cluster comes first, then the configured clusters,
+    /// then the other Docker contexts. Those contexts connect when they are opened, or immediately with `--all`.
     fn into_parts(self, common: &CommonArgs, config: Config) -> ConsoleSetup {
         let read_only = common.read_only || self.config.settings.read_only;
         let is_local = self.cluster.journal.is_local();
@@ -65,7 +65,7 @@ impl Session {
                     continue;
                 }
             };
-            // The cluster of the command line may be one of these: then the file's name and guard apply to it.
+            // If the initial cluster is also in the configuration, the configured name and guard apply to it.
             let known =
                 clusters.iter_mut().find(|cluster| addresses.contains(&canonical(&cluster.cluster.docker.address())));
             if let Some(known) = known {
@@ -78,7 +78,7 @@ impl Session {
             let cluster = Cluster::new(docker, operator_credentials()).with_versions(self.versions.clone());
             let cluster = cluster.with_state(self.state.clone());
             let cluster = if is_local { cluster.with_local_journal() } else { cluster };
-            // A guarded context may be the same swarm as the first cluster.
+            // Connect to a guarded context right away, because it may be the same swarm as the first cluster.
             let is_open = common.all || !is_unnamed || guard > self.guard;
             clusters.push(ConsoleCluster { name, cluster, guard, is_open });
         }
@@ -100,7 +100,7 @@ mod tests {
     use super::*;
     use crate::out::Printer;
 
-    /// Returns a session at an endpoint, with this configuration.
+    /// Returns a session for `endpoint`, with `text` as the content of the configuration file.
     fn session(endpoint: Endpoint, text: &str) -> Session {
         let texts = ConfigTexts { settings: Some(SourceText::new("config.toml", text)), ..ConfigTexts::default() };
         let (config, warnings) = pinnace_tui::config::load(&texts);

@@ -1,4 +1,8 @@
-//! From a command line to its clusters: configuration, addresses, guards and the session of a verb.
+//! Connects a command to its clusters.
+//!
+//! Start at `Session::open` in `session.rs`. `config_files.rs` reads the configuration, and `clusters.rs` resolves
+//! cluster names to addresses. `cluster_guard.rs` admits writes, and `console_clusters.rs` collects the clusters for
+//! the console.
 
 pub(super) mod cluster_guard;
 pub(super) mod clusters;

@@ -1,4 +1,5 @@
-//! The session of a verb: endpoint, journal, registries, folders and the user's configuration.
+//! The session in which a command runs: the connection to one cluster, its journal and registries, and the user's
+//! configuration. Start at [`Session::open`].
 
 use std::io::{self, IsTerminal as _};
 use std::path::{Path, PathBuf};
@@ -29,18 +30,20 @@ use crate::out::Printer;
 pub struct CliContext {
     pub common: CommonArgs,
     pub out: Printer,
-    /// Given swarms by name; empty to find the clusters from flags, environment and configuration.
+    /// Named, ready-made swarms from a test or the demo. If empty, the clusters come from the flags, the environment
+    /// and the configuration.
     pub given: Vec<(String, TestContext)>,
-    /// The cluster to use, if the command line names several; `None` to choose the one that it names.
+    /// The cluster for this run, when a command runs on several clusters. `None` if the command line selects the
+    /// cluster.
     pub choice: Option<ClusterChoice>,
 }
 
 impl CliContext {
-    /// Reads the user's configuration. Beside given swarms, the user's own files are ignored, but not a file that the command line
-    /// names.
+    /// Reads the user's configuration and prints its warnings. With ready-made swarms from a test or the demo, only the
+    /// `--config` file is read.
     ///
     /// # Errors
-    /// If the file that the command line names does not exist.
+    /// If the `--config` file does not exist.
     pub fn configuration(&self) -> Result<Configuration, Failure> {
         let config = if self.given.is_empty() { settings(&self.common) } else { named_settings(&self.common) }?.into();
         self.warn_of_mistakes(&config);
@@ -59,7 +62,8 @@ impl CliContext {
 
     /// Warns if a mistake in the configuration makes pinnace read-only.
     pub fn warn_of_lock(&self, config: &Configuration) {
-        // With a choice, this is one of several clusters, and the warning was printed when they were chosen.
+        // If `choice` is set, this is one of several clusters, and the warning was already printed when they were
+        // selected.
         if self.choice.is_none()
             && let Some(mistake) = &config.settings.locked_by
         {
@@ -68,24 +72,21 @@ impl CliContext {
     }
 }
 
-/// Everything that a verb needs.
+/// A command's connection to one cluster, together with the configuration, the common options and the output.
 pub struct Session {
-    /// The name of the cluster: its Docker context, or its address without one.
+    /// The cluster's name in the configuration, or else the name of its Docker context, or else its address.
     pub name: String,
-    /// The protection against changes.
     pub guard: WriteProtection,
     pub out: Printer,
-    /// Set by `--verbose`.
     pub is_verbose: bool,
-    /// When `--timeout` is over, by the boot clock.
+    /// The time on the boot clock at which `--timeout` expires. `None` without a timeout.
     pub deadline: Option<std::time::Duration>,
     pub on_errors: OnErrors,
-    /// Set for the rollback within `wait`, which gives the verdict itself.
+    /// True for the rollback that `pinnace wait` runs. `wait` prints the verdict itself.
     pub is_nested: bool,
     pub cluster: Cluster,
-    /// The state folder; `None` if there is none.
+    /// The folder for pinnace's local state, usually `$XDG_STATE_HOME/pinnace`. `None` if it cannot be determined.
     pub state: Option<PathBuf>,
-    /// The source of the version manifest.
     pub versions: VersionManifestLoader,
     pub config: Configuration,
 }
@@ -95,12 +96,12 @@ impl Session {
         if self.is_verbose { Detail::Full } else { Detail::Brief }
     }
 
-    /// Returns what the flags and the configuration say about writes to the cluster under this address.
+    /// Returns the guard for the session's own address. The same swarm may have a stricter guard under another address.
     pub fn own_guard(&self) -> Guard<'_> {
         Guard { settings: &self.config.settings, cluster: &self.name, protection: self.guard }
     }
 
-    /// Finds the endpoint and reads the user's files. Nothing is sent to the engine yet.
+    /// Resolves the endpoint and reads the user's configuration, without sending a request to the engine.
     ///
     /// # Errors
     /// If no endpoint can be determined, its certificates cannot be used, or the command line names several clusters.
@@ -114,7 +115,8 @@ impl Session {
         Self::configured(cli, cli.configuration()?)
     }
 
-    /// Opens a session like [`Session::open`] with this configuration, on the first of several clusters.
+    /// Opens a session with a configuration that has already been read. If the command line names several clusters, the
+    /// first one is used.
     pub fn configured(cli: &CliContext, config: Configuration) -> Result<Self, Failure> {
         let choice = match cli.choice.clone().or_else(|| clusters::given(&cli.common, &cli.given).into_iter().next()) {
             Some(choice) => choice,
@@ -158,11 +160,11 @@ impl Session {
         Ok(session)
     }
 
-    /// Opens a session like [`Session::open`], for verbs that need no engine. If that fails, the endpoint is
-    /// the default socket, which may not exist; but an endpoint on the command line must be usable.
+    /// Opens a session for a command that works without an engine. If no endpoint can be determined, the session uses
+    /// the default socket, which may not exist.
     ///
     /// # Errors
-    /// The same as those of [`Session::open`], if the command line names an endpoint.
+    /// If the command line names an endpoint, and [`Session::open`] fails for that endpoint.
     pub fn open_anyway(cli: &CliContext) -> Result<Self, Failure> {
         if cli.common.names_one() || cli.common.names_several() {
             return Self::open(cli);
@@ -176,7 +178,8 @@ impl Session {
 
     fn at(name: String, endpoint: &ClusterEndpoint, cli: &CliContext, config: Configuration) -> Result<Self, Failure> {
         let (common, mut out) = (&cli.common, cli.out.clone());
-        // Docker does not know the clusters of the configuration.
+        // Suggested `docker` commands must name the endpoint, because Docker does not know the clusters in pinnace's
+        // configuration.
         if out.invocation.docker_option.is_some() {
             out.invocation_mut().docker_option = Invocation::of_cluster(&endpoint.first.name).docker_option;
         }
@@ -186,7 +189,8 @@ impl Session {
         let table = tables(&config.settings, &name, &addresses).first().copied();
         let name = table.map_or(name, |own| own.name.clone());
         let read_only = guard == WriteProtection::ReadOnly;
-        // Later there is nobody to ask: the console has the terminal. Several clusters would ask at the same time.
+        // Prompt for a login now, before the console takes over the terminal. Skip this for several clusters, whose
+        // prompts would overlap.
         if cli.choice.is_none() && io::stdin().is_terminal() && io::stderr().is_terminal() {
             endpoint.log_in_at_terminal()?;
         }
@@ -217,10 +221,11 @@ impl Session {
         })
     }
 
-    /// Reads the whole swarm once.
+    /// Reads the current state of the whole swarm once.
     ///
     /// # Errors
-    /// If it does not answer, or not as a manager that can; the hint then names the managers that the engine knows.
+    /// If the engine does not answer, or is not a working manager. The hint then lists the managers that the engine
+    /// knows.
     pub async fn world(&self) -> Result<World, Failure> {
         match Box::pin(self.cluster.world()).await {
             Ok(world) => Ok(world),
@@ -228,24 +233,25 @@ impl Session {
         }
     }
 
-    /// Returns the initial facts about images: the contracts and base images of the configuration.
+    /// Returns the facts that the configuration provides before any lookup, such as contracts, base images and trust
+    /// rules.
     pub fn facts(&self) -> Facts {
         let settings = &self.config.settings;
         let facts = Facts::default().with_contracts(&self.config.contracts).with_bases(&settings.bases);
         facts.with_rules(&settings.trust, &settings.tag_patterns).with_control_plane(settings.control_plane(&self.name))
     }
 
-    /// Prints a warning if the journal is on this machine only.
+    /// Prints a warning if the journal is stored only on this machine.
     pub fn warn_of_the_journal(&self) {
         if self.cluster.journal.is_local() {
             self.out.warn(LOCAL_JOURNAL, "");
         }
     }
 
-    /// Reads the journal if it could not be read with the rest of the swarm.
+    /// Reads the journal, if it could not be read with the rest of the swarm.
     ///
     /// # Errors
-    /// If it still cannot be read: changes and pins are then not known, which is not the same as none.
+    /// If the journal still cannot be read. Unknown changes and pins must not be treated as absent.
     pub async fn need_journal(&self, world: &mut World) -> Result<(), Failure> {
         if !world.knows_journal() {
             self.cluster.learn(&[FactQuery::Journal].into(), world, &mut Facts::default()).await?;
@@ -253,7 +259,7 @@ impl Session {
         Ok(())
     }
 
-    /// Returns the group's pin document in force; empty if there is none.
+    /// Returns the text of the group's current pin document, which is empty if the group has no pins.
     pub async fn pins_in_force(&self, world: &mut World, group: &GroupKey) -> Result<String, Failure> {
         self.need_journal(world).await?;
         let want = world.pins(group).err().map(|change| FactQuery::Record(change.to_owned()));
@@ -264,13 +270,13 @@ impl Session {
     }
 }
 
-/// Reads the operator's credentials for registries from Docker's configuration folder.
+/// Reads the operator's registry credentials from Docker's configuration folder and from `DOCKER_AUTH_CONFIG`.
 pub fn operator_credentials() -> CredentialStore {
     let variable = std::env::var("DOCKER_AUTH_CONFIG").ok();
     CredentialStore::new(EndpointInputs::from_env(None, None).config_dir.as_deref(), variable.as_deref())
 }
 
-/// Returns whether the journal is on this machine and not in the swarm.
+/// True if `--journal` or the configuration puts the journal on this machine instead of in the swarm.
 fn on_disk(common: &CommonArgs, config: &Configuration) -> bool {
     common.journal.map_or(config.settings.journal == JournalStore::Disk, |kept| kept == JournalStoreArg::Disk)
 }
@@ -281,7 +287,8 @@ pub fn state_folder() -> Option<PathBuf> {
     Some(folders.state_dir().unwrap_or_else(|| folders.data_local_dir()).to_owned())
 }
 
-/// Returns the source of the version manifest; a relative path is resolved from the folder of the configuration file.
+/// Returns the loader for the version manifest. A relative path is resolved against the folder of the configuration
+/// file.
 pub fn versions(manifest: &VersionManifestSettings, config: Option<&Path>, keep: CacheFolder) -> VersionManifestLoader {
     let host = &manifest.image_repository_host;
     match &manifest.source {

@@ -16,30 +16,30 @@ use crate::cli::several_clusters::{choose, exit_of, is_outside_swarms};
 use crate::cli::{Exit, Failure, usage};
 use crate::out::{Document, Fit, Printer, Table, Tone};
 
-/// The most rounds of queries; each answers all queries of the round before.
+/// The maximum number of query rounds per cluster. The answers of one round can lead to further queries.
 const ROUNDS: usize = 12;
-/// The most services that a line names.
+/// The maximum number of names on one line.
 const NAMED: usize = 5;
 
-/// The result for one cluster.
 struct ClusterSearch {
     name: String,
     found: Result<SearchResult, Failure>,
-    /// The id of the swarm; empty if it is not known.
+    /// The id of the swarm, or empty if the id is unknown.
     swarm: String,
-    /// The reason why earlier images and authors are not completely known.
+    /// Why the history of earlier images, and of who deployed them, is incomplete. `None` if the history is complete.
     gap: Option<String>,
 }
 
 impl ClusterSearch {
-    /// Returns whether this is the swarm of another result: two contexts can name managers of one swarm, whose services must not
-    /// count twice. A copy of a swarm has the id of its original too, but not for long the same tasks.
+    /// True if both results come from the same swarm, as when two contexts point to different managers of that swarm.
+    /// The search results are compared too, because a cloned swarm has the same id as its original, but soon has other
+    /// tasks.
     fn repeats(&self, known: &Self) -> bool {
         !self.swarm.is_empty() && self.swarm == known.swarm && self.found.as_ref().ok() == known.found.as_ref().ok()
     }
 }
 
-/// Prints where the image runs; exit code 4 if a cluster does not answer.
+/// Prints where the image runs. Exits with 4 if a cluster does not answer.
 pub async fn run(cli: &CliContext, asked: &SearchArgs) -> Result<Exit, Failure> {
     let subject = &subject(asked)?;
     let searches = choose(cli)?.into_iter().map(|choice| Box::pin(search_cluster(cli, choice, subject)));
@@ -71,7 +71,8 @@ fn subject(asked: &SearchArgs) -> Result<SearchSubject, Failure> {
     }
 }
 
-/// Searches one cluster; `None` for a Docker context that nobody named, and whose engine is in no swarm.
+/// Searches one cluster. Returns `None` to skip a Docker context that the user did not name and whose engine is not
+/// part of a swarm.
 async fn search_cluster(cli: &CliContext, choice: ClusterChoice, subject: &SearchSubject) -> Option<ClusterSearch> {
     let (name, is_unnamed) = (choice.name.clone(), choice.is_unnamed);
     let own = CliContext { choice: Some(choice), ..cli.clone() };
@@ -94,7 +95,7 @@ async fn search_cluster(cli: &CliContext, choice: ClusterChoice, subject: &Searc
             if result.wants.is_empty() {
                 break;
             }
-            // The image that a service has now is known without its history.
+            // Continue after an error: the current image of a service is known even without its history.
             if let Err(fault) = cluster.learn(&result.wants, &mut world, &mut facts).await {
                 gap = Some(fault.why());
             }
@@ -153,7 +154,7 @@ fn text(out: &Printer, subject: &SearchSubject, all: &[ClusterSearch]) {
     if answered().any(|result| !result.found.is_empty()) || similar.is_empty() {
         document.title(&summary(subject, all));
     } else {
-        // "Runs in 0 clusters" would be read as the all-clear for the image that was meant.
+        // "Runs in 0 clusters" would be misread as an all-clear for the image that the user meant.
         let names = similar.into_iter().take(NAMED).collect::<Vec<_>>().join(", ");
         document.title(&format!("{subject}: no service uses a repository with this exact name, but {names} is in use"));
         document.hint(0, "use the full repository name");
@@ -161,7 +162,7 @@ fn text(out: &Printer, subject: &SearchSubject, all: &[ClusterSearch]) {
     out.print(&document);
 }
 
-/// Sums the search up: in how many clusters the image runs, and where that is not known.
+/// Summarizes the search: in how many clusters the image runs, and which clusters and services could not be checked.
 fn summary(subject: &SearchSubject, all: &[ClusterSearch]) -> String {
     let has = |result: &SearchResult, state| result.found.iter().any(|found| found.state == state);
     let answered: Vec<&SearchResult> = all.iter().filter_map(|search| search.found.as_ref().ok()).collect();
@@ -184,7 +185,8 @@ fn summary(subject: &SearchSubject, all: &[ClusterSearch]) -> String {
     parts.join("; ")
 }
 
-/// Says since when and where a service has the image, who deployed it, why it matches, and whether its tag has a newer build.
+/// Describes one match: since when and on which nodes the service has the image, who deployed it, why it matches, and
+/// whether its tag points to a newer build.
 fn details(found: &ImageUse) -> String {
     let is_earlier = found.state == ImageUseState::Earlier;
     let mut parts = Vec::new();
@@ -218,7 +220,7 @@ fn details(found: &ImageUse) -> String {
     parts.join("; ")
 }
 
-/// Adds the services whose image could not be compared, by reason.
+/// Adds a warning about the services whose images could not be compared, with one line per reason.
 fn undecided(document: &mut Document, all: &[ClusterSearch]) {
     let mut reasons: BTreeMap<(bool, &str), BTreeSet<String>> = BTreeMap::new();
     for (cluster, result) in all.iter().filter_map(|search| Some((&search.name, search.found.as_ref().ok()?))) {

@@ -22,13 +22,13 @@ use crate::cli::args::InspectArgs;
 use crate::cli::connect::session::{CliContext, Session, offset};
 use crate::cli::{Exit, Failure, trouble, usage};
 
-/// Prints information about an image reference. Exit code 1 if the image cannot be read, or the contract is broken or
-/// could not be checked completely.
+/// Prints information about an image. Exits with 1 if the image cannot be read, or the contract is broken or could not
+/// be checked completely.
 pub async fn run(cli: &CliContext, asked: &InspectArgs) -> Result<Exit, Failure> {
     let mut session = Session::open_anyway(cli)?;
     session.cluster =
         session.cluster.clone().with_registries(RegistrySettings { plain_http: asked.plain_http.clone() });
-    // `redis` stays the image, also where a service has that name.
+    // A plain name such as `redis` always means the image, even if a service has the same name.
     let may_be_service = asked.reference.contains('_') && !asked.reference.contains([':', '/']);
     let may_be_printed = (asked.reference.contains([':', '@']) || may_be_shortened(&asked.reference))
         && pinnace_core::pinning::short_forms::may_be_short(&asked.reference);
@@ -85,7 +85,7 @@ pub async fn run(cli: &CliContext, asked: &InspectArgs) -> Result<Exit, Failure>
             }
             session.out.sections(&all);
         }
-        // Partial information is useful for people: a digest, the platforms.
+        // Partial information, such as the digest or the platforms, is still useful to a person.
         Err(_) if !asked.json && view.named().is_ok() => session.out.sections(&view.sections(now, offset())),
         Err(_) => {}
     }
@@ -135,7 +135,8 @@ fn platform(text: &str) -> Result<Platform, Failure> {
     }
 }
 
-/// Returns a contract by its name, or reads it from a file: an argument with a `/`, or one that ends in `.toml`.
+/// Looks up a contract by name. If `name` is `-`, contains a `/` or ends in `.toml`, the contract is read from that
+/// file instead.
 fn contract_of(session: &Session, name: &str) -> Result<Contract, Failure> {
     let is_file = name == "-" || name.contains('/') || Path::new(name).extension().is_some_and(|end| end == "toml");
     if !is_file {

@@ -1,4 +1,4 @@
-//! `pinnace keep`: the images that a clean-up of nodes or of a registry must spare.
+//! `pinnace keep`: lists the images that a clean-up of nodes or of a registry must not delete.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -17,7 +17,7 @@ use crate::cli::args::SurveyArgs;
 use crate::cli::connect::session::{CliContext, Session};
 use crate::cli::{Exit, Failure};
 
-/// Prints one image on each line; exit code 1 if some may be missing.
+/// Prints the images to keep, one per line. Exits with 1 if the list may be incomplete.
 pub async fn run(cli: &CliContext, asked: &SurveyArgs) -> Result<Exit, Failure> {
     let session = Session::open(cli)?;
     let mut world = session.world().await?;
@@ -46,11 +46,12 @@ pub async fn run(cli: &CliContext, asked: &SurveyArgs) -> Result<Exit, Failure> 
 
 pub(super) struct KeepList {
     pub images: BTreeMap<String, NeededImage>,
-    /// Why the list may be incomplete.
+    /// The reasons why the list of images may be incomplete.
     pub gaps: Vec<String>,
 }
 
-/// With `at_any_cost`, indexes are also read from registries that count pulls.
+/// Collects the images to keep, for one target or for the whole swarm. With `at_any_cost`, image indexes are also read
+/// from registries that limit pulls.
 pub(super) async fn list(
     session: &Session,
     world: &mut World,
@@ -63,7 +64,7 @@ pub(super) async fn list(
     let mut images = needed_images(world, &services(world, only), &released);
     let of_indexes = add_parts(session, &mut images, at_any_cost).await;
     gaps.extend(of_indexes.iter().map(|gap| format!("the per-platform images of an index are unknown: {gap}")));
-    // A proxy may refuse the call, and then refuses the tags too.
+    // Ignore an error. A proxy that refuses this call also refuses the tags that keep local builds.
     for build in session.cluster.docker.kept_builds().await.unwrap_or_default() {
         if only.is_none() || services(world, only).iter().any(|service| service.name == build.service) {
             let runs = images.get(&build.id).is_some_and(|image| image.runs);
@@ -73,7 +74,8 @@ pub(super) async fn list(
     Ok(KeepList { images, gaps })
 }
 
-/// Reads the specs in the kept releases, also of services that were removed since.
+/// Returns the service specs in the stored releases, including those of removed services. Unreadable releases are
+/// reported in `gaps`.
 async fn released(
     session: &Session,
     world: &World,
@@ -85,7 +87,8 @@ async fn released(
         Some((group, _)) => docker.releases(group).await.map(|releases| [(group.clone(), releases)].into()),
         None => docker.all_releases().await,
     };
-    // Releases may be left although their key is gone, but a swarm without any need not allow the call.
+    // Releases can remain after their key is gone, so always look for them. Ignore an error if releases are disabled,
+    // because such a swarm need not allow the call.
     let groups = if world.keeps_releases() { groups? } else { groups.unwrap_or_default() };
     for (group, releases) in &groups {
         let faults: BTreeSet<String> = releases.skipped.iter().map(|skipped| skipped.fault.to_string()).collect();
@@ -100,12 +103,13 @@ async fn released(
     Ok(services.map(|service| service.spec).filter(is_meant).collect())
 }
 
-/// Adds what each index lists, since it is of no use without that; returns why some are not known.
+/// Adds the per-platform images of each image index, because an index is useless without them. Returns the reasons why
+/// some indexes could not be read.
 async fn add_parts(session: &Session, all: &mut BTreeMap<String, NeededImage>, at_any_cost: bool) -> BTreeSet<String> {
     let images: Vec<ImageRef> =
         all.keys().filter_map(|text| ImageRef::parse(text).ok()).filter(|image| !image.is_id()).collect();
     let mut facts = Facts::default();
-    // The answer about one image says whether its registry counts pulls.
+    // Look up one image per registry first, to learn whether the registry limits pulls.
     let first: BTreeMap<&str, &ImageRef> = images.iter().map(|image| (image.host.as_str(), image)).collect();
     for asked in [first.into_values().collect(), images.iter().collect::<Vec<_>>()] {
         let open = |facts: &Facts| {
@@ -119,7 +123,7 @@ async fn add_parts(session: &Session, all: &mut BTreeMap<String, NeededImage>, a
     let mut gaps = BTreeSet::new();
     for image in &images {
         let (fact, owner) = (facts.image(&image.text), all.get(&image.text).cloned().unwrap_or_default());
-        // A service that runs by tag only needs what the tag names.
+        // Add the index's own digest too: a service that specifies only a tag needs whatever the tag points to.
         for part in fact.known().iter().flat_map(|index| index.children.iter().chain([&index.digest])) {
             let needed = all.entry(image.by_digest(part)).or_default();
             needed.runs |= owner.runs;

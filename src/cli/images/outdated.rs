@@ -1,4 +1,4 @@
-//! `pinnace outdated`: which services have a newer build or version.
+//! `pinnace outdated`: lists the services that have a newer build or version available.
 
 use std::collections::BTreeSet;
 use std::sync::{Mutex, PoisonError};
@@ -23,7 +23,7 @@ use crate::cli::service_table::ServiceTable;
 use crate::cli::{Exit, Failure};
 use crate::out::{Document, Fit, Text, Tone};
 
-/// Returns the services of a target, or all, in the order of their groups.
+/// Returns the services of the target `only`, or all services ordered by group.
 pub(super) fn services<'a>(world: &'a World, only: Option<(&GroupKey, &Scope)>) -> Vec<&'a Service> {
     match only {
         Some((group, scope)) => world.members(group).filter(|service| scope.holds(service)).collect(),
@@ -31,10 +31,11 @@ pub(super) fn services<'a>(world: &'a World, only: Option<(&GroupKey, &Scope)>) 
     }
 }
 
-/// Finds what is outdated, with the details of the offers that `detailed` chooses.
+/// Finds the available updates for each service. Details are looked up only for the updates that `detailed` selects.
 ///
 /// # Errors
-/// If the cluster stops answering, or its journal cannot be read: what was rolled back must not be offered.
+/// If the cluster stops answering, or its journal cannot be read. Without the journal, an image that was rolled back
+/// could be offered again.
 pub async fn survey(
     session: &Session,
     world: &mut World,
@@ -77,7 +78,7 @@ pub async fn survey(
     Ok(rows(&facts))
 }
 
-/// Prints what is outdated; exit code 1 if a registry failed.
+/// Prints the available updates. Exits with 1 if a registry lookup failed.
 pub async fn run(cli: &CliContext, asked: &SurveyArgs) -> Result<Exit, Failure> {
     let session = Session::open(cli)?;
     let mut world = session.world().await?;

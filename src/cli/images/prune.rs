@@ -1,4 +1,5 @@
-//! `pinnace prune`: removes old images from the nodes. `core/report/old_images.rs` has the rule.
+//! `pinnace prune`: removes old images from the nodes. `crates/core/src/report/old_images.rs` decides which images may
+//! be removed.
 
 use pinnace_core::image::registry::{FIRST_TIME, FactQuery, Facts, LocalOrigin};
 use pinnace_core::reference::{ImageRef, short_named};
@@ -19,13 +20,13 @@ use crate::cli::connect::session::{CliContext, Session};
 use crate::cli::{Exit, Failure};
 use crate::out::{Document, Fit, Table, Text, Tone};
 
-/// The engine of a node, with all its images.
+/// A client for one node's engine, and all images on that node.
 struct Store {
     engine: Docker,
     images: Vec<NodeImage>,
 }
 
-/// Why the images of a node are not known.
+/// The reason why a node's images could not be listed.
 #[derive(Clone)]
 enum Unreached {
     Down,
@@ -49,7 +50,8 @@ impl From<DockerError> for Unreached {
     }
 }
 
-/// Exit code 1 if `keep` is incomplete, a node did not answer, or an image could not be removed.
+/// Runs `pinnace prune`. Exits with 1 if the list of images to keep is incomplete, a node did not answer, or an image
+/// could not be removed.
 pub async fn run(cli: &CliContext, asked: &PruneArgs) -> Result<Exit, Failure> {
     let session = &Session::open(cli)?;
     let mut world = session.world().await?;
@@ -127,7 +129,8 @@ async fn read_store(session: &Session, world: &World, node: &Node) -> Result<Sto
     Ok(Store { images: engine.node_images().await?, engine })
 }
 
-/// Leaves out the images that the node has built, and sorts the others.
+/// Returns the images that were pulled from a registry, sorted by repository and age. Images that were built on the
+/// node are left out.
 async fn pulled_only(session: &Session, engine: &Docker, images: Vec<&NodeImage>) -> Result<Vec<NodeImage>, Unreached> {
     let mut old = Vec::new();
     for image in images {
@@ -144,8 +147,9 @@ async fn pulled_only(session: &Session, engine: &Docker, images: Vec<&NodeImage>
     Ok(old)
 }
 
-/// Decides for containerd's store, which may not record where an image came from. A build always gets a plain tag, and a tagged image
-/// counts as pulled only if its registry has it.
+/// True if an image counts as pulled. This is the fallback for containerd's image store, which may not record an
+/// image's origin. A build always gets a plain tag, so a tagged image counts as pulled only if its registry has the
+/// image.
 async fn is_from_registry(session: &Session, image: &NodeImage) -> bool {
     if image.names.iter().all(|name| name.contains('@')) {
         return true;
@@ -157,7 +161,7 @@ async fn is_from_registry(session: &Session, image: &NodeImage) -> bool {
     facts.head(name).known().is_some()
 }
 
-/// Counts images and adds up their sizes: `3 images, about 1.2 GB`.
+/// Formats the number and the total size of images, such as `3 images, about 1.2 GB`.
 fn total<'a>(images: impl Iterator<Item = &'a PrunedImage>) -> String {
     let sizes: Vec<u64> = images.map(|old| old.image.size).collect();
     format!("{}, about {}", counted(sizes.len(), "image"), size(sizes.iter().sum()))

@@ -1,4 +1,5 @@
-//! Completes the short forms of images, and asks registries for what that needs.
+//! Expands abbreviated image references, such as a bare tag or a shortened digest, and queries registries where
+//! necessary.
 
 use std::collections::BTreeSet;
 
@@ -12,10 +13,11 @@ use pinnace_core::world::World;
 use crate::cli::connect::session::Session;
 use crate::cli::{Failure, usage};
 
-/// Completes the short form of a pin from what its services had; any other text stays as it is.
+/// Expands an abbreviated image in a pin, using the images that the pinned services have had. Any other text is
+/// returned unchanged.
 ///
 /// # Errors
-/// If no image or several fit.
+/// If no image matches, or several do.
 pub async fn whole_reference(
     session: &Session,
     world: &mut World,
@@ -32,11 +34,11 @@ pub async fn whole_reference(
     complete(session, Some(world), images_of(world, &facts, group, key, now), text).await
 }
 
-/// Completes a short form from these images, from those that services have or had last, or from its registry; any other text stays
-/// as it is.
+/// Expands an abbreviated image reference, using the `known` images, the current and previous images of services, or
+/// the registry. Any other text is returned unchanged.
 ///
 /// # Errors
-/// If no image or several fit.
+/// If no image matches, or several do.
 pub async fn complete(
     session: &Session,
     world: Option<&World>,

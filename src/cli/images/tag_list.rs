@@ -1,4 +1,4 @@
-//! `pinnace inspect --tags`: the tags of a repository, in the order in which the console lists them to pick from.
+//! `pinnace inspect --tags`: lists the tags of a repository, in the same order as the console's tag picker.
 
 use std::collections::BTreeSet;
 
@@ -13,7 +13,7 @@ use crate::cli::connect::session::Session;
 use crate::cli::{Exit, Failure, trouble};
 use crate::out::{Fit, Table};
 
-/// The number of tags whose digests and ages are looked up; the others are only named.
+/// The number of tags whose digest and age are looked up. The remaining tags are listed by name only.
 const LOOKED_UP: usize = 30;
 
 /// Prints the tags of an image's repository, with their ages and digests.
@@ -28,7 +28,7 @@ pub(super) async fn run(session: &Session, image: &ImageRef, asked: &InspectArgs
         let message = format!("cannot list the tags: {}", why.sentence(&image.host, "such repository"));
         return Err(trouble(message, why.hint(&image.host)));
     }
-    // The answer about the first tags says whether the registry counts pulls.
+    // Look up only a few tags first, to learn whether the registry limits pulls.
     let first: Vec<String> =
         tags_of(image, &facts).into_iter().take(FEW_PULLS).map(|candidate| candidate.tag).collect();
     cluster
@@ -93,7 +93,7 @@ fn tags_of(image: &ImageRef, facts: &Facts) -> Vec<TagCandidate> {
         repository: image.repository(),
         names: known.map(|tags| tags.names.as_slice()),
         is_cut: known.is_some_and(|tags| tags.cut),
-        // The tags of its family come first.
+        // Treat the image as running, so that the tags of the same family come first.
         runs: std::slice::from_ref(image),
         ran: &[],
         failed: &[],
@@ -102,7 +102,7 @@ fn tags_of(image: &ImageRef, facts: &Facts) -> Vec<TagCandidate> {
     })
 }
 
-/// Returns the queries about tags whose answers are missing.
+/// Returns the registry queries that are still needed to show the digest and the age of these tags.
 fn queries(tags: impl Iterator<Item = TagCandidate>, facts: &Facts) -> BTreeSet<FactQuery> {
     tags.filter_map(|candidate| match candidate.by_digest() {
         None if !facts.image(&candidate.text).answered() => Some(FactQuery::Image(candidate.text)),

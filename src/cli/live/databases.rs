@@ -1,4 +1,4 @@
-//! What databases say about themselves, for the verbs that show them.
+//! Reads the state of databases from Patroni or from pgEdge's control plane, for the commands that show databases.
 
 use pinnace_core::image::registry::FactQuery;
 use pinnace_core::swarm::databases::patroni::Source;
@@ -12,7 +12,8 @@ use pinnace_core::world::World;
 use crate::cli::Failure;
 use crate::cli::connect::session::Session;
 
-/// Asks the databases of the chosen groups, and warns of those that do not answer.
+/// Queries the databases that `is_chosen` selects, and stores their reports in `world`. Prints a remark for each
+/// database that does not answer.
 pub async fn read(
     session: &Session,
     world: &mut World,
@@ -20,7 +21,7 @@ pub async fn read(
     effort: Effort,
 ) -> Result<(), Failure> {
     let (mut facts, mut queries) = (session.facts(), Vec::new());
-    // Patroni stands in for a control plane that does not answer.
+    // Repeat until no query is open: if a control plane does not answer, the next round asks Patroni instead.
     loop {
         let mut open = world.database_queries(effort, &facts);
         open.retain(|query| is_chosen(query) && !queries.contains(query));

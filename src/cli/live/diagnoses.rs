@@ -14,17 +14,18 @@ use crate::cli::connect::session::Session;
 
 use crate::out::{Document, Tone};
 
-/// The indentation below the name of a service.
+/// The indentation of the lines under a service's name.
 pub const INDENT: usize = 2;
 
-/// Reads what the reports of these services need.
+/// Reads the logs and other facts that are needed to build a `ServiceReport` for each of these services.
 pub async fn read(session: &Session, world: &mut World, ids: &[ServiceId]) -> Facts {
     let mut facts = Facts::default();
     session.cluster.learn_reports(ids, world, &mut facts).await;
     facts
 }
 
-/// Diagnoses the services at which a change failed, by name. The outcome of the change does not depend on it.
+/// Diagnoses the services that failed during a change, and returns each diagnosis with the service's name. Errors are
+/// ignored, because the outcome of the change does not depend on a diagnosis.
 pub async fn after_failure(session: &Session, ids: &[ServiceId]) -> Vec<(String, Diagnosis)> {
     if ids.is_empty() {
         return Vec::new();
@@ -38,7 +39,7 @@ pub async fn after_failure(session: &Session, ids: &[ServiceId]) -> Vec<(String,
     diagnosed.map(|report| (report.service.name.clone(), report.into_diagnosis())).collect()
 }
 
-/// Adds the state of a service, with its symptom.
+/// Adds a line with the service's name, state and task count, followed by its symptom.
 pub fn add_headline(document: &mut Document, world: &World, service: &Service, diagnosis: Option<&Diagnosis>) {
     let Some(health) = world.health(&service.id) else { return };
     let status = Status::of(world, service);
@@ -53,14 +54,14 @@ pub fn add_headline(document: &mut Document, world: &World, service: &Service, d
     }
 }
 
-/// Adds the lines of a diagnosis, with further facts between its log and its causes. Its next step comes last, as a hint.
+/// Adds a diagnosis: the log excerpt, then `facts`, then the causes, and finally the next step as a hint.
 pub fn add(document: &mut Document, diagnosis: &Diagnosis, facts: &[(&'static str, String)]) {
     let causes = diagnosis.cause_lines();
     document.labelled(INDENT, &[&diagnosis.log_lines(), facts, &causes].concat());
     add_next(document, diagnosis.next.as_ref());
 }
 
-/// Returns a line for each service of an incident besides the one that is blamed.
+/// Returns a labelled line for each service in an incident, except the service that is blamed.
 pub fn other_services(incident: &Incident<'_, '_>) -> Vec<(&'static str, String)> {
     let mut lines = Vec::new();
     for (label, reports) in [("same deploy", &incident.alike), ("affects", &incident.affected)] {

@@ -1,4 +1,4 @@
-//! The services that have drifted from their pins, for the verbs.
+//! Finds the services whose image has drifted from their pin.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -11,7 +11,7 @@ use pinnace_core::world::World;
 use crate::cli::Failure;
 use crate::cli::connect::session::Session;
 
-/// Returns the pinned image of each such service, in one group or in all.
+/// Returns the pinned image of each service that has drifted from its pin. `only` limits the search to one group.
 pub async fn read(
     session: &Session,
     world: &mut World,

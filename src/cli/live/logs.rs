@@ -1,4 +1,4 @@
-//! `pinnace logs`: the lines of all tasks of a target, merged in time.
+//! `pinnace logs`: prints the logs of all tasks of a target, merged in time order.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -22,10 +22,11 @@ use crate::cli::{Exit, Failure, usage};
 use crate::out::Out;
 use crate::out::Printer;
 
-/// How often lines that waited for earlier ones are printed.
+/// How often buffered lines are checked and printed. Lines are buffered so that earlier lines from other tasks can go
+/// first.
 const TICK: Duration = Duration::from_millis(200);
 
-/// Prints the lines of the target, and what is missing to the error stream.
+/// Prints the target's log lines to stdout, and warnings about missing lines to stderr.
 pub async fn run(cli: &CliContext, args: &LogsArgs) -> Result<Exit, Failure> {
     let session = Session::open(cli)?;
     let world = session.world().await?;
@@ -70,7 +71,7 @@ pub async fn run(cli: &CliContext, args: &LogsArgs) -> Result<Exit, Failure> {
             // The output was closed.
             () = &mut print => return Ok(Exit::Done),
         };
-        // The reader has dropped its end, so that the printer ends with the last line.
+        // The reader has dropped its sender, so the printer ends after the last line.
         print.await;
         read?;
     }
@@ -82,7 +83,7 @@ pub async fn run(cli: &CliContext, args: &LogsArgs) -> Result<Exit, Failure> {
     Ok(Exit::Done)
 }
 
-/// Resolves a target like that of other verbs, or `SERVICE.SLOT`.
+/// Resolves the target of `logs`, which may also be `SERVICE.SLOT`. The third value is the slot, if one was given.
 fn target(world: &World, name: &str) -> Result<(GroupKey, Scope, Option<u64>), NameMatchError> {
     let whole = selector::subject(world, name);
     if whole.is_err()
@@ -98,9 +99,9 @@ fn target(world: &World, name: &str) -> Result<(GroupKey, Scope, Option<u64>), N
 struct LogPrinter<'a> {
     out: &'a Printer,
     clock: Clock,
-    /// The text that a line must have, in lower case.
+    /// The `--grep` text in lower case. If empty, every line matches.
     wanted: String,
-    /// The only slot to print.
+    /// The task slot whose lines are printed, or `None` for all slots.
     slot: Option<u64>,
     json: bool,
     read: usize,
@@ -109,8 +110,8 @@ struct LogPrinter<'a> {
 }
 
 impl LogPrinter<'_> {
-    /// Prints lines until the reader ends, or the output is closed: those that existed in the order of their times, new
-    /// ones after a short wait for those of other tasks.
+    /// Prints log lines until the reader ends or stdout is closed. Existing lines are sorted by time. New lines are
+    /// held briefly, so that earlier lines from other tasks can go first.
     async fn print_all(&mut self, mut news: UnboundedReceiver<LogNews>) {
         let (mut past, mut is_complete) = (Vec::new(), false);
         let (mut waiting, mut tasks) = (ReorderBuffer::default(), BTreeSet::new());
@@ -144,7 +145,8 @@ impl LogPrinter<'_> {
                 },
                 _ = ticks.tick() => {}
             }
-            // A single task has nobody to wait for, and lines of several clusters wait for each other later.
+            // A single task needs no reordering, and the lines of several clusters are reordered later, when they are
+            // merged.
             let due = if tasks.len() < 2 || self.is_merged() {
                 waiting.release_all()
             } else {
@@ -158,7 +160,8 @@ impl LogPrinter<'_> {
         let _ = self.print(past.into_iter().map(|line| (line, false)).chain(waiting.release_all()));
     }
 
-    /// Prints lines, each with whether it is late; returns false if the output is closed.
+    /// Prints the lines that pass the filters. The flag on each line marks it as having arrived late. Returns false if
+    /// stdout is closed.
     fn print(&mut self, lines: impl Iterator<Item = (LogEntry, bool)>) -> bool {
         let offset = offset();
         for (line, is_late) in lines {
@@ -195,7 +198,7 @@ impl LogPrinter<'_> {
     }
 }
 
-/// Sorts lines by time; one without a time stays behind the line before it.
+/// Sorts log lines by time. A line without a timestamp stays directly after the preceding line.
 fn sort(lines: &mut [LogEntry]) {
     let mut before = None;
     for line in lines.iter_mut() {

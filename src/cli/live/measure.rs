@@ -1,4 +1,7 @@
-//! Measures usage for a verb, on request with the sampler.
+//! Measures resource usage for a command.
+//!
+//! By default, only the reachable engines are queried. `--all-nodes` also starts the *sampler*, a temporary service
+//! that measures every node.
 
 use std::time::Duration;
 
@@ -14,7 +17,7 @@ use crate::cli::connect::session::Session;
 use crate::cli::end_signals::EndSignals;
 use crate::cli::{Exit, Failure, trouble};
 
-/// For how long the sampler runs if the verb is killed.
+/// How long the temporary measuring service keeps running if the command is killed.
 const SAMPLER_LIFE: Duration = Duration::from_secs(45);
 
 pub fn query<'a>(session: &Session, world: &World, services: impl IntoIterator<Item = &'a Service>) -> UsageQuery {
@@ -22,13 +25,14 @@ pub fn query<'a>(session: &Session, world: &World, services: impl IntoIterator<I
     world.usage_query(services, has_node_host, MEASURED_TASKS, session.cluster.docker.clock().now())
 }
 
-/// Returns the query for those of these services and their servers that have a limit to reach.
+/// Builds a usage query for the given services and the services that they depend on. Only services with a resource
+/// limit are included.
 pub fn query_for_limits(session: &Session, world: &World, ids: &[ServiceId]) -> UsageQuery {
     let services: Vec<_> = ids.iter().filter_map(|id| world.services.get(id)).collect();
     query(session, world, with_servers(world, &services).into_iter().filter(|service| service.has_limit()))
 }
 
-/// Asks the engines that can be asked.
+/// Measures usage through the engines that can be reached directly, and stores the result in `world`.
 pub async fn by_engines(session: &Session, world: &mut World, query: &UsageQuery) {
     if !query.containers.is_empty() {
         let report = Box::pin(session.cluster.usage(query)).await;
@@ -36,7 +40,8 @@ pub async fn by_engines(session: &Session, world: &mut World, query: &UsageQuery
     }
 }
 
-/// Does the same, and with `all_nodes` runs the sampler until each node has answered.
+/// Measures usage, and stores the result in `world`. With `all_nodes`, runs the temporary sampler service until every
+/// node has answered.
 pub async fn read(session: &Session, world: &mut World, query: &UsageQuery, all_nodes: bool) -> Result<(), Failure> {
     if !all_nodes {
         by_engines(session, world, query).await;
@@ -56,7 +61,7 @@ pub async fn read(session: &Session, world: &mut World, query: &UsageQuery, all_
     let image = &session.config.settings.probe_image;
     session.out.note(&format!("measuring with a temporary service: {image}, which reads {SAMPLER_MOUNT}"));
     let nodes: Vec<_> = world.nodes.values().filter(|node| node.takes_tasks()).map(|node| node.id.clone()).collect();
-    // From here on, no signal ends the process before the sampler is removed.
+    // Catch signals from here on, so that the sampler is removed before the process exits.
     let mut signals =
         EndSignals::listen().map_err(|error| trouble(format!("cannot listen for signals: {error}"), ""))?;
     Box::pin(cluster.start_sampler(image, SAMPLER_LIFE)).await?;

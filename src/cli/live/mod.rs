@@ -1,4 +1,10 @@
-//! The verbs that show what runs now.
+//! The commands that show the current state of the swarm: `status`, `why`, `logs`, `top`, `tasks` and `pins`.
+//!
+//! Start at `run` in `status.rs` or `why.rs`. `status_text.rs` and `stack_text.rs` lay out the text of those two
+//! commands, and `show_pins.rs` implements `pins`.
+//!
+//! Several commands share the modules that read extra information: `databases.rs`, `diagnoses.rs`, `drift.rs`,
+//! `measure.rs`, `node_conditions.rs` and `returned.rs`.
 
 pub(super) mod databases;
 pub(super) mod diagnoses;

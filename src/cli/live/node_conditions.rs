@@ -1,4 +1,5 @@
-//! What `status` and `why` know of nodes that take no new tasks: since when, by whom and why.
+//! Finds out since when a node has been down, drained or paused, who caused that, and why. `status` and `why` show the
+//! result.
 
 use std::collections::BTreeMap;
 
@@ -11,13 +12,13 @@ use pinnace_engine::docker::TaskFilter;
 
 use crate::cli::connect::session::Session;
 
-/// The most change records that are read to find who drained a node.
+/// The maximum number of journal records that are read to find out who drained a node.
 const RECORDS: usize = 20;
-/// The most nodes whose stored tasks are read: a later task proves that a node was active since.
+/// The maximum number of nodes whose task history is read. A later task proves that a node has been active again.
 const NODES: usize = 20;
 
-/// Returns the conditions of the nodes that are down, drained or paused, by id, with the origin as far as journal and local
-/// log know it.
+/// Returns the conditions of each node that is down, drained or paused. A condition includes its origin if the journal
+/// or the local log has recorded one.
 pub async fn read(session: &Session, world: &mut World) -> BTreeMap<NodeId, Vec<NodeCondition>> {
     let idle: Vec<NodeId> =
         world.nodes.values().filter(|node| !node.takes_tasks()).map(|node| node.id.clone()).collect();
@@ -31,7 +32,7 @@ pub async fn read(session: &Session, world: &mut World) -> BTreeMap<NodeId, Vec<
     }
     for _ in 0..RECORDS {
         let wants = condition_queries(world);
-        // What cannot be read is unknown, and no reason to fail.
+        // If a record cannot be read, the origin stays unknown. The command does not fail.
         if wants.is_empty() || cluster.learn(&wants, world, &mut Facts::default()).await.is_err() {
             break;
         }
@@ -47,14 +48,14 @@ pub async fn read(session: &Session, world: &mut World) -> BTreeMap<NodeId, Vec<
     found
 }
 
-/// Reads the tasks of a node, and what else its report needs to say what became of them.
+/// Reads a node's tasks, and the facts that the node's report needs to show where those tasks went.
 pub async fn read_tasks(session: &Session, world: &mut World, id: &NodeId) {
     read_stored_tasks(session, world, id).await;
-    // What cannot be read is unknown, and no reason to fail.
+    // Anything that cannot be read stays unknown. The command does not fail.
     let _ = session.cluster.learn(&node_report_queries(world, id), world, &mut Facts::default()).await;
 }
 
-/// Reads all stored tasks of a node into the world, which keeps those of one node at a time.
+/// Reads a node's task history into `world`, which holds that history for only one node at a time.
 async fn read_stored_tasks(session: &Session, world: &mut World, id: &NodeId) {
     if let Ok(tasks) = session.cluster.docker.tasks(TaskFilter::On(id)).await {
         let now = session.cluster.docker.clock().now();

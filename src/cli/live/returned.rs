@@ -1,4 +1,4 @@
-//! What services have again although it was rolled back, for the verbs.
+//! Finds the services that again have an image or a setting that was rolled back earlier.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -11,10 +11,12 @@ use pinnace_core::world::World;
 use crate::cli::Failure;
 use crate::cli::connect::session::Session;
 
-/// The records of the rollbacks are read first, then those of the changes that may have accepted what is back.
+/// The journal is read in two rounds: first the rollbacks, then the later changes that may have accepted a rolled-back
+/// revision.
 const ROUNDS: usize = 2;
 
-/// Reads the records of the rollbacks of one group or of all, and returns what is back, by the ids of the services.
+/// Returns the services that again have an image or a setting that was rolled back earlier. `only` limits the search to
+/// one group.
 ///
 /// # Errors
 /// If the cluster stops answering.

@@ -1,4 +1,4 @@
-//! `pinnace pins`: shows the pins in force, and the effective image of each service.
+//! `pinnace pins`: shows the current pins, and the effective image of each service.
 
 use pinnace_core::history::RolledBack;
 use pinnace_core::pinning::export::{FixFormat, PermanentFix};
@@ -15,7 +15,7 @@ use crate::cli::connect::session::{CliContext, Session};
 use crate::cli::{Exit, Failure};
 use crate::out::{Document, Fit, Table, Tone};
 
-/// The origin of the image of a service without a pin.
+/// The value of the `from` field for a service without a pin.
 const UNPINNED: &str = "runs, no pin";
 const IN_SPEC: &str = "the control plane's spec";
 
@@ -41,17 +41,19 @@ struct ShownService {
     member: String,
     image: String,
     from: String,
-    /// The level of its pin in the control plane's spec, if it has one there.
+    /// The level at which the control plane's spec pins the service's image. `None` if that spec has no pin for the
+    /// service.
     #[serde(skip_serializing_if = "Option::is_none")]
     in_spec: Option<String>,
-    /// The `postgres_version` of its db node, if that is older than the database's.
+    /// The `postgres_version` of the service's database node, if it is older than the version of the database as a
+    /// whole.
     #[serde(skip_serializing_if = "Option::is_none")]
     held_back_at: Option<String>,
     runs: String,
     shadowed: Vec<ShownPin>,
 }
 
-/// Prints the pins of one group, or of all groups that have any.
+/// Prints the pins of one group, or of every group that has pins.
 pub async fn run(cli: &CliContext, group: Option<&str>, json: bool) -> Result<Exit, Failure> {
     let session = Session::open(cli)?;
     let mut world = session.world().await?;
@@ -119,14 +121,15 @@ struct PermanentFixReport {
     fix: PermanentFix,
 }
 
-/// Prints the permanent fix of a group's pins and rollbacks; its notes go to the error stream.
+/// Runs `pins --permanent`: prints the edits that would make a group's pins and rollbacks permanent. Notes go to
+/// stderr.
 pub async fn permanent(cli: &CliContext, group: &str, json: bool) -> Result<Exit, Failure> {
     let session = Session::open(cli)?;
     let mut world = session.world().await?;
     let (group, scope) = selector::target(&world, group)?;
     let doc = pins::read(&session.pins_in_force(&mut world, &group).await?);
     let mut facts = session.facts();
-    // Any change may be a hotfix.
+    // Read the group's change records, because any change may be a hotfix.
     session.cluster.learn(&RolledBack::queries(&world, &group), &mut world, &mut facts).await?;
     session.cluster.learn_document(&group, &doc, &mut world, &mut facts).await?;
     let nothing = || PermanentFix {

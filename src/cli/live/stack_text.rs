@@ -17,9 +17,9 @@ use super::diagnoses::{self, INDENT};
 use crate::cli::connect::session::{Session, offset};
 use crate::out::{Document, Stream, Text, Tone};
 
-/// The width of the chart in a pipe.
+/// The width of the chart when stdout is not a terminal.
 const PIPE_WIDTH: usize = 100;
-/// The most events that are printed for people; JSON has all.
+/// The maximum number of events in the text output. The JSON output has all events.
 const EVENTS: usize = 10;
 
 pub(super) fn add_chart(document: &mut Document, session: &Session, chart: &Chart) {
@@ -43,7 +43,7 @@ pub(super) fn add_chart(document: &mut Document, session: &Session, chart: &Char
     for event in chart.event_lines(EVENTS, offset()) {
         let lead = indent() + joined(&event.lead);
         let (text, place) = (toned(LineTone::Plain, &event.text), toned(LineTone::Quiet, &event.place));
-        // The two ends of a call are not torn apart.
+        // `place` names both ends of a call. If it does not fit, move it to the next line as a whole.
         if place.is_empty() {
             document.paragraph(lead, text);
         } else if medium.columns.is_none_or(|columns| lead.width() + text.width() + 2 + place.width() <= columns) {
@@ -61,14 +61,16 @@ pub(super) fn add_chart(document: &mut Document, session: &Session, chart: &Char
     }
 }
 
-/// The paragraphs below a chart. They leave out what the chart shows, and give no hint twice.
+/// Builds the incident paragraphs below a stack's chart. The paragraphs omit what the chart already shows, and never
+/// repeat a hint.
 #[derive(Default)]
 pub(super) struct Paragraphs {
     hinted: BTreeSet<String>,
 }
 
 impl Paragraphs {
-    /// `check` has the lines about the health check of the incident's head.
+    /// Adds the paragraph for one incident. `check` contains the lines about the health check of the service that is
+    /// blamed.
     pub fn add(
         &mut self,
         document: &mut Document,
@@ -81,7 +83,8 @@ impl Paragraphs {
         let is_down = world.state(&service.id).is_trouble();
         let diagnosis = diagnosis.as_ref().filter(|_| is_down);
         let mut lines = Vec::new();
-        // The events quote the main line of the error. Without an error, only the end of the log says anything.
+        // The chart's events already quote the main line of the error. Add the log excerpt only if it is longer, or if
+        // no error was found.
         lines.extend(
             diagnosis
                 .filter(|found| !found.quotes_error || found.excerpt.len() > 1)
@@ -93,7 +96,7 @@ impl Paragraphs {
         lines.extend(unmarked.map(|concern| ("log", format!("the service {}", concern.text))));
         lines.extend(around.lines_beside_chart());
         lines.extend(diagnosis.map(Diagnosis::suspect_lines).unwrap_or_default());
-        // Of a service that looks healthy, only its clients show why it is blamed.
+        // If the blamed service looks healthy, only its clients can show why it is blamed.
         if !is_down && attribution.error.is_none() {
             lines.extend(
                 incident.affected.iter().find_map(|client| client.describe_cause()).map(|cause| ("cause", cause)),

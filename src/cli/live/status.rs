@@ -29,15 +29,16 @@ use crate::cli::connect::session::{CliContext, Session, offset};
 
 use crate::cli::{Exit, Failure};
 
-/// What the text output is about. The JSON and the exit code are the same for both.
+/// Selects what the text output lists. The JSON output and the exit code are the same for both views.
 #[derive(Clone, Copy)]
 pub enum View {
     Services,
-    /// For `node ls`.
+    /// The view of `pinnace node ls`.
     Nodes,
 }
 
-/// Prints the cluster's nodes and services; exit code 1 if a service needs attention, or no change can be made.
+/// Prints the cluster's nodes and services. Exits with 1 if a service needs attention, or the swarm cannot accept
+/// changes.
 pub async fn run(cli: &CliContext, group: Option<&str>, asks: bool, view: View, json: bool) -> Result<Exit, Failure> {
     let session = Session::open(cli)?;
     let stuck = session.config.settings.stuck();
@@ -99,7 +100,7 @@ pub async fn run(cli: &CliContext, group: Option<&str>, asks: bool, view: View, 
         unread_logs: running_logs::unread(&world, ids.iter().filter_map(|id| world.services.get(id))),
         unreadable: world.unreadable().collect(),
         databases: databases::managed(&world),
-        // With the key, this would read every release.
+        // Check this only if the release key is missing. Otherwise, every `status` would read all releases.
         release_key_lost: !world.keeps_releases()
             && world.knows_journal()
             && session.cluster.docker.release_configs().await.is_ok_and(|found| !found.is_empty()),
@@ -144,7 +145,8 @@ pub async fn run(cli: &CliContext, group: Option<&str>, asks: bool, view: View, 
     Ok(if trouble || is_blocked || !status.unreadable.is_empty() { Exit::Trouble } else { Exit::Done })
 }
 
-/// Returns by how many seconds a node's clock is ahead of the leader's, if the difference is worth a mention.
+/// Returns how many seconds a node's clock is ahead of the leader's, negative if behind. `None` if the difference is
+/// too small to mention.
 fn large_clock_lead(session: &Session, node: &Node) -> Option<i64> {
     let millis = session.cluster.docker.clock_lead(&node.id).0;
     let seconds = (millis + 500).div_euclid(1000);
@@ -179,7 +181,7 @@ fn row(world: &World, facts: &Facts, service: &Service, health: &Health, now: Ti
         state: health.state.label().to_owned(),
         summary: Summary::of(world, facts, service, now).into(),
         ports: service.published_ports(world.tasks(&service.id)).iter().map(StatusPort::from).collect(),
-        // A rollout that is not stuck yet may already have the engine's reason why it will be.
+        // A rollout that is not stuck yet may already have an engine error that shows why it will get stuck.
         error: error.filter(|_| health.state.is_trouble() || health.error.is_some() || service.is_held()),
         crashes: health.crashes.as_ref().map(|crashes| StatusCrashes {
             count: crashes.count,

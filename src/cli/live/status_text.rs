@@ -30,10 +30,10 @@ use crate::cli::releases::tell_loss;
 use crate::cli::service_table::ServiceTable;
 use crate::out::{Document, Fit, Table, Text, Tone};
 
-/// The most ports of a service that a terminal gets.
+/// The maximum number of ports that are shown per service on a terminal.
 const PORTS: usize = 2;
 
-/// `conditions` are sentences about nodes.
+/// Prints the text output of `pinnace status`. `conditions` contains warnings about nodes, one sentence each.
 pub(super) fn print(
     session: &Session,
     status: &StatusOutput,
@@ -83,7 +83,7 @@ pub(super) fn print(
     hints(session, status, world, only);
 }
 
-/// Prints `node ls`. Services are only counted, and only if they are the reason for exit code 1.
+/// Prints the text output of `node ls`. Services appear only as a count, and only if they cause exit code 1.
 pub(super) fn print_nodes(session: &Session, status: &StatusOutput, conditions: &[String], world: &World) {
     let mut document = Document::default();
     document.table(nodes(world, true));
@@ -112,7 +112,7 @@ pub(super) fn ago(at: Time, now: Time) -> String {
     format!("{} ago", age(now.since(at)))
 }
 
-/// Describes a node whose clock is so many seconds ahead of the leader's, or behind.
+/// Formats the warning about a node whose clock is `seconds` ahead of the leader's clock, or behind if negative.
 pub(super) fn clock_difference(node: &str, seconds: i64) -> String {
     let difference = span(Duration::from_secs(seconds.unsigned_abs()));
     let direction = if seconds > 0 { "ahead of" } else { "behind" };
@@ -125,7 +125,7 @@ fn services(session: &Session, world: &World, rows: &[(&Service, &StatusService)
     let naming = session.out.naming();
     let columns = [("STATE", Fit::Whole), ("TASKS", Fit::Whole), ("IMAGE", Fit::Image), ("PORTS", Fit::Whole)];
     let mut list = ServiceTable::new(naming, "SERVICE", &columns);
-    // The rows come worst first, and so do their groups.
+    // The rows are sorted worst first, and grouping keeps that order.
     let by_group = rows.iter().map(|(service, row)| ((naming == Naming::Short).then_some(&row.group), (service, row)));
     for (service, row) in grouped_as_met(by_group).into_iter().flat_map(|(_, rows)| rows) {
         let status = Status::of(world, service);
@@ -170,14 +170,15 @@ fn services(session: &Session, world: &World, rows: &[(&Service, &StatusService)
     list.table
 }
 
-/// Returns `likely breaks api, worker`. With short names, only services outside `stack` keep their stack's prefix.
+/// Formats a note such as `likely breaks api, worker`. With short names, only services outside `stack` keep their stack
+/// prefix.
 fn describe_victims(victims: &[String], stack: &str, naming: Naming) -> String {
     let prefix = if naming == Naming::Short { format!("{stack}_") } else { String::new() };
     let names: Vec<&str> = victims.iter().map(|name| name.strip_prefix(prefix.as_str()).unwrap_or(name)).collect();
     blame(&names)
 }
 
-/// The brief form has only the numbers that clients connect to.
+/// Formats a service's ports. The brief form shows only the published ports, which clients connect to.
 fn ports(service: &Service, tasks: &[Task], is_brief: bool) -> String {
     if !is_brief {
         return service.describe_ports(tasks);
@@ -196,7 +197,7 @@ fn is_usual(node: &StatusNode) -> bool {
     node.state == "ready" && node.availability == "active"
 }
 
-/// Lists the nodes that take no tasks, or all.
+/// Builds the table of nodes. Unless `lists_all` is set, the table has only the nodes that accept no tasks.
 fn nodes(world: &World, lists_all: bool) -> Table {
     let mut table = Table::new(
         0,
@@ -247,7 +248,7 @@ fn node_verdict(nodes: &[StatusNode]) -> Text {
     }
 }
 
-/// Adds each incident once, at the place of the service that is blamed, and the failures that are over.
+/// Adds a paragraph for each incident, under the service that is blamed, and for each past failure.
 fn add_problems(
     document: &mut Document,
     session: &Session,
@@ -274,7 +275,7 @@ fn add_problems(
         } else {
             add_symptom(document, session, world, service, row)
         };
-        // Of a service that looks healthy, only what happened to it shows why it is blamed.
+        // If the blamed service looks healthy, only its recent events can show why it is blamed.
         if report.fails() && !world.state(&service.id).is_trouble() {
             let now = session.cluster.docker.clock().now();
             lines.extend(Circumstances::of(world, facts, service, &report.attribution).brief_lines(now));
@@ -289,7 +290,7 @@ fn add_problems(
     }
 }
 
-/// Adds what is wrong with a service, if anything is, and returns the lines that explain it.
+/// Adds the symptom of a service, if it has one. Returns the labelled lines that explain the symptom.
 fn add_symptom(
     document: &mut Document,
     session: &Session,
@@ -327,13 +328,14 @@ fn add_symptom(
     lines
 }
 
-/// Prints what can be done about each service that has again what was rolled back, and about unfinished changes.
+/// Prints hints about rolled-back revisions that are running again, drift, leftover canary holds and unfinished
+/// changes.
 fn hints(session: &Session, status: &StatusOutput, world: &World, only: Option<&GroupKey>) {
     let out = &session.out;
 
     for service in status.services.iter().filter(|service| service.returned.is_some()) {
         let name = &service.name;
-        // Of a service that is well, a rollback restores only the image.
+        // For a healthy service, a plain rollback restores only the image.
         let needs_choice = service.changed.is_none() && service.returned.iter().any(|back| !back.parts.is_empty());
         let undo = if needs_choice {
             format!("choose a revision to roll back to with {}", Command::Revisions(name.clone()))

@@ -1,4 +1,4 @@
-//! The list of tasks, for Docker's `service ps`, `stack ps` and `node ps`.
+//! Lists tasks, as the equivalent of `docker service ps`, `docker stack ps` and `docker node ps`.
 
 use std::cmp::Reverse;
 

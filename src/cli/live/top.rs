@@ -1,4 +1,4 @@
-//! `pinnace top`: what services and nodes use.
+//! `pinnace top`: shows the CPU, memory and disk usage of services and nodes.
 
 use pinnace_core::diagnosis::concerns;
 use pinnace_core::report::usage::{NodeRow, UsageList};
@@ -15,7 +15,7 @@ use crate::cli::connect::session::{CliContext, Session};
 use crate::cli::{Exit, Failure};
 use crate::out::{Document, Fit, Table, Text, Tone};
 
-/// Prints the usage; the exit code is 0 whatever it is.
+/// Prints the resource usage. High usage does not affect the exit code.
 pub async fn run(cli: &CliContext, args: &TopArgs) -> Result<Exit, Failure> {
     let session = Session::open(cli)?;
     let mut world = session.world().await?;
@@ -60,7 +60,7 @@ pub async fn run(cli: &CliContext, args: &TopArgs) -> Result<Exit, Failure> {
     Ok(Exit::Done)
 }
 
-/// Returns the services that a target means, and the node if it is one.
+/// Resolves the target of `top` to its services. If the target is a node, also returns the node.
 fn subject(world: &World, target: Option<&str>) -> Result<(Vec<ServiceId>, Option<NodeId>), Failure> {
     let Some(target) = target else { return Ok((world.services.keys().cloned().collect(), None)) };
     match selector::subject(world, target) {
@@ -134,7 +134,8 @@ pub(super) fn add_nodes(document: &mut Document, nodes: &[NodeRow]) {
     }
 }
 
-/// Counts the tasks that were not measured, unless the row of their node has said why.
+/// Adds a line for each reason why tasks were not measured. Tasks are skipped if their node's row in `shown` already
+/// gives the reason.
 fn add_unmeasured(document: &mut Document, list: &UsageList, shown: &[NodeRow]) {
     let is_explained = |host: &str| shown.iter().any(|node| node.hostname == host && node.not_measured.is_some());
     let mut unmeasured: Vec<(&str, &str)> = Vec::new();
@@ -147,7 +148,8 @@ fn add_unmeasured(document: &mut Document, list: &UsageList, shown: &[NodeRow]) 
     }
 }
 
-/// `services` has the name of each task's service, with the tasks of a service next to each other.
+/// Formats the line about tasks that were not measured. `services` has one service name per task, and equal names must
+/// be adjacent.
 fn describe_unmeasured(mut services: Vec<&str>, why: &str) -> String {
     let tasks = counted(services.len(), "task");
     services.dedup();

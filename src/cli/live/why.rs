@@ -37,10 +37,11 @@ use crate::out::{Document, Fit, Table, Text, Tone};
 use pinnace_core::diagnosis::service_report::Attention;
 use pinnace_core::swarm::Availability;
 
-/// The most nodes that are printed for people; JSON has all.
+/// The maximum number of nodes in the text output. The JSON output has all nodes.
 const MOST: usize = 15;
 
-/// Prints the diagnosis of a service, of those of a group that have one, or of a node; exit code 1 if something is wrong.
+/// Prints the diagnosis of a service or a node. For a group, prints the services that have a diagnosis. Exits with 1 if
+/// something is wrong.
 pub async fn run(cli: &CliContext, target: &str, all_nodes: bool, json: bool) -> Result<Exit, Failure> {
     let session = Session::open(cli)?;
     let stuck = session.config.settings.stuck();
@@ -66,7 +67,7 @@ pub async fn run(cli: &CliContext, target: &str, all_nodes: bool, json: bool) ->
         session.cluster.learn_chart(&group, &mut world).await;
     }
     let mut facts = diagnoses::read(&session, &mut world, &meant).await;
-    // Only its earlier tasks show whether nodes reject a service that runs.
+    // For a running service, only the task history shows whether some nodes reject its tasks.
     let piled_up =
         world.members(&group).filter(|service| is_meant(service) && rejections::is_piled_up(&world, service));
     let piled_up: Vec<_> = piled_up.map(|service| service.id.clone()).collect();
@@ -86,7 +87,7 @@ pub async fn run(cli: &CliContext, target: &str, all_nodes: bool, json: bool) ->
     for service in
         services.iter().filter(|service| waits_for_placement(&world, &service.id)).cloned().collect::<Vec<_>>()
     {
-        // A journal that cannot be read costs only the remedy of a rollback.
+        // If the journal cannot be read, only the rollback suggestion is lost.
         if session.need_journal(&mut world).await.is_ok() {
             let wants = |world: &World, facts: &Facts| match way_back(world, facts, &service) {
                 TargetSearch::Needs(wants) => wants,
@@ -94,7 +95,7 @@ pub async fn run(cli: &CliContext, target: &str, all_nodes: bool, json: bool) ->
             };
             session.cluster.learn_rounds(&mut world, &mut Facts::default(), wants).await?;
         }
-        // Without their names, networks are named by their ids.
+        // If this lookup fails, networks are shown by id instead of by name.
         let networks = service.names.networks.iter().map(|id| FactQuery::Network(id.to_owned())).collect();
         let _ = session.cluster.learn(&networks, &mut world, &mut Facts::default()).await;
     }
@@ -118,7 +119,7 @@ pub async fn run(cli: &CliContext, target: &str, all_nodes: bool, json: bool) ->
         let placement = diagnose(&world, service);
         let waits = !placement.pending.is_empty() || placement.has_no_node;
         is_wrong |= waits || report.has_failing_tasks(&world);
-        // The table of nodes says it better.
+        // For a placement problem, the node table explains more than the diagnosis does.
         let is_in_table = diagnosis
             .as_ref()
             .and_then(|found| found.suspects.first())
@@ -141,7 +142,7 @@ pub async fn run(cli: &CliContext, target: &str, all_nodes: bool, json: bool) ->
                 incident.alike.iter().chain([&incident.head]).any(|blamed| blamed.service.id == service.id)
             };
             let shared = incidents.iter().filter(|incident| !incident.alike.is_empty()).find(is_of);
-            // Services with one cause have one step.
+            // Services that share a cause also share one next step.
             let hint = shared.map_or(&next, |incident| &incident.next).clone();
             let hint = hint.filter(|hint| hint.command.is_none() || hinted.insert(hint.line()));
             document.gap();
@@ -173,15 +174,16 @@ pub async fn run(cli: &CliContext, target: &str, all_nodes: bool, json: bool) ->
     Ok(if is_wrong { Exit::Trouble } else { Exit::Done })
 }
 
-/// Returns whether a service that is part of no incident still has something to say that the chart does not show: a health check that
-/// has yet to pass, a next step, or the cause of failures that are over.
+/// True if a service that belongs to no incident has information that the chart lacks: a health check that has not
+/// passed yet, a next step, or the cause of past failures.
 fn adds_to_chart(report: &ServiceReport<'_>, check: &[(&str, String)]) -> bool {
     let has_cause =
         report.diagnosis.iter().flat_map(|found| &found.suspects).any(|suspect| suspect.kind != SuspectKind::Unknown);
     !report.is_wrong() && (has_cause || report.next.is_some() || !check.is_empty())
 }
 
-/// Names the running services of which it is not known whether they are at their limits.
+/// Returns a note about the running services whose usage could not be checked against their limits. `None` if there are
+/// no such services.
 fn unmeasured(world: &World, services: &[&Service]) -> Option<String> {
     let limited = services.iter().filter(|service| service.has_limit() && !world.state(&service.id).is_trouble());
     let unmeasured =
@@ -198,18 +200,19 @@ fn add_node_usage(document: &mut Document, world: &World, only: Option<&Node>) {
     top::add_nodes(document, &list.nodes);
 }
 
-/// Returns the lines about the health check that may explain a service's trouble.
+/// Returns the labelled lines about a service's health check, if that check may explain the service's problem.
 fn health_check(session: &Session, world: &World, facts: &Facts, service: &Service) -> Vec<(&'static str, String)> {
     let checked = health_check::suspect(world, service).and_then(|task| Some((task, facts.checkup(&task.id)?)));
     checked.map(|(task, checkup)| checkup.lines(world, task, session.config.settings.shell_host())).unwrap_or_default()
 }
 
-/// Prints what fails on a node, and what became of its tasks if it was drained or is down.
+/// Runs `pinnace why NODE`: prints what is failing on the node, and where its tasks went if the node is drained or
+/// down.
 async fn of_node(session: &Session, world: &mut World, id: &NodeId, json: bool) -> Result<Exit, Failure> {
     node_conditions::read(session, world).await;
     node_conditions::read_tasks(session, world, id).await;
     let facts = diagnoses::read(session, world, &[]).await;
-    // Without them, it only does not say when the node was away.
+    // Without the engine's events, the report only lacks the times when the node was away.
     let _ = session.cluster.learn(&[FactQuery::EngineEvents].into(), world, &mut Facts::default()).await;
     let now = session.cluster.docker.clock().now();
     let (Some(node), Some(report)) = (world.nodes.get(id), node_report(world, id, Time(i64::MIN), now)) else {
@@ -302,7 +305,7 @@ fn add_placement(document: &mut Document, service: &Service, found: &PlacementDi
     }
 }
 
-/// Has a row for each node, and a column for each condition.
+/// Builds the placement table, with a row for each node and a column for each placement condition.
 fn node_table(found: &PlacementDiagnosis) -> Table {
     let mut columns = vec![("", Fit::Cut); found.conditions.len().max(1) + 1];
     columns[0].1 = Fit::Name;
@@ -316,7 +319,7 @@ fn node_table(found: &PlacementDiagnosis) -> Table {
         } else {
             row.extend(node.checks.iter().enumerate().map(|(at, check)| match check.state {
                 ConditionState::Met => Text::from(&check.detail),
-                // The first refusal is the one that the engine counts.
+                // The engine counts only the first condition that rejects a node.
                 ConditionState::Refused if node.counted_by == Some(at) => Tone::Bad.of(format!("✖ {}", check.detail)),
                 ConditionState::Refused => Tone::Warning.of(format!("× {}", check.detail)),
                 ConditionState::Unknown => Tone::Quiet.of(format!("? {}", check.detail)),
@@ -375,7 +378,7 @@ fn view(service: &Service, found: &PlacementDiagnosis, check: &[(&str, String)])
     }
 }
 
-/// Names the role of a node, its running tasks and its labels.
+/// Formats a node's role, its number of running tasks and its labels as one line.
 fn describe_node(world: &World, node: &Node) -> String {
     let tasks = world.tasks_on_node(&node.id, Time(i64::MIN)).filter(|_| node.state == NodeState::Ready);
     let running = tasks.map(|tasks| tasks.iter().filter(|task| task.state == TaskState::Running).count());

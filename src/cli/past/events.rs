@@ -1,4 +1,4 @@
-//! `pinnace events`: what happened in the cluster, in the order of time.
+//! `pinnace events`: lists what happened in the cluster, in time order.
 
 use std::collections::BTreeSet;
 
@@ -22,7 +22,7 @@ use crate::cli::{Exit, Failure, usage};
 use crate::out::{Printer, Tone};
 use crate::recorder::record_while;
 
-/// Prints the events, the newest last; with `--follow` until the process is told to end.
+/// Prints the events, oldest first. With `--follow`, keeps printing new events until a signal arrives.
 pub async fn run(cli: &CliContext, args: &EventsArgs) -> Result<Exit, Failure> {
     let session = Session::open(cli)?;
     let now = session.cluster.docker.clock().now();
@@ -37,7 +37,7 @@ pub async fn run(cli: &CliContext, args: &EventsArgs) -> Result<Exit, Failure> {
     let only =
         args.target.as_deref().map(|name| selector::subject(&world, name).or_else(selector::or_nodes)).transpose()?;
     if args.follow {
-        // The time that nobody watched ends here, and not with each look at it.
+        // End the unwatched period now. Otherwise, its end would move forward each time the events are printed.
         let unwatched = session.cluster.watch_on(&world.engine.swarm).await.unwrap_or_default();
         world.apply(Observation::Unwatched(unwatched), now);
     }
@@ -52,7 +52,7 @@ pub async fn run(cli: &CliContext, args: &EventsArgs) -> Result<Exit, Failure> {
     Ok(Exit::Done)
 }
 
-/// Watches without a console, and prints what happens from now on; ends when the process is told to.
+/// Runs `pinnace record --follow`: records the cluster without a console, and prints new events until a signal arrives.
 pub async fn record_all(cli: &CliContext, json: bool) -> Result<Exit, Failure> {
     let session = guarded(Session::open(cli)?).await;
     if session.own_guard().read_only().is_some()
@@ -62,11 +62,11 @@ pub async fn record_all(cli: &CliContext, json: bool) -> Result<Exit, Failure> {
     }
     let since = Some(session.cluster.docker.clock().now());
     let printer = EventPrinter { out: session.out.clone(), json, since, ..Default::default() };
-    // The recording is still of use when the reader of the output has gone.
+    // Keep recording after the pipe has been closed, because the recording is still useful.
     follow(session, printer, |printer| !printer.out.has_failed()).await
 }
 
-/// Records what happens, and prints each new entry of the timeline, for as long as `goes_on`.
+/// Records the cluster and prints each new event, for as long as `goes_on` returns true.
 async fn follow(
     session: Session,
     mut printer: EventPrinter,
@@ -95,7 +95,8 @@ async fn follow(
                 printer.out.warn(&format!("no connection: {why}"), hint);
             }
         }
-        // A change without its record would be printed again, in other words, once that is read.
+        // Hold a change back until its record has been read. Otherwise, the change would be printed twice with
+        // different wording.
         printer.print(world, |entry| entry.change().is_none_or(|change| change.record.is_some()));
         goes_on(&printer)
     };
@@ -103,21 +104,21 @@ async fn follow(
     recorded.map(|()| Exit::Done).map_err(|error| usage(format!("cannot listen for signals: {error}"), ""))
 }
 
-/// The printer of a timeline: each entry once.
+/// Prints events, and remembers them so that no event is printed twice.
 #[derive(Default)]
 struct EventPrinter {
     out: Printer,
     json: bool,
-    /// The group, member or service to print; `None` for all.
+    /// The group, member or service whose events are printed. `None` prints all events.
     only: Option<(GroupKey, Scope)>,
     since: Option<Time>,
     printed: BTreeSet<String>,
-    /// Set once a line could not be printed.
+    /// True once a line could not be written, for example to a closed pipe.
     is_closed: bool,
 }
 
 impl EventPrinter {
-    /// Prints the wanted entries that were not printed yet, the newest last.
+    /// Prints the entries that pass `is_wanted` and have not been printed yet, oldest first.
     fn print(&mut self, world: &World, is_wanted: impl Fn(&HistoryEntry<'_>) -> bool) {
         let scope = self.only.as_ref().map(|(group, scope)| (group, scope));
         let offset = offset();

@@ -1,4 +1,4 @@
-//! `pinnace history`: all changes, newest first; every manager shows the same journal.
+//! `pinnace history`: lists all changes, newest first. Every manager shows the same journal.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Display;
@@ -21,7 +21,7 @@ use crate::cli::connect::session::{CliContext, Session};
 use crate::cli::{Exit, Failure};
 use crate::out::Document;
 
-/// The most warnings about one log: a damaged file can have one for each line.
+/// The maximum number of warnings about the local log. A damaged file could otherwise produce one warning per line.
 const WARNINGS: usize = 5;
 
 /// Prints the history of a group, of a service, or of the whole cluster.
@@ -42,7 +42,7 @@ pub async fn run(cli: &CliContext, what: Option<&str>, json: bool) -> Result<Exi
     }
     let service = match &only {
         Some((group, Scope::Service(name))) => Some((group, name)),
-        // A single service is a group on its own.
+        // A standalone service is its own group.
         Some((group, Scope::Group)) if group.kind == GroupKind::Service => Some((group, &group.name)),
         _ => None,
     };
@@ -82,8 +82,9 @@ pub async fn run(cli: &CliContext, what: Option<&str>, json: bool) -> Result<Exi
     Ok(Exit::Done)
 }
 
-/// Reads the records of the changes in a scope, and adds what happened without pinnace: what this machine saw earlier, and
-/// what the swarm shows now, which is logged unless nothing may be written.
+/// Reads the history into `world`: the records of the changes in `scope`, and the events that other tools caused. Those
+/// events come from this machine's log and from the swarm's current state. New events are added to the log, unless the
+/// cluster is read-only.
 pub async fn read_entries(
     session: &Session,
     world: &mut World,
@@ -112,7 +113,7 @@ pub async fn read_entries(
     Ok(())
 }
 
-/// Returns the changes in this machine's log of a swarm, by id, and warns of what cannot be read.
+/// Returns the changes in this machine's log for a swarm, and warns of entries that cannot be read.
 pub async fn logged_changes(session: &Session, swarm: &str) -> BTreeMap<ChangeId, LoggedChange> {
     let Some(log) = session.cluster.local_log(swarm) else { return BTreeMap::new() };
     let (events, warnings) = match log.load().await {
@@ -128,7 +129,8 @@ pub async fn logged_changes(session: &Session, swarm: &str) -> BTreeMap<ChangeId
     fold(events)
 }
 
-/// Returns the changes that this machine started and the swarm does not know, newest first. They cannot be resumed.
+/// Returns the changes that this machine started but the swarm's journal lacks, newest first. Such changes cannot be
+/// resumed.
 async fn local_changes(session: &Session, world: &World, only: Option<&(GroupKey, Scope)>) -> Vec<HistoryChange> {
     let known: BTreeSet<&str> =
         world.histories().flat_map(GroupHistory::newest_first).map(|entry| entry.ticket.change.as_str()).collect();

@@ -1,4 +1,4 @@
-//! A change of the journal as `pinnace history` has it, in text and in JSON.
+//! Converts a change from the journal to the form that `pinnace history` prints, as text or as JSON.
 
 use pinnace_core::journal::ChangeEntry;
 use pinnace_core::plan::{ImageStep, SpecImage, Step, StepState};

@@ -1,4 +1,4 @@
-//! Lays out the changes of `pinnace history`, a row each.
+//! Lays out the text of `pinnace history`, with one row per change.
 
 use pinnace_core::history::HistoryEntry;
 use pinnace_core::reference::apart;
@@ -15,7 +15,8 @@ use crate::out::{self, Document, Fit, Table, Text, Tone};
 const COLUMNS: [(&str, Fit); 4] =
     [("WHEN", Fit::Whole), ("CHANGE", Fit::Name), ("EVENT", Fit::Whole), ("WHAT", Fit::Wrap)];
 
-/// If `names_groups`, the entries are of several groups. With a `service`, what a change did to others is left out.
+/// Adds the history tables to `document`. Set `names_groups` if the entries span several groups. If `service` is given,
+/// the details about other services are omitted.
 pub(super) fn add(
     document: &mut Document,
     session: &Session,
@@ -33,7 +34,7 @@ pub(super) fn add(
         let is_in_full = session.out.naming() == Naming::Full || (names_groups && name.is_empty());
         let what = if is_in_full { entry.describe_in_full() } else { entry.describe() };
         let details = entry.change().map(change);
-        // The summary of a deploy names only its services.
+        // A deploy's summary lists only its services, so add the difference if there is a single step.
         let is_deploy =
             entry.change().and_then(|entry| entry.record.as_ref()).is_some_and(|record| record.plan.deploys_file());
         let what = match details.as_ref().map(|details| &details.units[..]) {
@@ -83,7 +84,8 @@ pub(super) fn add(
     }
 }
 
-/// A log outlives the moment, so it gets the time of this machine's zone.
+/// Formats a time as an age on a terminal. Logs are read later, so they get the local date and time, as does
+/// `--verbose`.
 fn when(session: &Session, at: Option<Time>) -> String {
     let Some(at) = at else { return String::new() };
     if session.out.naming() == Naming::Short && !session.is_verbose {
@@ -92,7 +94,6 @@ fn when(session: &Session, at: Option<Time>) -> String {
     format!("{} {}", at.date(offset()), &at.clock(offset())[..5])
 }
 
-/// Gives the word for an outcome its tone.
 pub(super) fn result(word: &str) -> Text {
     match word {
         "done" => Tone::Good,
@@ -103,7 +104,8 @@ pub(super) fn result(word: &str) -> Text {
     .of(word)
 }
 
-/// `is_in_row` is set if the row describes the change.
+/// Adds the details of a change below its row. Set `is_in_row` if the row already describes the change, so that a
+/// single step is not repeated.
 fn add_details(table: &mut Table, session: &Session, change: &HistoryChange, service: Option<&str>, is_in_row: bool) {
     if session.is_verbose {
         table.below(Tone::Quiet.of(format!("id: {}", change.id)));
@@ -120,7 +122,7 @@ fn add_details(table: &mut Table, session: &Session, change: &HistoryChange, ser
         ((&step.outcome, difference(step, session.is_verbose)), if is_short { &step.member } else { &step.service })
     });
     for ((outcome, difference), names) in grouped_as_met(steps) {
-        // The row says as much.
+        // The row already shows this step.
         if is_in_row && change.units.len() == 1 && *outcome == change.outcome && !session.is_verbose {
             continue;
         }

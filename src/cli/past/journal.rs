@@ -1,4 +1,4 @@
-//! `pinnace journal`: names the entries of the journal that cannot be read or contradict others, and repairs them.
+//! `pinnace journal`: finds and repairs journal entries that are unreadable or contradict each other.
 
 use pinnace_core::journal::{AuditedConfig, FaultyEntry, JournalPlace, JournalRepair, audit};
 use pinnace_core::text::command::Command;
@@ -13,7 +13,7 @@ use crate::out::{Document, Tone};
 
 const LEFT_JOB: &str = "a helper service left behind by an interrupted pinnace process";
 
-/// Lists the faulty entries; exit code 1 if there are any.
+/// Lists the faulty journal entries. Exits with 1 if there are any.
 pub async fn check(cli: &CliContext, json: bool) -> Result<Exit, Failure> {
     let session = Session::open(cli)?;
     let (place, faults) = faults(&session, &session.cluster.journal.audited().await?).await?;
@@ -28,7 +28,7 @@ pub async fn check(cli: &CliContext, json: bool) -> Result<Exit, Failure> {
     Ok(if is_sound { Exit::Done } else { Exit::Trouble })
 }
 
-/// Repairs the faulty entries; without `yes`, only shows what would be done.
+/// Repairs the faulty journal entries. Without `yes`, only shows what would be done.
 pub async fn repair(cli: &CliContext, yes: bool, named: Option<&str>, json: bool) -> Result<Exit, Failure> {
     let session = Session::open(cli)?;
     let mut stored = session.cluster.journal.audited().await?;
@@ -108,7 +108,7 @@ async fn removable_groups(session: &Session, stored: &[AuditedConfig]) -> Result
     Ok(groups)
 }
 
-/// Audits the entries against this machine's log, which may still have a lost record.
+/// Finds the faulty entries among `stored`. A lost record can be restored if this machine's log still has a copy.
 async fn faults(session: &Session, stored: &[AuditedConfig]) -> Result<(JournalPlace, Vec<FaultyEntry>), Failure> {
     let swarm = session.cluster.docker.info().await?.engine.swarm;
     let logged = logged_changes(session, &swarm).await;

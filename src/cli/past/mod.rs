@@ -1,4 +1,7 @@
-//! The verbs about the journal and the history.
+//! The commands about the past: `history`, `events`, `report`, `record` and `journal`.
+//!
+//! Each command is in the file of the same name. Start at `run` in `history.rs`. `history_change.rs`, `history_text.rs`
+//! and `rollback_candidates.rs` build the output of `history`.
 
 pub(super) mod events;
 pub(super) mod history;

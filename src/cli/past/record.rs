@@ -16,10 +16,10 @@ use crate::cli::connect::cluster_guard::{admit_journal_write, stores_releases};
 use crate::cli::connect::session::{CliContext, Session};
 use crate::cli::{Exit, Failure, releases};
 
-/// The maximum number of query rounds per group; images not found until then count as unrecorded.
+/// The maximum number of query rounds per group. Images that have not been found by then count as unrecorded.
 const ROUNDS: usize = 20;
 
-/// Records the stable services, of one group or of all, whose image is not on record.
+/// Records each stable service whose image is not in the history yet, for one group or for all groups.
 pub async fn run(cli: &CliContext, group: Option<&str>, named: Option<&str>, json: bool) -> Result<Exit, Failure> {
     let session = Session::open(cli)?;
     session.warn_of_the_journal();
@@ -73,7 +73,7 @@ pub async fn run(cli: &CliContext, group: Option<&str>, named: Option<&str>, jso
         report.recorded.extend(found.iter().map(|sighting| to_wire(&group, sighting)));
     }
     if !report.recorded.is_empty() {
-        // The observations are recorded; a failure to prune the journal afterwards is not an error.
+        // The deploys are already recorded, so a failure to prune the journal is not an error.
         let _ = session.cluster.journal.prune().await;
     }
     if json {
@@ -99,7 +99,8 @@ pub async fn run(cli: &CliContext, group: Option<&str>, named: Option<&str>, jso
     Ok(Exit::Done)
 }
 
-/// Returns what has run well for some time and is not on record, and the names of the services that have not.
+/// Returns the group's unrecorded deploys that have been stable for `settled`, and the names of the unrecorded services
+/// that are not stable yet.
 pub async fn unrecorded(
     session: &Session,
     world: &mut World,

@@ -1,4 +1,4 @@
-//! `pinnace report`: a handover in Markdown.
+//! `pinnace report`: prints a Markdown report on the state of the swarm and its recent events.
 
 use std::collections::BTreeMap;
 
@@ -20,13 +20,13 @@ use crate::cli::connect::session::{CliContext, Session, offset};
 use crate::cli::live::{databases, diagnoses, measure, node_conditions, returned};
 use crate::cli::{Exit, Failure, usage};
 
-/// The most services whose logs are read, and the lines of each.
+/// The maximum number of services whose logs are read. `LINES` limits the lines per service.
 const SERVICES: usize = 10;
 const LINES: usize = 10;
-/// The most services whose earlier tasks are searched for a crash.
+/// The maximum number of restarted services whose task history is searched for a crash.
 const RESTARTED: usize = 50;
 
-/// Prints the handover; the exit code is 0 whatever it says.
+/// Prints the report. Problems in the report do not affect the exit code.
 pub async fn run(cli: &CliContext, args: &ReportArgs) -> Result<Exit, Failure> {
     let session = Session::open(cli)?;
     let clock = session.cluster.docker.clock();
@@ -65,7 +65,8 @@ pub async fn run(cli: &CliContext, args: &ReportArgs) -> Result<Exit, Failure> {
     Ok(Exit::Done)
 }
 
-/// Reads the logs of what is wrong now, and then of the last crashes of what runs again.
+/// Returns log excerpts by service name: first for the services that are failing now, then for the last crash of each
+/// service that has recovered.
 async fn logs(
     session: &Session,
     world: &mut World,
@@ -97,7 +98,8 @@ async fn logs(
     Ok(logs)
 }
 
-/// Reads the last lines of the task that has the last words, else of the newest one that started.
+/// Reads the last log lines of the task that best explains a service's failure, or else of the newest task that
+/// started.
 async fn last_of(session: &Session, world: &World, service: &Service) -> Vec<String> {
     let started = world.tasks(&service.id).iter().filter(|task| task.container.is_some());
     let witness = witness(world, service).filter(|task| task.container.is_some());

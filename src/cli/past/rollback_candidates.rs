@@ -23,25 +23,27 @@ use crate::cli::connect::session::Session;
 use crate::out::{self, Document, Fit, Table, Text, Tone};
 use pinnace_core::text::name_list::join_names;
 
-/// The number of newest candidates that are looked up at their registry.
+/// The number of candidates, newest first, that are looked up in their registry.
 const LOOKED_UP: usize = 20;
-/// The most parts that the note of a revision names.
+/// The maximum number of differing spec parts that a revision's note lists.
 const NAMED_PARTS: usize = 4;
 
-/// The rollback candidates of a service: what ran, what else it had, then immutable tags.
+/// The versions that a service can be rolled back to: first the images that ran, then the other images that it had,
+/// then immutable tags.
 #[derive(Default)]
 pub struct Candidates {
-    /// One for each image.
+    /// One candidate per image.
     images: Vec<RollbackCandidate>,
-    /// One for each revision, and for each image without one.
+    /// The rows of the table: one per revision, plus one for each image that has no known revision.
     rows: Vec<RollbackCandidate>,
     facts: Facts,
-    /// By their images.
+    /// The build time and commit of each image, keyed by image reference.
     builds: BTreeMap<String, Build>,
 }
 
 impl Candidates {
-    /// Reads them, and looks the first `LOOKED_UP` images up at their registry. Empty for an unknown service.
+    /// Reads the rollback candidates of the service `name`, and looks up the first `LOOKED_UP` images in their
+    /// registry. The result is empty for an unknown service.
     pub async fn read(session: &Session, world: &mut World, group: &GroupKey, name: &str) -> Result<Self, Failure> {
         let Some(service) = world.members(group).find(|service| service.name == name).cloned() else {
             return Ok(Self::default());
@@ -51,12 +53,12 @@ impl Candidates {
         session.cluster.learn(&unread, world, &mut facts).await?;
         let now = session.cluster.docker.clock().now();
         let list = |world: &World, facts: &Facts| earlier(world, &service, facts, now);
-        // The first answers say whether the registry counts pulls.
+        // Look up only a few images first, to learn whether the registry limits pulls.
         for most in [FEW_PULLS, LOOKED_UP] {
             let asked = |facts: &Facts| {
                 let rows = list(world, facts).into_iter().take(most).enumerate();
                 let rows = rows.filter(|(at, one)| *at < FEW_PULLS || !facts.counts_pulls(&one.editable_fields.image));
-                // Commits that it never had are shown only with all details, and are not worth a pull.
+                // Commit tags that the service never had are shown only with `--verbose`, and are not worth a pull.
                 let is_wanted = |candidate: &RollbackCandidate| {
                     let is_commit = ImageRef::parse(&candidate.editable_fields.image)
                         .is_ok_and(|image| commit_in(image.tag_or_latest()).is_some());
@@ -94,7 +96,8 @@ impl Candidates {
         self.rows.iter().filter_map(revision).collect()
     }
 
-    /// Adds them as a table. Tags that the service never had are only counted, unless all details are wanted.
+    /// Adds the table of rollback candidates to `document`. Tags that the service never had are only counted, except
+    /// with `--verbose`.
     pub fn add(&self, document: &mut Document, session: &Session, service: &str) {
         let now = session.cluster.docker.clock().now();
         let is_listed = |row: &&RollbackCandidate| session.is_verbose || row.source != CandidateSource::Registry;
@@ -164,7 +167,8 @@ impl Candidates {
         }
     }
 
-    /// Adds the digest where the tag does not tell two builds apart.
+    /// Formats a candidate's image for the table. The short form includes the digest only if two builds share the same
+    /// tag.
     fn name(&self, row: &RollbackCandidate, session: &Session) -> String {
         let image = &row.editable_fields.image;
         let name = short_named(image);

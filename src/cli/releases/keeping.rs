@@ -1,4 +1,5 @@
-//! Stores what a verb has seen work. A release that cannot be stored is a warning, and no failure of that verb.
+//! Stores a release when a command has seen a group's services work. If a release cannot be stored, the command warns
+//! but does not fail.
 
 use std::collections::BTreeSet;
 
@@ -9,7 +10,8 @@ use pinnace_engine::docker::KeptRelease;
 
 use crate::cli::connect::session::Session;
 
-/// `watched` names the services that the verb has seen work, and pass their probes.
+/// Stores the group's working specs as a release, and returns that release. `watched` names the services that the
+/// command has seen working and passing their probes.
 pub async fn keep(
     session: &Session,
     world: &World,
@@ -27,7 +29,7 @@ pub async fn keep(
     })
 }
 
-/// Asks the probes of the services that have settled with a spec that no release proves, and keeps the group.
+/// Runs the probes of the stable services whose spec is not yet in a release, and then stores the group as a release.
 pub async fn probe_and_keep(session: &Session, world: &World, group: &GroupKey) -> Option<KeptRelease> {
     let settings = &session.config.settings;
     let since = world.heard?.before(settings.settle());
@@ -49,7 +51,7 @@ pub async fn probe_and_keep(session: &Session, world: &World, group: &GroupKey) 
     keep(session, world, group, &passed).await
 }
 
-/// Marks the releases whose specs are in a crash loop, and stores none.
+/// Marks the existing releases whose specs are in a crash loop. No new release is stored.
 pub async fn mark_crashes(session: &Session, world: &World, group: &GroupKey) {
     if let Some(capture) = Capture::of_crashes(world, group)
         && let Err(error) = Box::pin(session.cluster.docker.keep_release(&capture)).await

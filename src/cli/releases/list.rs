@@ -1,4 +1,4 @@
-//! Lists releases by what changed.
+//! `pinnace releases`: lists the stored releases, each with what it changed.
 
 use pinnace_core::journal::ReleaseLoss;
 use pinnace_core::text::command::Command;

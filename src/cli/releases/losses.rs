@@ -1,4 +1,5 @@
-//! Tells the operator when the key or releases are gone. That changes no exit code.
+//! Warns the operator when the release key or stored releases have been deleted. The warning does not affect the exit
+//! code.
 
 use std::collections::BTreeSet;
 
@@ -28,20 +29,22 @@ pub fn tell_loss(out: &Printer, loss: &ReleaseLoss) {
     out.warn(&loss.describe(), &hint);
 }
 
-/// Warns of a loss that concerns a group, or any.
+/// Prints a warning if the release key or any releases are gone, and returns the loss. `group` limits the check to one
+/// group.
 pub async fn warn_of_loss(session: &Session, group: Option<&GroupKey>) -> Option<ReleaseLoss> {
     let loss = Box::pin(session.cluster.docker.release_loss(group)).await.ok()??;
     tell_loss(&session.out, &loss);
     Some(loss)
 }
 
-/// Warns for a verb that may write. Deleted releases cannot come back, so it stores what works now, and they are not reported again.
+/// Warns of lost releases in a command that may write. Deleted releases cannot be recovered, so this also stores the
+/// current working state and marks the loss as reported.
 pub async fn report_loss(session: &Session, world: &World, group: Option<&GroupKey>) {
     if let Some(ReleaseLoss::Releases(groups)) = warn_of_loss(session, group).await
         && stores_releases(session).await
     {
         for group in groups {
-            // If this fails, the next verb warns again.
+            // If this fails, the next command warns again.
             let _ = Box::pin(session.cluster.docker.accept_release_loss(&group)).await;
             if let Some(kept) = super::keep(session, world, &group, &BTreeSet::new()).await {
                 session.out.remark(&format!("{group}: stored the current working state as release {}", kept.number));

@@ -1,4 +1,8 @@
-//! `pinnace releases`, and what other verbs have to do with releases.
+//! `pinnace releases`, and the release handling that other commands share. A *release* is an encrypted copy of a
+//! group's service specs from a time when they worked.
+//!
+//! Start at [`run`]. `list.rs` lists releases, and `switch.rs` implements `enable`, `disable` and `drop`. `keeping.rs`
+//! stores releases for other commands, and `losses.rs` warns of a lost key or deleted releases.
 
 mod keeping;
 mod list;
@@ -41,7 +45,7 @@ pub async fn run(cli: &CliContext, args: &ReleasesArgs) -> Result<Exit, Failure>
     }
 }
 
-/// Resolves the name of a group or a service, also of one that only releases still have.
+/// Resolves the name of a group or a service, including a removed one that exists only in releases.
 pub async fn target(session: &Session, world: &World, name: &str) -> Result<(GroupKey, Scope), Failure> {
     let unknown = match selector::target(world, name) {
         Err(unknown @ NameMatchError::Unknown { .. }) => unknown,
@@ -66,7 +70,8 @@ pub async fn target(session: &Session, world: &World, name: &str) -> Result<(Gro
     Ok(found.pop().ok_or(unknown)?)
 }
 
-/// Says how to bring back a group or a service that only releases still have.
+/// Returns an error that explains how to restore a removed group or service from a release. `None` if no release
+/// contains `name`.
 pub async fn removed(session: &Session, world: &World, name: &str) -> Option<Failure> {
     if !world.keeps_releases() {
         return None;

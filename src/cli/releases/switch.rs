@@ -25,7 +25,7 @@ pub(super) async fn enable(
     json: bool,
 ) -> Result<Exit, Failure> {
     admit_journal_write(session, cluster).await?;
-    // A new key opens none of the releases that a lost one has left.
+    // Warn first, because a new key cannot decrypt the releases that a lost key left behind.
     super::warn_of_loss(session, None).await;
     let Some(keep) = session.cluster.docker.enable_releases(keep).await? else {
         let hint = format!("if you do not need that service, remove it: `docker service rm {KEY_SERVICE}`");

@@ -1,4 +1,4 @@
-//! Composes the command to run instead of one that pinnace does not carry out.
+//! Suggests the command to run in place of a Docker, kubectl or helm command that pinnace does not run.
 
 use clap::{ArgAction, Command};
 use pinnace_core::text::invocation::Invocation;
@@ -7,7 +7,7 @@ use pinnace_core::text::sanitize::{clean, quoted};
 use super::any_takes_value;
 use super::table::{BY_FILE, IGNORED, Meaning, OF_SERVICE};
 
-/// Names the commands that do what was typed, on the same cluster.
+/// Returns a hint with the commands that do what the user typed, on the same cluster.
 pub(super) fn advise(command: &Command, global: &[&str], spelling: &str, meaning: &Meaning, words: &[&str]) -> String {
     let cluster = typed_cluster(global, words);
     let (mut chosen, edits) = match meaning {
@@ -29,7 +29,7 @@ pub(super) fn advise(command: &Command, global: &[&str], spelling: &str, meaning
         if let Some((known, pattern)) = edits.iter().find(|(known, _)| known.split('=').next() == Some(flag)) {
             let has_value = known.contains('=') || pattern.contains('%');
             let mut value = if has_value { attached.or_else(|| words.next()).unwrap_or("VALUE") } else { "" };
-            // It may be a password, and this may be the log of a pipeline.
+            // Omit the value. It may be a password, and the hint may end up in a CI log.
             if let ("--env-add", Some((name, _))) = (flag, value.split_once('=')) {
                 value = name;
                 remark = "; add `=VALUE` to each variable, as you typed it";
@@ -47,7 +47,7 @@ pub(super) fn advise(command: &Command, global: &[&str], spelling: &str, meaning
         }
     }
     if let (Meaning::Assigns(pattern), &[_, value]) = (meaning, &names[..]) {
-        // kubectl names a container before its image, and a service has only one.
+        // kubectl expects `CONTAINER=IMAGE`. A service has only one container, so drop the container name.
         chosen.push((pattern, value.split_once('=').map_or(value, |(_, image)| image)));
         names.truncate(1);
     }
@@ -69,7 +69,7 @@ pub(super) fn advise(command: &Command, global: &[&str], spelling: &str, meaning
         line.extend(flags.iter().map(|flag| (*flag).to_owned()));
     }
 
-    // Half of what was asked for would be wrong advice.
+    // If any suggested command is invalid, give general advice. Suggesting only part of the request would be wrong.
     if lines.is_empty() || lines.iter().any(|line| command.clone().try_get_matches_from(line).is_err()) {
         return match meaning {
             Meaning::Updates(edits) if *edits == OF_SERVICE => cluster.sentence(&format!(
@@ -87,7 +87,8 @@ pub(super) fn advise(command: &Command, global: &[&str], spelling: &str, meaning
     clean(&format!("run `{}`{remark}", lines.iter().map(text).collect::<Vec<_>>().join(" && ")))
 }
 
-/// Repeats a command up to its first flag, whose value may be a password or a token.
+/// Suggests running the typed command with `docker`. The suggestion ends before the first flag, because a flag's value
+/// may be a password or a token.
 fn docker_command(cluster: &Invocation, global: &[&str], spelling: &str, words: &[&str]) -> String {
     let names: Vec<String> = words.iter().take_while(|word| !word.starts_with('-')).map(|word| quoted(word)).collect();
     let is_whole = global.len() <= 2 * cluster.options.len() && names.len() == words.len();
@@ -97,14 +98,15 @@ fn docker_command(cluster: &Invocation, global: &[&str], spelling: &str, words: 
     clean(&format!("run `{}`{remark}", line.trim_end()))
 }
 
-/// Returns whether the verb of a command line takes several services or nodes. One plan can then put them in a safe order.
+/// True if the subcommand accepts several services or nodes, so that a single plan can put them in a safe order.
 fn takes_several(command: &Command, verb: &[String]) -> bool {
     let verb = verb.iter().try_fold(command, |command, word| command.find_subcommand(word));
     verb.and_then(|verb| verb.get_positionals().next())
         .is_some_and(|first| matches!(first.get_action(), ArgAction::Append))
 }
 
-/// Fills the patterns in. Edits that one command can make together share it.
+/// Builds command lines by substituting names and values into the `chosen` patterns. Edits that one command can make
+/// together are merged.
 fn command_lines(command: &Command, chosen: &[(&str, &str)], names: &[&str]) -> Vec<Vec<String>> {
     let mut lines: Vec<Vec<String>> = Vec::new();
     for name in names {
@@ -122,7 +124,8 @@ fn command_lines(command: &Command, chosen: &[(&str, &str)], names: &[&str]) -> 
     lines
 }
 
-/// Returns the cluster that a command line names, which clap has not read. After the verb, `-c` may be a stack file.
+/// Finds `--host` or `--context` in a command line that clap has not parsed. `-c` counts only before the subcommand,
+/// because later it may name a stack file.
 fn typed_cluster(global: &[&str], typed: &[&str]) -> Invocation {
     let global = global.iter().map(|word| if *word == "-c" { "--context" } else { word });
     let words: Vec<&str> = global.chain(typed.iter().copied()).flat_map(|word| word.splitn(2, '=')).collect();

@@ -1,9 +1,9 @@
-//! Puts the names and flags of kubectl and helm into the form that the table of spellings has.
+//! Normalizes the resource names and flags of kubectl and helm to the form that the table of spellings expects.
 
 use clap::Command;
 use clap::error::{ContextKind, ErrorKind};
 
-/// What kubectl writes before a name, as in `deployment/api` or `deployment api`.
+/// The resource kinds that kubectl accepts before a name, as in `deployment/api` or `deployment api`.
 const KINDS: [&str; 13] = [
     "daemonset",
     "daemonsets",
@@ -20,7 +20,7 @@ const KINDS: [&str; 13] = [
     "svc",
 ];
 
-/// Turns `-o json` and `-o wide` into pinnace's flags.
+/// Translates `-o json` to `--json`, and `-o wide` to `--verbose`. Any other output format is an error.
 pub(super) fn output_flags<'a>(words: &[&'a str]) -> Result<Vec<&'a str>, String> {
     let mut own = Vec::new();
     let mut words = words.iter().copied();
@@ -46,7 +46,8 @@ pub(super) fn output_flags<'a>(words: &[&'a str]) -> Result<Vec<&'a str>, String
     Ok(own)
 }
 
-/// Drops the kind before a name, and takes a namespace for the stack.
+/// Converts kubectl's resource names to pinnace targets. The kind is dropped and the namespace becomes the stack, so
+/// `-n shop deployment/api` becomes `shop/api`.
 pub(super) fn names(words: &[&str], takes_value: impl Fn(&str) -> bool) -> Vec<String> {
     let mut names = Vec::new();
     let mut flags = Vec::new();
@@ -78,7 +79,8 @@ pub(super) fn names(words: &[&str], takes_value: impl Fn(&str) -> bool) -> Vec<S
     [names, flags].concat()
 }
 
-/// To Docker, `-n 5` and `-n all` are numbers of lines.
+/// True if the arguments name a Kubernetes namespace. `-n 5` and `-n all` do not count, because Docker uses them for
+/// the number of log lines.
 pub(super) fn has_namespace(words: &[&str]) -> bool {
     let is_name = |word: &str| word != "all" && word.starts_with(char::is_alphabetic);
     words.iter().any(|word| word.starts_with("--namespace"))
@@ -87,14 +89,14 @@ pub(super) fn has_namespace(words: &[&str]) -> bool {
 
 fn without_kind(word: &str) -> &str {
     match word.split_once('/') {
-        // That is pinnace's own name for a standalone service.
+        // `service/NAME` is pinnace's own syntax for a standalone service.
         Some(("service", _)) => word,
         Some((kind, name)) if KINDS.contains(&kind.trim_end_matches(".apps")) => name,
         _ => word,
     }
 }
 
-/// Returns the first word of a command line for which pinnace's own command has no place.
+/// Returns the first argument that pinnace's own parser rejects as unknown, if any.
 pub(super) fn surplus_word(command: &Command, line: &[&str]) -> Option<String> {
     let error = command.clone().try_get_matches_from(line).err()?;
     if error.kind() != ErrorKind::UnknownArgument {
@@ -103,7 +105,7 @@ pub(super) fn surplus_word(command: &Command, line: &[&str]) -> Option<String> {
     error.get(ContextKind::InvalidArg).map(ToString::to_string)
 }
 
-/// Returns whether pinnace's own command needs more than this command line has.
+/// True if pinnace's own parser rejects the command line because a required argument is missing.
 pub(super) fn lacks_argument(command: &Command, line: &[&str]) -> bool {
     command.clone().try_get_matches_from(line).is_err_and(|error| error.kind() == ErrorKind::MissingRequiredArgument)
 }

@@ -1,5 +1,11 @@
-//! What somebody who knows Docker, kubectl or helm types. A command that only reads is carried out. One that writes is answered with pinnace's own,
-//! because a guess must not change a swarm. `stack deploy` is the exception: a pipeline changes one word for it.
+//! Translates the commands that a user of Docker, kubectl or helm would type.
+//!
+//! A command that only reads is run as its pinnace equivalent. A command that writes is not run, because a guess must
+//! never change a swarm; the error suggests the pinnace command instead. `stack deploy` is the exception, so that a
+//! pipeline can switch to pinnace by changing one word.
+//!
+//! Start at [`translate`]. `table.rs` lists the known commands, called *spellings*, `kubernetes.rs` normalizes
+//! kubectl's arguments, and `advice.rs` builds the suggestion.
 
 use self::table::{APPLY_FILE, SCALE_REPLICAS, SET_SETTINGS};
 use self::table::{EARLIER_LOGS, RESTART_SEVERAL, SET_FLAGS};
@@ -15,11 +21,12 @@ mod advice;
 mod kubernetes;
 mod table;
 
-/// Returns the command line in pinnace's own words, or what to run instead.
+/// Rewrites a Docker, kubectl or helm command line as a pinnace command line. For a command that pinnace does not run,
+/// the error says what to run instead.
 pub(super) fn translate(command: &Command, args: Vec<OsString>) -> Result<Vec<OsString>, String> {
     let Some(words) = args.iter().map(|word| word.to_str()).collect::<Option<Vec<&str>>>() else { return Ok(args) };
     let words = match find(OF_DOCKER, words.get(verb_position(command, &words)..).unwrap_or_default()) {
-        // Docker has its own `-o`, as in `network create`.
+        // Do not treat `-o` as an output format here: Docker has its own `-o`, as in `network create`.
         Some((_, Meaning::LeftToDocker, _)) => words.clone(),
         _ => kubernetes::output_flags(&words)?,
     };
@@ -73,7 +80,7 @@ pub(super) fn translate(command: &Command, args: Vec<OsString>) -> Result<Vec<Os
     Ok(line.into_iter().map(OsString::from).collect())
 }
 
-/// A spelling, its meaning, and the words after it.
+/// A match in the table of foreign commands: the matched spelling, its meaning, and the remaining arguments.
 type Found<'a> = (&'static str, &'static Meaning, &'a [&'a str]);
 
 fn find<'a>(table: Spellings, typed: &'a [&'a str]) -> Option<Found<'a>> {
@@ -87,7 +94,8 @@ fn find<'a>(table: Spellings, typed: &'a [&'a str]) -> Option<Found<'a>> {
     None
 }
 
-/// `typed` is the end of `line`, from its verb on. A command that both tools have counts as Docker's if only Docker takes its arguments.
+/// Matches a Docker command. `typed` is the part of `line` that starts at the subcommand. A command that exists in both
+/// tools counts as Docker's if pinnace's version rejects the arguments.
 fn find_of_docker<'a>(command: &Command, line: &[&str], typed: &'a [&'a str]) -> Option<Found<'a>> {
     match typed {
         ["update", rest @ ..] if surplus_word(command, line).is_some() => Some(("update", &SET_FLAGS, rest)),
@@ -99,7 +107,7 @@ fn find_of_docker<'a>(command: &Command, line: &[&str], typed: &'a [&'a str]) ->
     }
 }
 
-/// `typed` is the end of `line`, from its verb on.
+/// Matches a kubectl or helm command. `typed` is the part of `line` that starts at the subcommand.
 fn find_of_kubernetes<'a>(command: &Command, line: &[&str], typed: &'a [&'a str]) -> Option<Found<'a>> {
     match typed {
         ["set", "image", rest @ ..] if lacks_argument(command, line) || has_namespace(rest) => {
@@ -127,7 +135,8 @@ fn has_flag(words: &[&str], flags: &[&str]) -> bool {
     words.iter().any(|word| word.split('=').next().is_some_and(|flag| flags.contains(&flag)))
 }
 
-/// Returns whether a flag takes a value in the commands that others are answered with.
+/// True if `flag` takes a value, either as a global flag or in `rollback`, `wait`, `events` or `logs`, which foreign
+/// commands translate to.
 fn any_takes_value(command: &Command, flag: &str) -> bool {
     let mut verbs = ["rollback", "wait", "events", "logs"].iter().filter_map(|verb| command.find_subcommand(verb));
     takes_value(command, flag) || verbs.any(|verb| takes_value(verb, flag))
@@ -173,7 +182,8 @@ fn output_flags(words: &[&str]) -> Vec<String> {
     own
 }
 
-/// `-c` is the stack file, as for Docker, unless another flag names that: then it is the context.
+/// Translates the flags of `docker stack deploy`. As in Docker, `-c` names the stack file. If another flag already
+/// names the file, `-c` keeps its pinnace meaning, the context.
 fn deploy_flags(words: &[&str]) -> Vec<String> {
     let has_file =
         words.iter().any(|word| ["--stack-file", "--compose-file", "-f"].iter().any(|flag| word.starts_with(flag)));

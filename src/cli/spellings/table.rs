@@ -1,21 +1,24 @@
-//! The commands and flags of Docker, kubectl and helm, and what each means to pinnace.
+//! The table of Docker, kubectl and helm commands and flags, each with its pinnace equivalent.
 
 pub(super) enum Meaning {
     Runs(&'static str),
-    /// Runs this verb for a name, and `status` without one.
+    /// Runs this pinnace command if the user gave a name, and `status` otherwise.
     Shows(&'static str),
     Writes(&'static str),
-    /// It writes the value that follows the name.
+    /// The typed command writes the value that follows the name, as `set image NAME IMAGE` does. This pattern is
+    /// suggested instead.
     Assigns(&'static str),
-    /// Its flags decide what it writes.
+    /// The typed command's flags determine what it writes, as with `docker service update`. Each flag has its own
+    /// suggestion.
     Updates(&'static [Edit]),
-    /// pinnace has no such command.
+    /// pinnace has no equivalent command, and prints this advice.
     Advice(&'static str),
-    /// Only Docker has it.
+    /// Only Docker has the command, so pinnace suggests running it with `docker`.
     LeftToDocker,
 }
 
-/// A flag of an update, and pinnace's command for it. `@` stands for the service or node, and `%` for the flag's value.
+/// A flag of an update command, and the pattern of the equivalent pinnace command. In the pattern, `@` stands for the
+/// service or node, and `%` for the flag's value.
 pub(super) type Edit = (&'static str, &'static str);
 
 pub(super) const OF_SERVICE: &[Edit] = &[
@@ -46,10 +49,11 @@ pub(super) const BY_FILE: &str = "edit the stack file, and run `pinnace deploy S
 const REMOVE: &str = "use `docker service rm SERVICE`, or remove the service from the stack file and run \
       `pinnace deploy STACK -c FILE --prune`";
 
-/// The first spelling that matches counts.
+/// A table that maps foreign commands to their meanings. The first matching spelling wins.
 pub(super) type Spellings = &'static [(&'static [&'static str], Meaning)];
 
-/// These begin like commands of pinnace, and count only if those cannot take their arguments.
+/// The meaning of `kubectl set image`. This constant and the following ones are for commands that start like pinnace's
+/// own, and apply only if pinnace's command cannot take the arguments.
 pub(super) const SET_IMAGE: Meaning = Meaning::Assigns("update @ --image %");
 pub(super) const ROLLBACK_TO_NUMBER: Meaning = Meaning::Assigns("rollback @ --release %");
 
@@ -82,7 +86,7 @@ pub(super) const OF_KUBECTL: Spellings = &[
         Meaning::Runs("status"),
     ),
     (&["rollout history"], Meaning::Runs("history")),
-    // It records what worked, and may start a probe.
+    // `wait` counts as a write, because it records what worked and may start a probe.
     (&["rollout status"], Meaning::Writes("wait @")),
     (&["rollout undo"], Meaning::Writes("rollback @")),
     (&["rollout restart"], Meaning::Writes("restart @")),
@@ -172,7 +176,7 @@ pub(super) const OF_DOCKER: Spellings = &[
     ),
 ];
 
-/// Docker's flags that only shape its output, or say whether it waits.
+/// Docker flags that pinnace ignores, because they only affect formatting or whether Docker waits.
 pub(super) const IGNORED: [&str; 11] = [
     "--no-trunc",
     "--no-resolve",
@@ -187,5 +191,6 @@ pub(super) const IGNORED: [&str; 11] = [
     "--detach=false",
 ];
 
-/// Docker's flags that select what it prints. A script would misread the output if they were ignored.
+/// Docker flags that select what is printed. pinnace rejects them, because a script would misread the output if they
+/// were ignored.
 pub(super) const UNSUPPORTED: [&str; 4] = ["--filter", "--format", "--quiet", "-q"];

@@ -1,4 +1,4 @@
-//! Completion in the shell, with the names of the swarm, and the manual page.
+//! Shell completion, including names from the swarm, and the manual page.
 
 use std::collections::BTreeSet;
 use std::ffi::OsStr;
@@ -18,19 +18,19 @@ use crate::cli::connect::session::operator_credentials;
 use crate::cli::{Exit, Failure, usage};
 use crate::out::Printer;
 
-/// The environment variable by which the shell asks for completions.
+/// The environment variable that the shell sets to request completions.
 const VARIABLE: &str = "PINNACE_COMPLETE";
-/// The time after which an engine that does not answer is left out: the shell waits meanwhile.
+/// How long completion waits for the engine. The timeout is short, because the shell is blocked meanwhile.
 const ENGINE_TIMEOUT: Duration = Duration::from_secs(1);
 
-/// The ids of the arguments that name a group, a member or a service.
+/// The clap ids of the arguments that name a group, a member or a service.
 const TARGETS: [&str; 6] = ["group", "target", "targets", "service", "what", "replicas"];
 
-/// The ids of the arguments that name an image.
+/// The clap ids of the arguments that name an image.
 const IMAGES: [&str; 4] = ["pin", "image", "base", "reference"];
 
-/// Bash splits the line also at `:` and `=`, which images and pins contain. This joins the parts of a word again, and returns
-/// only what follows the parts that bash keeps.
+/// A wrapper for clap's Bash completion. Bash also splits words at `:` and `=`, which occur in images and pins. The
+/// wrapper rejoins those words, and strips the prefix that Bash keeps from each completion.
 const WHOLE_WORDS: &str = r#"
 _pinnace_whole_words() {
     local parts=("${COMP_WORDS[@]}") at=$COMP_CWORD rest=$COMP_LINE
@@ -69,12 +69,12 @@ _pinnace_whole_words() {
 complete -o nospace -o bashdefault -F _pinnace_whole_words pinnace
 "#;
 
-/// Answers the shell and ends the process, if the shell asks for completions.
+/// If the shell has requested completions, prints them and exits the process.
 pub fn complete() {
     CompleteEnv::with_factory(command).var(VARIABLE).complete();
 }
 
-/// Returns the command line with the names that the swarm knows.
+/// Returns the clap command, extended with completers for the services, nodes, images and contexts.
 fn command() -> Command {
     fn named(command: Command) -> Command {
         if command.get_name() == "sim" {
@@ -84,7 +84,7 @@ fn command() -> Command {
             id if IMAGES.contains(&id) => arg.add(ArgValueCompleter::new(images)),
             "node" | "nodes" => arg.add(ArgValueCandidates::new(|| candidates(nodes))),
             "stack" => arg.add(ArgValueCandidates::new(|| candidates(stacks))),
-            // Hidden where a verb does not use it.
+            // `--context` is hidden in the commands that do not use it.
             "context" if !arg.is_hide_set() => arg.add(ArgValueCandidates::new(contexts)),
             id if TARGETS.contains(&id) => arg.add(ArgValueCandidates::new(|| candidates(groups_and_services))),
             _ => arg,
@@ -94,7 +94,8 @@ fn command() -> Command {
     Args::command_line().mut_subcommands(named)
 }
 
-/// Asks the engine for names; none if it does not answer in time.
+/// Fetches completion candidates from the engine with `names`. Returns no candidates if the engine does not answer in
+/// time.
 fn candidates(names: impl AsyncFn(Docker) -> Option<Vec<(String, String)>>) -> Vec<CompletionCandidate> {
     let found = || {
         pinnace_engine::install_crypto();
@@ -110,7 +111,7 @@ fn candidates(names: impl AsyncFn(Docker) -> Option<Vec<(String, String)>>) -> V
     found().unwrap_or_default().into_iter().map(candidate).collect()
 }
 
-/// Completes an image: its repository, then its tag.
+/// Completes an image reference: first the repository, then the tag.
 fn images(typed: &OsStr) -> Vec<CompletionCandidate> {
     let typed = typed.to_string_lossy();
     candidates(async |docker| {
@@ -119,12 +120,11 @@ fn images(typed: &OsStr) -> Vec<CompletionCandidate> {
     })
 }
 
-/// Returns the names of Docker's contexts.
 fn contexts() -> Vec<CompletionCandidate> {
     EndpointInputs::from_env(None, None).contexts().names.into_iter().map(CompletionCandidate::new).collect()
 }
 
-/// Returns the value of a flag that is already on the command line.
+/// Returns the value of a flag, given as its long and short form, if the flag is already on the command line.
 fn typed(flag: [&str; 2]) -> Option<String> {
     let args: Vec<String> = std::env::args().collect();
     args.iter().skip_while(|arg| !flag.contains(&arg.as_str())).nth(1).cloned()
@@ -164,7 +164,7 @@ fn broken(error: &std::io::Error) -> Failure {
     usage(format!("cannot write: {error}"), "")
 }
 
-/// Prints the code that a shell sources to complete command lines of pinnace.
+/// Prints the completion script for a shell to source.
 pub fn print_script(out: &Printer, shell: CompletionShell) -> Result<Exit, Failure> {
     let name = match shell {
         CompletionShell::Bash => "bash",
@@ -185,7 +185,6 @@ pub fn print_script(out: &Printer, shell: CompletionShell) -> Result<Exit, Failu
     Ok(Exit::Done)
 }
 
-/// Prints the manual page: all verbs with their options.
 pub fn print_manual(out: &Printer) -> Result<Exit, Failure> {
     let page = manual().map_err(|error| broken(&error))?;
     out.line(page.trim_end());
@@ -197,7 +196,7 @@ fn manual() -> std::io::Result<String> {
     command.build();
     let mut page = Vec::new();
     clap_mangen::Man::new(command.clone()).render(&mut page)?;
-    // The page of each verb is a part of this one.
+    // The subcommands are sections of this page, so remove clap's references to separate pages.
     let mut text = String::from_utf8_lossy(&page).replace("pinnace\\-", "pinnace ").replace("(1)\n", "\n");
     add_sections(&mut text, &command, "PINNACE")?;
     Ok(text)
@@ -211,7 +210,7 @@ fn add_sections(text: &mut String, command: &Command, path: &str) -> std::io::Re
         man.render_synopsis_section(&mut section)?;
         man.render_description_section(&mut section)?;
         man.render_options_section(&mut section)?;
-        // One page: what is a section of a page of its own is a subsection here.
+        // Demote each section of the subcommand's own page to a subsection.
         let section = String::from_utf8_lossy(&section).replace(".SH ", ".SS ");
         let path = format!("{path} {}", verb.get_name().to_uppercase());
         text.extend([".SH ", &path, "\n", &section]);
@@ -224,13 +223,13 @@ fn add_sections(text: &mut String, command: &Command, path: &str) -> std::io::Re
     Ok(())
 }
 
-// Completion of images in the shell: the repositories that run in the swarm, then the tags of the typed one.
+// Image completion offers the repositories that run in the swarm, and then the tags of the typed repository.
 
-/// The typed part of an image, after the member of `MEMBER=REF`.
+/// A partly typed image argument, either `REF` or `MEMBER=REF`.
 struct TypedImage<'t> {
-    /// The text before the image, with its `=`.
+    /// The `MEMBER=` prefix including the `=`, or empty if there is none.
     member: &'t str,
-    /// The repository, if a tag follows.
+    /// The repository, once the user has typed the `:` that starts the tag.
     repository: Option<&'t str>,
 }
 
@@ -243,7 +242,8 @@ impl<'t> TypedImage<'t> {
     }
 }
 
-/// Returns the whole words that the typed text can become.
+/// Returns the completions of a partly typed image, as whole words. `None` if the engine or the registry does not
+/// answer.
 pub async fn words(typed: &str, docker: Docker) -> Option<Vec<String>> {
     let TypedImage { member, repository } = TypedImage::read(typed);
     let found: Vec<String> = if let Some(repository) = repository {

@@ -129,7 +129,7 @@ pub fn path(cli: &CliContext, json: bool) -> Result<Exit, Failure> {
     Ok(Exit::Done)
 }
 
-/// A row of `keys --json`.
+/// One entry in the output of `pinnace keys --json`.
 #[derive(Serialize)]
 struct KeyOutput {
     action: &'static str,
@@ -138,7 +138,7 @@ struct KeyOutput {
     help: &'static str,
 }
 
-/// Prints the keys of a keymap.
+/// Prints the key bindings of the named keymap, or of the configured keymap if `name` is `None`.
 pub fn keys(cli: &CliContext, name: Option<&str>, json: bool) -> Result<Exit, Failure> {
     let (config, warnings) = settings(&cli.common)?;
     cli.warn_of_mistakes(&(config.clone(), warnings).into());

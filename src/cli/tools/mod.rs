@@ -1,4 +1,7 @@
-//! The verbs that need no swarm of the user's: setup, completion, the demo and recordings.
+//! The commands that need no real swarm.
+//!
+//! `config.rs` implements `config` and `keys`, and `completion.rs` provides shell completion and the manual page.
+//! `demo/`, `replay.rs` and `sim.rs` each implement the command of the same name.
 
 pub(super) mod completion;
 pub(super) mod config;

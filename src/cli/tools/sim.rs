@@ -4,7 +4,7 @@ use crate::cli::{Exit, Failure, usage};
 use pinnace_engine::text_files::{FileKind, read_text};
 use swarm_sim::command::{self, Options};
 
-/// Serves a simulated world until a signal arrives.
+/// Serves a simulated swarm and its registries until a signal arrives.
 pub async fn run(options: &Options) -> Result<Exit, Failure> {
     let served = command::run(options, |path| read_text(path, FileKind::Scenario)).await;
     served.map(|()| Exit::Done).map_err(|error| usage(error.message, error.hint))

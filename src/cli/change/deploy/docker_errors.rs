@@ -1,4 +1,5 @@
-//! Why `docker stack deploy` could not say what it would write, and whose fault that is.
+//! Explains why the Docker CLI could not turn a stack file into service specs. The cause may be the file, the Docker
+//! CLI or the engine.
 
 use pinnace_core::text::sanitize::quoted;
 use pinnace_engine::docker::{StackError, StackInput, StackWrites};
@@ -38,7 +39,7 @@ pub(super) fn explain(writes: Result<StackWrites, StackError>, input: &StackInpu
             "install the credential helper, or remove it from `credsStore` and `credHelpers` in Docker's config.json",
         ),
         Err(StackError::Refused(why)) => {
-            // Docker names neither the file nor the variable that it stumbled over.
+            // Docker's message names neither the file nor the environment variable that caused the error.
             in_file(match &input.mistake {
                 // Docker's line is that of the enclosing block, which would contradict ours.
                 Some(mistake) if why.starts_with("yaml:") => mistake.clone(),

@@ -1,4 +1,11 @@
-//! `pinnace deploy`, `set` and `rollback --release`: propose new specs, then plan and apply them like any other change.
+//! `pinnace deploy`, `pinnace set` and `pinnace rollback --release`.
+//!
+//! Each command builds a *proposal*: the service specs that a stack file, a hotfix or a release would produce. The
+//! proposal is then planned and applied like any other change. Start at [`deploy`]; all three commands end in
+//! `carry_out`.
+//!
+//! `unfinished.rs` deals with an earlier change that has not ended, `docker_errors.rs` explains failures of the Docker
+//! CLI, and `old_versions.rs` cleans up rotated configs.
 
 mod docker_errors;
 mod old_versions;
@@ -43,7 +50,8 @@ pub async fn deploy(cli: &CliContext, args: &DeployArgs) -> Result<Exit, Failure
     session.deadline =
         args.timeout.map(|seconds| docker.clock().boottime().saturating_add(Duration::from_secs(seconds)));
     session.on_errors = args.on_errors;
-    // This chooses the manager, and says what is wrong with one better than Docker would.
+    // Read the swarm before running the Docker CLI. This selects a manager, and reports a faulty one more clearly than
+    // Docker would.
     let world = session.world().await?;
     let input = StackInput::read(&args.stack_file, &args.env_file, &stack_file::variables());
     let command = StackCommand {
@@ -59,7 +67,7 @@ pub async fn deploy(cli: &CliContext, args: &DeployArgs) -> Result<Exit, Failure
         },
     };
     if command.rotate == Rotate::Yes {
-        // Secrets are compared by a write, and the plan depends on the result.
+        // Comparing secrets requires a write, and the plan depends on the result.
         admit_journal_write(&session, args.how.apply.ack.cluster.as_deref()).await?;
     }
     if args.how.dry_run {
@@ -67,14 +75,14 @@ pub async fn deploy(cli: &CliContext, args: &DeployArgs) -> Result<Exit, Failure
     } else {
         releases::report_loss(&session, &world, Some(&group)).await;
     }
-    // After an earlier change has ended, the file is read again.
+    // `propose` runs again after an earlier change has ended, but Docker's warnings should be printed only once.
     let warned = std::sync::Once::new();
     let is_first = world.members(&group).next().is_none();
     let propose = || async {
         let writes =
             awaiting(&session, "Docker to look up each image in its registry", docker.rehearse(&command)).await;
         let writes = docker_errors::explain(writes, &command.input)?;
-        // They are about the file, so they would come with each of its deploys.
+        // Docker's warnings are about the file, so they would otherwise be repeated on every deploy.
         if args.how.dry_run || session.is_verbose || is_first {
             warned.call_once(|| {
                 writes.warnings.iter().for_each(|warning| session.out.remark(&format!("docker: {warning}")));
@@ -181,14 +189,15 @@ pub async fn set(cli: &CliContext, args: &SetArgs) -> Result<Exit, Failure> {
     Box::pin(carry_out(&session, group, &args.how, &choices, None, propose)).await
 }
 
-/// The flags that shape the plan.
+/// The command-line options that affect a proposal's plan.
 struct Choices<'a> {
     plan: &'a PlanArgs,
     skip: &'a [String],
     all_at_once: bool,
 }
 
-/// A hotfix and a dry run wait for no `turn`.
+/// Plans a proposal and applies it, after dealing with any unfinished change of the group. `turn` is `None` for a
+/// hotfix and for a dry run, which do not wait for other changes.
 async fn carry_out<F>(
     session: &Session,
     group: GroupKey,
@@ -215,7 +224,8 @@ where
         proposal = propose().await?;
         world = session.world().await?;
     }
-    // The file may have gained more since that change began.
+    // The earlier run of this deploy has been completed, but the file may have gained more changes since that run
+    // began.
     let is_rest = earlier == Earlier::Finished(Exit::Done);
     if is_rest {
         proposal.services.iter_mut().for_each(|service| service.has_login &= service.fate != ServiceFate::Unchanged);
@@ -247,7 +257,7 @@ where
     let failing = plan.deploy.as_ref().map(|source| source.failing.join(", ")).unwrap_or_default();
     Ok(match apply::show_or_apply(session, drawn, &how.apply, how.dry_run, None, how.json).await? {
         Exit::Done if how.exit_code && needs_decision => Exit::Choice,
-        // A pipeline that deploys only on a difference must not skip an edited secret.
+        // A pipeline that deploys only when there is a difference must not skip an edited secret.
         Exit::Done if how.exit_code && (has_difference || !rotation.compared.is_empty()) => Exit::Differs,
         Exit::Done if has_difference && !how.dry_run => {
             old_versions::clean_up(session, &rotation).await;
@@ -262,7 +272,8 @@ where
     })
 }
 
-/// To repeat a deploy whose release is blamed for errors is no success.
+/// Fails if a recently deployed service is blamed for new errors. Running the same deploy again must not turn a failure
+/// into a success.
 async fn look_for_errors(session: &Session, world: &World, group: &GroupKey) -> Result<Exit, Failure> {
     if session.on_errors == OnErrors::Report {
         return Ok(Exit::Done);
@@ -288,7 +299,7 @@ async fn look_for_errors(session: &Session, world: &World, group: &GroupKey) -> 
     })
 }
 
-/// Returns the whole names of the services of `--skip`.
+/// Resolves the names given with `--skip` to full service names.
 fn skipped(
     world: &World,
     group: &GroupKey,

@@ -1,11 +1,12 @@
-//! The versions of configs and secrets that a deploy leaves behind.
+//! Cleans up the old versions of configs and secrets after a deploy with `--rotate`.
 
 use pinnace_core::plan::{Resource, Rotation};
 use pinnace_core::text::sanitize::{clean, quoted};
 
 use crate::cli::connect::session::Session;
 
-/// Removes the unused configs, and names the unused secrets: nobody could read one to create it again.
+/// Removes the unused configs. Unused secrets are only listed, because a secret cannot be read back and so could not be
+/// recreated.
 pub(super) async fn clean_up(session: &Session, rotation: &Rotation) {
     let unused = match Box::pin(session.cluster.docker.clean_up_versions(rotation)).await {
         Ok(Ok(unused)) => unused,

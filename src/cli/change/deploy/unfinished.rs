@@ -1,4 +1,7 @@
-//! What a deploy does about a change of its stack that has not ended: it waits for it, finishes it, or takes its place.
+//! Handles an unfinished change of the stack that is about to be deployed. The deploy waits for that change, finishes
+//! it, or replaces it.
+//!
+//! [`in_turn`] does the waiting, and [`Successor::end_unfinished`] decides what happens to the change.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -21,16 +24,16 @@ use crate::cli::connect::cluster_guard::admit_change;
 use crate::cli::connect::session::Session;
 use crate::cli::failure::{Exit, Failure};
 
-/// The place of a deploy behind the changes of its group.
+/// What a deploy saw while it waited for the earlier changes of its group.
 pub(super) struct Turn {
-    /// The number of the newest change when it began to wait.
+    /// The number of the group's newest change when the deploy began to wait.
     behind: Option<u64>,
-    /// That change as it was last read, if it had not ended.
+    /// The ticket of the change that the deploy waited for, as last read. `None` if no change was unfinished.
     rested: Option<ChangeTicket>,
 }
 
 impl Turn {
-    /// Returns the change that was waited for, unless another one has begun since.
+    /// Returns the ticket of the change that the deploy waited for, if any. Fails if another change has begun since.
     pub fn take(self, world: &World, group: &GroupKey) -> Result<Option<ChangeTicket>, Failure> {
         match newest(world, group) {
             Some(ticket) if Some(ticket.seq) != self.behind => {
@@ -45,7 +48,8 @@ fn newest<'a>(world: &'a World, group: &GroupKey) -> Option<&'a ChangeTicket> {
     world.history(group).newest().map(|entry| &entry.ticket)
 }
 
-/// Makes an attempt once no change of the group runs. Of two that start together, the one that comes second waits for the other.
+/// Calls `attempt` once no change of the group is running. If two deploys start at the same time, the second one waits
+/// for the first and tries again.
 pub(super) async fn in_turn<F>(
     session: &Session,
     mut world: World,
@@ -79,7 +83,8 @@ where
     }
 }
 
-/// Waits while a change of the group runs, and returns it as it was last read.
+/// Waits until the group's unfinished change ends, asks for a decision, or loses its owner. Returns the change's latest
+/// ticket, or `None` if no change was unfinished.
 pub(in crate::cli::change) async fn wait_for_rest(
     session: &Session,
     world: &World,
@@ -95,14 +100,15 @@ pub(in crate::cli::change) async fn wait_for_rest(
     }
 }
 
-/// Returns whether the unfinished change of a stack is a deploy that the next one would wait for or take over, without a decision.
+/// True if the stack's unfinished change is a deploy that the next deploy would wait for or take over, without asking
+/// for a decision.
 pub(super) async fn would_give_way(session: &Session, world: &mut World, group: &GroupKey) -> Result<bool, Failure> {
     let Some(ticket) = world.history(group).unfinished().map(|entry| entry.ticket.clone()) else { return Ok(false) };
     let plan = plan_of(session, world, group, &ticket).await?.filter(Plan::deploys_file);
     Ok(plan.is_some_and(|plan| !needs_decision(&ticket, &plan, &Progress::of_ticket(&ticket, plan.steps.len()))))
 }
 
-/// Reads the plan of the unfinished change.
+/// Reads the plan of the group's unfinished change from the journal. Returns `None` if the change has no record.
 pub(in crate::cli::change) async fn plan_of(
     session: &Session,
     world: &mut World,
@@ -121,14 +127,14 @@ fn not_started(ticket: &ChangeTicket, why: &str, hint: String) -> Failure {
     }
 }
 
-/// What became of the change before.
+/// How a deploy dealt with an earlier, unfinished change of its stack.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Earlier {
-    /// There is none, or the plan deals with it.
+    /// There was no unfinished change, or the new plan handles that change.
     None,
-    /// It asked for the same, and was carried on.
+    /// The earlier change was a run of the same deploy. It was resumed, and ended with this exit code.
     Finished(Exit),
-    /// It was ended where it stood.
+    /// The earlier change was closed, and its services were left as they were.
     Closed,
 }
 
@@ -137,7 +143,7 @@ pub(super) struct Successor<'a> {
     pub proposal: &'a Proposal,
     pub left_out: &'a BTreeSet<String>,
     pub how: &'a ProposalArgs,
-    /// From [`Turn::take`].
+    /// The ticket of the change that the deploy waited for, as returned by [`Turn::take`].
     pub rested: Option<ChangeTicket>,
 }
 
@@ -198,7 +204,8 @@ impl Successor<'_> {
     }
 
     fn asks_for_all(&self, world: &World, plan: &Plan, progress: &Progress) -> bool {
-        // What that change has yet to write may count on something that only this file has, such as a migration.
+        // Do not resume if the file changes further services. The remaining steps may depend on one of them, such as a
+        // migration.
         let has_more = self.proposal.services.iter().any(|proposed| {
             let name = &proposed.after.name;
             let is_known = plan.steps.iter().any(|step| step.name == *name && !step.only_watches())
@@ -211,7 +218,7 @@ impl Successor<'_> {
                 if step.verifies() {
                     return true;
                 }
-                // Docker does not create or remove again what it finds done.
+                // Docker does not repeat a creation or a removal that has already happened.
                 let is_past = step.object().is_some()
                     && !step.creates_service()
                     && progress.steps[at].state != StepState::Untouched;
@@ -222,7 +229,7 @@ impl Successor<'_> {
     }
 }
 
-/// Returns whether a service that a change counts on is gone, as after `docker stack rm`.
+/// True if a service that the step relies on no longer exists, for example after `docker stack rm`.
 fn is_removed_since(world: &World, step: &Step, state: StepState) -> bool {
     match (step.object(), step.target()) {
         (Some(ObjectStep::RemoveService { .. }), _) => false,
@@ -234,11 +241,12 @@ fn is_removed_since(world: &World, step: &Step, state: StepState) -> bool {
     }
 }
 
-/// Returns whether an operator has stopped a deploy on purpose, or it has stopped for a risk.
+/// True if an unfinished change must not be taken over automatically, because an operator paused it on purpose or it
+/// stopped because of a risk.
 pub(in crate::cli::change) fn needs_decision(ticket: &ChangeTicket, plan: &Plan, progress: &Progress) -> bool {
     let is_asked =
         ticket.labels.question().is_some_and(|open| open.concern.is_some() || open.question == Question::StepPause);
-    // The canary of a probe waits for nobody.
+    // A canary that exists only for a probe is released immediately, and needs no decision.
     let is_held = plan.active().any(|(at, step)| {
         progress.hold(at).stands()
             && progress.carries(at)

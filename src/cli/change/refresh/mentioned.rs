@@ -11,7 +11,8 @@ use crate::cli::connect::session::Session;
 
 const LARGEST_FILE: u64 = 1 << 20;
 
-/// Returns the remarks that need attention. Other services than the `checked` ones keep their lines, for a timer with other targets.
+/// Returns the remarks that a quiet refresh should print, and remembers them for the next run. The stored entries of
+/// services outside `checked` are kept, because another scheduled refresh may have other targets.
 pub(super) fn news(session: &Session, swarm: &str, checked: &BTreeSet<&str>, remarks: &[Remark]) -> Vec<Remark> {
     let folder = session.state.as_ref().map(|state| state.join("refresh"));
     let file = folder.as_ref().map(|folder| folder.join(safe_name(swarm)));

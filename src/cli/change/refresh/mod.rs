@@ -1,4 +1,7 @@
-//! `pinnace refresh`: plans the updates of a swarm, and applies each as a change of its own.
+//! `pinnace refresh`: finds the image updates for a swarm, and applies each update as a separate change.
+//!
+//! Start at [`run()`]. `run.rs` applies the queue of updates, `text.rs` prints the plan and the results, `mentioned.rs`
+//! remembers what `--quiet` has already reported, and `undo.rs` implements `--undo`.
 
 mod mentioned;
 mod run;
@@ -26,7 +29,7 @@ use crate::cli::connect::cluster_guard::consent;
 use crate::cli::connect::session::{CliContext, Session};
 use crate::cli::{Exit, Failure};
 
-/// What the command line asks for.
+/// The options of a refresh, from `pinnace refresh` or from `apply --on-failure alone`.
 #[derive(Clone)]
 pub struct Asked {
     pub targets: Vec<String>,
@@ -42,7 +45,7 @@ pub struct Asked {
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub enum Output {
     Text,
-    /// One report at the end, and only if there is news.
+    /// Prints a single report at the end, and only if there is something new to report.
     Quiet,
     Json,
 }
@@ -91,16 +94,17 @@ impl From<RefreshArgs> for Asked {
     }
 }
 
-/// The updates that are to be applied, and what is said of all other services.
+/// The updates that a refresh will apply, and the remarks about all other services.
 struct RefreshPlan {
     updates: Vec<(Goal, Plan)>,
     remarks: Vec<Remark>,
-    /// The number of services that were looked at, and of those with an update beyond the level.
+    /// The number of services that were checked. `larger` counts those with an update beyond the chosen level.
     services: usize,
     larger: usize,
 }
 
-/// Exit code 1 if an update went back or did not start, or a registry failed; 5 if something is left unfinished.
+/// Runs `pinnace refresh`. Exits with 1 if an update was rolled back or did not start, or a registry failed. Exits with
+/// 5 if a change is left unfinished.
 pub async fn run(cli: &CliContext, asked: &Asked) -> Result<Exit, Failure> {
     let session = &Session::open(cli)?;
     let mut world = session.world().await?;
@@ -136,12 +140,12 @@ pub async fn run(cli: &CliContext, asked: &Asked) -> Result<Exit, Failure> {
         return Err(refusal);
     }
     let exit = if asked.dry_run { Exit::Done } else { run.queue.verdict().into() };
-    // For a timer, a registry that does not answer must not look like one with nothing new.
+    // In a scheduled run, an unreachable registry must not look like a registry without updates.
     let is_blind = plan.remarks.iter().any(|remark| remark.kind == RemarkKind::Failed);
     Ok(if exit == Exit::Done && is_blind { Exit::Trouble } else { exit })
 }
 
-/// Resolves the targets and filters, without those that are skipped.
+/// Returns the services that match the targets and `--filter`, except those named by `--skip`.
 fn chosen_services(world: &World, asked: &Asked) -> Result<BTreeSet<ServiceId>, Failure> {
     let of_target = |name: &str| -> Result<Vec<ServiceId>, Failure> {
         let (group, scope) = selector::target(world, name)?;
@@ -153,7 +157,7 @@ fn chosen_services(world: &World, asked: &Asked) -> Result<BTreeSet<ServiceId>, 
     }
     chosen.retain(|id| world.services.get(id).is_some_and(|service| ServiceFilter::select(&asked.filters, service)));
     for name in &asked.skip {
-        // Within one target, a service also has its short name.
+        // With a single target, `--skip` also accepts the short name of a service.
         let in_target = || {
             let [target] = &asked.targets[..] else { return None };
             planning::services_named(world, &selector::target(world, target).ok()?.0, std::slice::from_ref(name)).ok()
@@ -164,7 +168,7 @@ fn chosen_services(world: &World, asked: &Asked) -> Result<BTreeSet<ServiceId>, 
     Ok(chosen)
 }
 
-/// Returns services in the order of their groups.
+/// Returns the chosen services, ordered by group.
 fn listed<'a>(world: &'a World, chosen: &BTreeSet<ServiceId>) -> Vec<&'a Service> {
     world.groups().flat_map(|(group, _)| world.members(group)).filter(|service| chosen.contains(&service.id)).collect()
 }

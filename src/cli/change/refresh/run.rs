@@ -1,4 +1,4 @@
-//! Takes the updates of a refresh through their queue, after the one that an earlier run has left.
+//! Applies the updates of a refresh one after another. An update that an earlier run left unfinished comes first.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -33,12 +33,13 @@ pub(super) struct Run<'a> {
     pub options: PlanOptions,
     pub facts: Facts,
     pub queue: Queue,
-    /// By the places in the queue.
+    /// The goal of each update, by its index in the queue.
     goals: BTreeMap<usize, Goal>,
-    /// What is said of an update that has ended, as long as it is not printed.
+    /// The result text of each finished update that has not been printed yet, by its index in the queue.
     endings: BTreeMap<usize, Document>,
     printed: BTreeSet<usize>,
-    /// Set from the first change on, when a signal no longer ends the process.
+    /// The signal handlers, installed when the first change begins. From then on, a signal stops the queue instead of
+    /// ending the process.
     signals: Option<EndSignals>,
 }
 
@@ -59,8 +60,8 @@ impl<'a> Run<'a> {
         self.queue.entries().iter().any(|entry| matches!(entry.fate, Fate::Runs | Fate::Ended(..)))
     }
 
-    /// Waits for the updates that another refresh is applying, and finishes those that it has left, unless they need a decision.
-    /// A dry run only names them.
+    /// Waits for the updates that another refresh is applying, and finishes the updates that it abandoned, unless they
+    /// need a decision. A dry run only lists these updates.
     pub async fn finish_interrupted(&mut self, world: &mut World, groups: &BTreeSet<GroupKey>) -> Result<(), Failure> {
         let session = self.session;
         for group in groups {
@@ -97,8 +98,10 @@ impl<'a> Run<'a> {
         Ok(())
     }
 
+    /// Applies the queued updates in order. A signal stops the queue.
+    ///
     /// # Errors
-    /// If the cluster refuses changes, or stops answering. The rest of the queue is given up then.
+    /// If the cluster refuses changes or stops answering. The remaining updates are then abandoned.
     pub async fn apply_all(&mut self) -> Result<(), Failure> {
         while let Some(at) = self.queue.next_turn() {
             if let Some(signal) = self.signals.as_mut().and_then(|signals| signals.next().now_or_never()) {
@@ -142,7 +145,7 @@ impl<'a> Run<'a> {
         let (progress, run) =
             match Box::pin(apply::carry_out(session, admitted, &self.asked.how, rerun, is_silent)).await {
                 Ok(ended) => ended,
-                // Another change of its group got in first.
+                // Another change of the same group started first.
                 Err(refusal) if refusal.exit == Exit::Choice => {
                     self.queue.refuse(at, refusal.message.trim_start_matches("not started: ").to_owned());
                     return Ok(());
@@ -161,7 +164,8 @@ impl<'a> Run<'a> {
             let result = Box::pin(ChangeResult::read(session, &plan, progress, run, false)).await;
             Box::pin(text::ending(session, entry, &result)).await
         };
-        // A terminal keeps no line of the progress, so there these are the last lines anyway.
+        // A terminal keeps no progress lines, so the result can be printed right away. Other output collects the
+        // results at the end.
         if is_silent || is_logged(session) {
             self.endings.insert(at, ending);
         } else {
@@ -171,7 +175,7 @@ impl<'a> Run<'a> {
         Ok(())
     }
 
-    /// Prints what became of each update, and the sum.
+    /// Prints the result of each update, followed by the totals.
     pub fn print_end(&self, remarks: &[Remark]) {
         if self.queue.entries().is_empty() {
             return;
@@ -184,7 +188,7 @@ impl<'a> Run<'a> {
         self.offer_undo();
     }
 
-    /// Prints the whole output of a quiet run. `news` are the remarks that need attention.
+    /// Prints the complete output of `--quiet`. `news` contains the remarks that need attention.
     pub fn print_report(&self, news: &[Remark]) {
         if self.queue.entries().is_empty() && news.is_empty() {
             return;

@@ -1,4 +1,4 @@
-//! Lays out a refresh: its updates, what it leaves out, and what became of each update.
+//! Prints a refresh: the planned updates, the skipped services, and the result of each update.
 
 use std::collections::BTreeSet;
 
@@ -26,7 +26,7 @@ use crate::cli::change::result::ChangeResult;
 use crate::cli::connect::session::Session;
 use crate::out::{Document, Fit, Stream, Table, Text, Tone};
 
-/// The most services that a terminal gets in one place.
+/// The maximum number of service names in one list on a terminal.
 const NAMED: usize = 4;
 
 pub(super) fn print_plan(session: &Session, asked: &Asked, plan: &RefreshPlan) {
@@ -76,12 +76,13 @@ fn update(step: &Step) -> Option<String> {
     Some(refresh::describe_update(step)? + backup)
 }
 
-/// Describes the different updates of a plan, each with its services.
+/// Returns each distinct image update in a plan, as a description and the names of the affected services.
 fn updates_of(plan: &Plan, describe: fn(&Step) -> Option<String>) -> Vec<(String, Vec<String>)> {
     grouped_as_met(plan.image_updates().filter_map(|placed| Some((describe(placed.step)?, placed.step.name.clone()))))
 }
 
-/// Prints the rollbacks that undo the refresh which began at this time.
+/// Prints the rollback plans of `refresh --undo`. `began` is the start of the refresh to undo, or `None` if the journal
+/// has no such refresh.
 pub(super) fn print_undo(
     session: &Session,
     asked: &Asked,
@@ -123,7 +124,8 @@ fn updates(session: &Session, plans: &[&Plan]) -> Table {
     table
 }
 
-/// Adds the risks of all plans, each once, and the order of databases. `--verbose` has the rest.
+/// Adds the risks of all plans, without duplicates, and the order in which database members are updated. Other notes
+/// need `--verbose`.
 fn add_notes(session: &Session, plans: &[&Plan], document: &mut Document) {
     let mut notes = Vec::new();
     for plan in plans {
@@ -172,7 +174,7 @@ fn add_remarks(session: &Session, remarks: &[Remark], document: &mut Document) {
     document.table(table);
 }
 
-/// Says in a line what became of an update, and adds the details below.
+/// Formats the result of one update of a refresh as a line, with `details` below.
 pub(super) fn fate(entry: &Entry, mut details: Vec<(&'static str, String)>) -> Document {
     let sign = match entry.fate {
         Fate::Ended(Verdict::Done, _) => Tone::Good.of("  ✓ "),
@@ -197,12 +199,13 @@ pub(super) fn fate(entry: &Entry, mut details: Vec<(&'static str, String)>) -> D
     document
 }
 
-/// Adds to that line what the watch has seen of an update that went well.
+/// Formats the result of a successful update, with the effects that were observed on the services.
 pub(super) fn success(entry: &Entry, progress: &Progress) -> Document {
     fate(entry, seen(progress))
 }
 
-/// Requests that were answered are no news in the morning.
+/// Returns a line for each effect that the update had on a service. Request counts are omitted, because answered
+/// requests are not worth reporting after an unattended run.
 fn seen(progress: &Progress) -> Vec<(&'static str, String)> {
     let mut effects = progress.effects.clone();
     for effect in effects.values_mut() {
@@ -211,7 +214,7 @@ fn seen(progress: &Progress) -> Vec<(&'static str, String)> {
     effect_lines(&effects, str::to_owned).into_iter().map(|(_, text)| ("seen", text)).collect()
 }
 
-/// Adds the cause of a failure to that line, and what follows from it.
+/// Formats the result of an update that had problems, with the diagnosis and what happens next.
 pub(super) async fn ending(session: &Session, entry: &Entry, result: &ChangeResult<'_>) -> Document {
     let diagnosis = entry.plan.steps.iter().find_map(|step| result.diagnosis(&step.name));
     let mut lines = diagnosis.map(Diagnosis::lines).unwrap_or_default();
@@ -241,7 +244,8 @@ pub(super) async fn ending(session: &Session, entry: &Entry, result: &ChangeResu
     fate(entry, lines)
 }
 
-/// Returns whether the swarm now counts an image of a plan as one that went back; `None` if it cannot be read.
+/// True if one of the plan's new images now counts as rolled back, so that future refreshes will skip that image.
+/// `None` if the swarm cannot be read.
 async fn is_barred(session: &Session, plan: &Plan) -> Option<bool> {
     let mut world = session.world().await.ok()?;
     let services = plan.image_updates().filter_map(|placed| world.services.get(&placed.image.service));
@@ -256,7 +260,8 @@ async fn is_barred(session: &Session, plan: &Plan) -> Option<bool> {
     }))
 }
 
-/// Counts the updates, and the services with a remark of one of these kinds.
+/// Formats the totals of a refresh: the updates in the queue, and the number of services with each of the given kinds
+/// of remark.
 fn sums(queue: &Queue, remarks: &[Remark], kinds: &[(RemarkKind, &str)]) -> String {
     let mut parts = Vec::from_iter(Some(queue.summary()).filter(|summary| !summary.is_empty()));
     for (kind, word) in kinds {
@@ -277,7 +282,7 @@ pub(super) fn print_sum(session: &Session, queue: &Queue, remarks: &[Remark]) {
     session.out.print(&document);
 }
 
-/// Prints the first line of a quiet run, which also makes a good subject for a mail.
+/// Prints the first line of the `--quiet` report, which also works as the subject of an email.
 pub(super) fn print_headline(session: &Session, queue: &Queue, news: &[Remark]) {
     let others =
         [(RemarkKind::Held, "held"), (RemarkKind::Waits, "waiting"), (RemarkKind::Base, "on an old base image")];

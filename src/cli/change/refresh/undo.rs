@@ -23,7 +23,8 @@ pub async fn run(cli: &CliContext, asked: &Asked) -> Result<Exit, Failure> {
     session.cluster.learn(&records, &mut world, &mut run.facts).await?;
 
     let is_chosen = |service: &Service| services.contains(&service.id);
-    // What `--skip` leaves out must not make an earlier night the last one.
+    // Ignore `--skip` when looking for the last refresh. Otherwise, skipping its services would select an earlier
+    // refresh.
     let targets = chosen_services(&world, &Asked { skip: Vec::new(), ..asked.clone() })?;
     let began = last_refresh(&world, |service| targets.contains(&service.id));
     let undo = began.map(|began| RefreshUndo::of(&world, began, is_chosen));
@@ -50,7 +51,7 @@ pub async fn run(cli: &CliContext, asked: &Asked) -> Result<Exit, Failure> {
     }
 }
 
-/// No rollback begins unless all are admitted.
+/// Applies the rollbacks. No rollback starts unless all of them are admitted.
 async fn apply(session: &Session, asked: &Asked, drafts: &[PlanDraft], run: &mut Run<'_>) -> Result<(), Failure> {
     for draft in drafts {
         admit_change(session, Request::Apply { draft, freshness: &Freshness::UpToDate }, &asked.how).await?;

@@ -1,4 +1,7 @@
-//! `pinnace wait`: waits until another tool's deploy has worked or failed.
+//! `pinnace wait`: waits until another tool's deploy has succeeded or failed.
+//!
+//! Start at [`run`], which waits for the services, verifies the sites, checks the logs, and then records or rolls back
+//! the deploy. `rows.rs` tracks the state of each service, and `verify.rs` implements `--verify`.
 
 mod rows;
 mod verify;
@@ -40,10 +43,10 @@ use crate::out::{Document, Out, Text, Tone};
 use pinnace_core::report::outcome::{Outcome, running_services};
 
 const LOOK: Duration = Duration::from_secs(1);
-/// The most services that share a line.
+/// The maximum number of service names on one line.
 const NAMED: usize = 6;
 
-/// A wait for the services of one group.
+/// The state of a running `pinnace wait`, which covers the services of one group.
 struct Waiting<'a> {
     session: &'a Session,
     args: &'a WaitArgs,
@@ -93,13 +96,13 @@ pub async fn run(cli: &CliContext, args: &WaitArgs) -> Result<Exit, Failure> {
         let is_erring = effects.values().any(ServiceEffect::is_broken);
         let rolls_back = args.rollback || (is_erring && args.on_errors == OnErrors::RollBack);
         let document = Box::pin(waiting.explain(outcome, rolls_back, &mut report)).await;
-        // No service is known to be the cause of a site's failure, so all that the deploy changed go back.
+        // A failing site cannot be attributed to one service, so every service that the deploy changed is rolled back.
         let failed = waiting.failed(if has_failed(&verified) { &changed } else { &[] });
         if rolls_back && outcome >= WaitEnd::Open && !failed.is_empty() {
             let (group, scope) = (waiting.group.clone(), waiting.scope.clone());
             (report.rollback, is_back) = Box::pin(roll_back(cli, &session, group, scope, failed, args)).await?;
         }
-        // A pipeline shows the last lines, so the error comes after the rollback.
+        // CI systems show the last lines of a job, so the error is printed after the rollback.
         if !args.json {
             session.out.gap();
             session.out.print(&document);
@@ -155,7 +158,8 @@ impl<'a> Waiting<'a> {
         self.rows.values().map(|row| row.outcome).max().unwrap_or_default()
     }
 
-    /// Judges the services until none is open, one has failed, or the time is over. Returns those that the deploy has changed.
+    /// Polls the services until all have finished, one has failed, or the timeout expires. Returns the services that
+    /// the deploy changed.
     async fn follow(&mut self) -> Result<Vec<ServiceId>, Failure> {
         let (session, clock) = (self.session, self.session.cluster.docker.clock());
         let settle = planning::settle(session, self.args.settle);
@@ -184,9 +188,9 @@ impl<'a> Waiting<'a> {
             row.is_halted = row.is_paused || world.services.get(id).is_some_and(|service| world.is_halted(service));
             let probe = world.services.get(id).and_then(Probe::of_label);
             let (outcome, text) = judge(session, id, &row.name, standing, probe.as_ref(), &mut row.probed).await;
-            // Nobody has waited for a service that works at the first look.
+            // A service that already works at the first check needs no progress line.
             let is_untouched = outcome == WaitEnd::Done && row.text.is_empty() && !session.is_verbose;
-            // A failure ends the wait, and is told in full right away, unless a rollback comes first.
+            // A failure ends the wait and is reported in full right away, unless a rollback comes first.
             let is_told_next = outcome == WaitEnd::Failed && !args.rollback;
             let is_logged = !args.json && progress_text::is_logged(session) && !is_untouched && !is_told_next;
             if is_logged && text != row.text && (outcome != row.outcome || row.text.is_empty() || session.is_verbose) {
@@ -196,7 +200,8 @@ impl<'a> Waiting<'a> {
         }
     }
 
-    /// A manager that does not answer for a moment says nothing about the deploy.
+    /// Reads the swarm again after a short pause. Errors are retried until the deadline, because a brief manager outage
+    /// does not mean that the deploy failed.
     async fn read_again(&self) -> Result<World, Failure> {
         loop {
             tokio::time::sleep(LOOK).await;
@@ -212,7 +217,8 @@ impl<'a> Waiting<'a> {
         }
     }
 
-    /// Records what has worked. Returns the number of its release, if that is new.
+    /// Records a successful deploy in the history and as a release. Returns the release number if a new release was
+    /// stored.
     async fn keep(&mut self, report: &mut WaitOutput) -> Option<u64> {
         let session = self.session;
         let watched = self.rows.values().map(|row| row.name.clone()).collect();
@@ -232,13 +238,13 @@ impl<'a> Waiting<'a> {
         kept.filter(|kept| kept.is_new).map(|kept| kept.number)
     }
 
-    /// Says what is wrong with the services that decided the outcome.
+    /// Describes what is wrong with each service that determined the outcome, and adds those failures to `report`.
     async fn explain(&self, outcome: WaitEnd, rolls_back: bool, report: &mut WaitOutput) -> Document {
         if outcome == WaitEnd::Failed && stores_releases(self.session).await {
-            // What crashes may be a release already.
+            // The crashing spec may already be stored as a release.
             releases::mark_crashes(self.session, &self.world, &self.group).await;
         }
-        // A hold is its own reason, whatever crashed before it.
+        // Do not diagnose a held canary. The hold explains the wait, even if tasks crashed earlier.
         let is_held = |id: &ServiceId| self.world.services.get(id).is_some_and(Service::is_held);
         let unheld: Vec<ServiceId> = self.rows.keys().filter(|id| !is_held(id)).cloned().collect();
         let diagnosed = Box::pin(diagnoses::after_failure(self.session, &unheld)).await;
@@ -259,7 +265,8 @@ impl<'a> Waiting<'a> {
         document
     }
 
-    /// Names the services that count as failed in a rollback, with those of `suspects` that are no jobs.
+    /// Returns the names of the services that a rollback should treat as failed. The list includes all `suspects`
+    /// except jobs.
     fn failed(&self, suspects: &[ServiceId]) -> Vec<String> {
         let own = self.rows.values().filter(|row| !row.is_paused).map(|row| row.name.clone());
         let suspects = self.services(suspects).into_iter().filter(|service| !service.mode.is_job());
@@ -285,7 +292,8 @@ impl<'a> Waiting<'a> {
     }
 }
 
-/// Watches the logs of the services with these names.
+/// Watches the logs of the named services, and returns the deploy's effect on each service. With `is_brief`, the logs
+/// are read only once.
 async fn check_logs(
     session: &Session,
     names: &[String],
@@ -311,7 +319,8 @@ async fn check_logs(
     }
 }
 
-/// `rows` are those that decided the outcome.
+/// Builds the verdict and the next commands of `pinnace wait`. `rows` contains only the services that determined the
+/// outcome.
 fn conclude(
     target: &str,
     outcome: WaitEnd,
@@ -337,7 +346,7 @@ fn conclude(
     }
 }
 
-/// Lists the services and the sites that have passed, and the sites that have not.
+/// Prints the services that passed, and the result of each `--verify` site.
 fn list_passed(session: &Session, outcome: WaitEnd, rows: &BTreeMap<ServiceId, Row>, verified: &[verify::Verified]) {
     let mut document = Document::default();
     if outcome == WaitEnd::Done && !progress_text::is_logged(session) {
@@ -354,7 +363,7 @@ fn list_passed(session: &Session, outcome: WaitEnd, rows: &BTreeMap<ServiceId, R
 async fn read_timelines(session: &Session, world: &mut World, rows: &BTreeMap<ServiceId, Row>) -> Result<(), Failure> {
     let mut wants: BTreeSet<_> =
         rows.keys().filter(|id| !world.knows_history(id)).cloned().map(FactQuery::Tasks).collect();
-    // The return of a node may explain a failure.
+    // Read the engine's events too: a node that has just come back may explain a failure.
     wants.extend(world.failing().any(|service| rows.contains_key(&service.id)).then_some(FactQuery::EngineEvents));
     for _ in 0..CHANGES {
         session.cluster.learn(&wants, world, &mut Facts::default()).await?;
@@ -387,7 +396,8 @@ async fn record_what_worked(
     Ok(found.into_iter().map(|seen| seen.service).collect())
 }
 
-/// Takes the whole deploy back; with `--json`, returns what `rollback` would have printed, and whether it went back.
+/// Rolls back the whole deploy. Returns the JSON that `rollback --json` would print (null without `--json`), and
+/// whether the rollback succeeded.
 async fn roll_back(
     cli: &CliContext,
     session: &Session,
@@ -401,7 +411,8 @@ async fn roll_back(
     let out = Printer { out, ..session.out.clone() };
     let inner = Session::configured(&CliContext { out, ..cli.clone() }, session.config.clone())?;
     let inner = Session { is_nested: true, ..inner };
-    // A service that only fails its probe looks healthy, and would keep all but its image.
+    // Restore all parts of the spec. A service that only fails its probe looks healthy, and would otherwise get only
+    // its image back.
     let parts = vec![PartChoice { name: "all".to_owned(), is_taken: true }];
     let rollback = RollbackOptions { whole_deploy: true, parts, failed, ..RollbackOptions::default() };
     let (goal, options) =

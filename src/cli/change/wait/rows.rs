@@ -1,4 +1,4 @@
-//! How each service of a wait stands.
+//! Tracks the state of each service during `pinnace wait`.
 
 use std::collections::BTreeMap;
 
@@ -14,18 +14,18 @@ use crate::cli::args::OnErrors;
 use crate::cli::connect::session::Session;
 use crate::out::{Text, Tone};
 
-/// How one service stands.
 #[derive(Default)]
 pub(super) struct Row {
     pub name: String,
     pub outcome: WaitEnd,
     pub text: String,
     pub probed: Probed,
-    /// Set if its rollout stopped through no fault of its revision, which a rollback would mark as failed.
+    /// True if the rollout paused for a reason other than the new revision. A rollback must not mark that revision as
+    /// failed.
     pub is_paused: bool,
-    /// Set if its tasks work, and the rest of its update waits for an operator.
+    /// True if the new tasks work, but the rest of the update waits for an operator.
     pub is_halted: bool,
-    /// Set if its text is the error that it logs.
+    /// True if `text` is an error that the service logs.
     pub tells_error: bool,
 }
 
@@ -33,9 +33,9 @@ pub(super) struct Row {
 pub(super) enum WaitEnd {
     Done,
     TooEarly,
-    /// Docker keeps starting a job.
+    /// Docker keeps restarting a job.
     Repeats,
-    /// Its release is blamed for the errors that it logs.
+    /// The service logs errors that are attributed to its new revision.
     Erring,
     #[default]
     Open,
@@ -54,7 +54,7 @@ impl WaitEnd {
     }
 }
 
-/// The answers of the tasks that are up.
+/// The latest result of probing a service's running tasks.
 #[derive(Clone, Copy, Default)]
 pub(super) enum Probed {
     #[default]
@@ -67,7 +67,7 @@ pub(super) enum Probed {
     },
 }
 
-/// Gives the services whose release is blamed for errors the outcome that the operator has chosen for that.
+/// Applies `--on-errors` to the row of each service whose new revision is blamed for logged errors.
 pub(super) fn blame_errors(
     rows: &mut BTreeMap<ServiceId, Row>,
     effects: &BTreeMap<String, ServiceEffect>,
@@ -96,7 +96,8 @@ pub(super) fn live_line(rows: &BTreeMap<ServiceId, Row>) -> Text {
     Text::from(format!("  {done} of {} done  ", rows.len())) + Tone::Quiet.of(doing)
 }
 
-/// Adds the probe to the standing of a service, and words the result.
+/// Runs the service's probe once its tasks are up, and combines the answer with the state of the rollout. Returns the
+/// outcome and its description.
 pub(super) async fn judge(
     session: &Session,
     id: &ServiceId,

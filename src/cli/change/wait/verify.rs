@@ -1,4 +1,4 @@
-//! `wait --verify`: asks the sites once the services work.
+//! `pinnace wait --verify`: requests the given URLs once the services work.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -20,7 +20,7 @@ pub(super) struct Verified {
 }
 
 enum SiteEnd {
-    /// With what it answered.
+    /// The site passed. The text describes its response.
     Passed(String),
     Unverified(String),
     Failed(Problem),
@@ -48,7 +48,8 @@ impl Verified {
     }
 }
 
-/// At the `deadline`, a site has failed unless its last answer was good.
+/// Requests all sites concurrently until each has a result. At the `deadline`, a site fails unless its last response
+/// was good.
 pub(super) async fn run(
     session: &Session,
     group: &GroupKey,
@@ -85,7 +86,7 @@ pub(super) async fn run(
                 SiteStanding::Confirms(text) => (format!("{name}: {text}"), true),
                 SiteStanding::Waits(text) => (format!("{name}: {text}"), false),
             };
-            // A log gets only what holds the wait up, and gets that once. A terminal redraws one line.
+            // A log gets only the reasons for waiting, each once. A terminal redraws one line.
             let is_news = !progress_text::is_logged(session) || (!is_confirming && told.insert(text.clone()));
             if !is_quiet && is_news {
                 progress_text::tell(session, &text);

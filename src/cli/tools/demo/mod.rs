@@ -1,5 +1,7 @@
-//! `pinnace demo`: the console or a shell on simulated swarms in this process. On this machine it uses only a temporary folder,
-//! which is deleted at its end.
+//! `pinnace demo`: opens the console or a shell on simulated swarms that run inside this process. The demo writes only
+//! to a temporary folder, which is deleted on exit.
+//!
+//! Start at [`run`]. `shell.rs` implements `--shell`.
 
 pub mod shell;
 
@@ -22,7 +24,7 @@ use crate::cli::connect::session::CliContext;
 use crate::cli::{Exit, Failure, TestContext, settings, usage};
 use crate::console::{ConsoleCluster, ConsoleSetup};
 
-/// The prefix of the demo's temporary folders; the process id follows it.
+/// The name prefix of the demo's temporary folders. The process id follows the prefix.
 const FOLDER: &str = "pinnace-demo-";
 
 const CONTROL_PLANE: &str = "http://control-plane.demo.example:3000";
@@ -65,7 +67,7 @@ pub async fn console(
     record: Option<PathBuf>,
 ) -> Result<Exit, Failure> {
     let (mut config, warnings) = settings(common)?;
-    // The demo's addresses lead to the simulator.
+    // In the demo, this address is served by the simulator.
     let control_plane = ControlPlaneSettings { url: Some(CONTROL_PLANE.to_owned()), ..ControlPlaneSettings::default() };
     config.settings.control_planes = vec![control_plane.clone()];
     let read_only = common.read_only || config.settings.read_only;
@@ -84,14 +86,14 @@ pub async fn console(
     crate::cli::console_exit(shown, "run the demo in a terminal")
 }
 
-/// Lists the demo's clusters, the chosen one first.
+/// Returns the names of the demo's clusters, with `chosen` first.
 fn in_order(chosen: Option<&str>) -> [&'static str; 3] {
     let mut names = DEMO_CLUSTERS;
     names.sort_by_key(|name| Some(*name) != chosen);
     names
 }
 
-/// Reaches a simulated swarm and its registries over connections within the process.
+/// Connects to a simulated swarm and its registries through in-memory pipes.
 fn in_process(name: &str, sim: &Arc<Sim>, read_only: bool, folder: &Path) -> Result<(String, TestContext), Failure> {
     let (engine, registry) = (Arc::clone(sim), Arc::clone(sim));
     let host = EngineAddress::Memory(Arc::new(move |_| connect(&engine, ServerKind::Engine(None))));
@@ -121,7 +123,7 @@ fn cluster(
     Ok((name.to_owned(), TestContext { cluster, state: folder.to_owned() }))
 }
 
-/// Removes the temporary folders of demos that were killed.
+/// Removes the temporary folders that killed demo processes have left behind.
 fn sweep(temporary: &Path) {
     let entries = std::fs::read_dir(temporary).into_iter().flatten().flatten();
     for path in entries.map(|entry| entry.path()) {

@@ -1,4 +1,5 @@
-//! The demo's shell. Its swarms listen on sockets in the demo's folder, and a variable leads each pinnace in the shell to them.
+//! `pinnace demo --shell`. The simulated swarms listen on sockets in the demo's folder, and an environment variable
+//! points every pinnace process in the shell to those sockets.
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -14,11 +15,13 @@ use crate::cli::args::CommonArgs;
 use crate::cli::{Exit, Failure, TestContext, usage};
 use crate::out::Printer;
 
-/// The socket of the engine that commands use by default. The other sockets lie beside it.
+/// The environment variable with the path of the demo's default engine socket. The other sockets are in the same
+/// folder.
 const VARIABLE: &str = "PINNACE_DEMO";
-/// With these, `docker` would not use the address that it is given.
+/// Environment variables that are unset in the demo's shell, because they would keep `docker` from reaching the demo
+/// through `DOCKER_HOST`.
 const DOCKER_VARIABLES: [&str; 4] = ["DOCKER_CONTEXT", "DOCKER_TLS", "DOCKER_TLS_VERIFY", "DOCKER_CERT_PATH"];
-/// The bytes that may be on their way to a registry, or from it.
+/// The buffer size of a pipe to a simulated registry, in bytes.
 const PIPE: usize = 64 << 10;
 
 fn engine_socket(folder: &Path, cluster: &str) -> PathBuf {
@@ -33,7 +36,7 @@ pub(super) fn is_inside() -> bool {
     std::env::var_os(VARIABLE).is_some_and(|socket| Path::new(&socket).exists())
 }
 
-/// Runs the user's shell until it ends. Commands use the first of the swarms.
+/// Runs the user's shell until it exits. Commands in the shell use the first of `swarms` by default.
 pub(super) async fn run(out: &Printer, folder: &Path, swarms: &[(&str, Arc<Sim>)]) -> Result<Exit, Failure> {
     let mut shell = prepare(folder, swarms).map_err(|error| {
         usage(format!("cannot set up the demo in {}: {error}", folder.display()), "set TMPDIR to a short path")
@@ -56,7 +59,8 @@ fn prepare(folder: &Path, swarms: &[(&str, Arc<Sim>)]) -> io::Result<tokio::proc
     for (name, text) in DEMO_STACK_FILES {
         std::fs::write(work.join(name), text)?;
     }
-    // After `cargo run`, no pinnace is installed; and an older one would not know the variable.
+    // Put this binary first on the PATH. After `cargo run`, pinnace may not be installed, and an older version would
+    // ignore the demo's variable.
     std::fs::create_dir(&programs)?;
     std::os::unix::fs::symlink(std::env::current_exe()?, programs.join("pinnace"))?;
     let known = std::env::var_os("PATH").unwrap_or_default();
@@ -73,10 +77,11 @@ fn prepare(folder: &Path, swarms: &[(&str, Arc<Sim>)]) -> io::Result<tokio::proc
     Ok(shell)
 }
 
-/// Returns the swarms of the demo in whose shell this process runs; none outside of it.
+/// Returns the demo's swarms if this process runs in a demo shell, and an empty list otherwise.
 ///
 /// # Errors
-/// If the command line names any other cluster: whoever tries a command here must not reach a real one.
+/// If the demo has ended, or the command line names another cluster. A command that is tried in the demo must never
+/// reach a real cluster.
 pub fn clusters(common: &CommonArgs) -> Result<Vec<(String, TestContext)>, Failure> {
     let Some(socket) = std::env::var_os(VARIABLE).filter(|path| !path.is_empty()).map(PathBuf::from) else {
         return Ok(Vec::new());
@@ -102,7 +107,7 @@ pub fn clusters(common: &CommonArgs) -> Result<Vec<(String, TestContext)>, Failu
     in_order(socket.file_stem().and_then(|name| name.to_str())).into_iter().map(reach).collect()
 }
 
-/// Connects to a socket through the kind of pipe that the client of registries takes.
+/// Connects to a Unix socket, and bridges it to the in-memory stream type that the registry client expects.
 fn pipe_to(socket: &Path) -> io::Result<DuplexStream> {
     let stream = std::os::unix::net::UnixStream::connect(socket)?;
     stream.set_nonblocking(true)?;
