@@ -90,15 +90,31 @@ pub enum Msg {
         lines: Result<Vec<LogEntry>, String>,
     },
     /// The last log lines of a task with secrets masked, or the reason why they cannot be read.
-    TaskOutput { task: String, lines: Result<Vec<OutputLine>, String> },
+    TaskOutput {
+        task: String,
+        lines: Result<Vec<OutputLine>, String>,
+    },
     /// [`Effect::ReadValues`] has finished or failed. The values may be secret, so no message contains them.
-    ValuesRead { service: ServiceId, result: Result<(), String> },
+    ValuesRead {
+        service: ServiceId,
+        result: Result<(), String>,
+    },
     /// A service's resource limits, constraints and environment variable names, or the reason why they cannot be read.
-    VariablesRead { service: ServiceId, result: Result<HotfixTargets, String> },
+    VariablesRead {
+        service: ServiceId,
+        result: Result<HotfixTargets, String>,
+    },
     /// The changes that a hotfix would make to a service, or the reason why they cannot be determined.
-    HotfixProposed { service: ServiceId, result: Result<Arc<Proposal>, Problem> },
+    HotfixProposed {
+        service: ServiceId,
+        result: Result<Arc<Proposal>, Problem>,
+    },
     /// The changes that restoring a release would make to its group.
-    ReleaseProposed { cluster: ClusterId, group: GroupKey, result: Result<Arc<Proposal>, String> },
+    ReleaseProposed {
+        cluster: ClusterId,
+        group: GroupKey,
+        result: Result<Arc<Proposal>, String>,
+    },
     /// The files of an image, sent repeatedly while the layers are read.
     Files {
         cluster: ClusterId,
@@ -145,7 +161,11 @@ pub enum Msg {
         text: String,
     },
     /// A progress update from a running change.
-    ChangeEvent { cluster: ClusterId, change: ChangeId, event: ChangeEvent },
+    ChangeEvent {
+        cluster: ClusterId,
+        change: ChangeId,
+        event: ChangeEvent,
+    },
     /// New credentials are in use for a registry. Only later queries show whether the registry accepts the credentials.
     LoggedIn {
         cluster: ClusterId,
@@ -183,11 +203,17 @@ pub enum Effect {
     },
     /// Starts the temporary service that measures resource usage on every node. Later queries return the measurements,
     /// and a failure is reported in a notice.
-    StartSampler { cluster: ClusterId },
+    StartSampler {
+        cluster: ClusterId,
+    },
     /// Connects to a cluster that is listed but not connected yet.
-    Connect { cluster: ClusterId },
+    Connect {
+        cluster: ClusterId,
+    },
     /// Reloads the swarm's state immediately.
-    Refresh { cluster: ClusterId },
+    Refresh {
+        cluster: ClusterId,
+    },
     /// Follows the logs of these services. Only one such request is active at a time. Answered by [`Msg::Log`].
     FollowLogs {
         cluster: ClusterId,
@@ -205,18 +231,35 @@ pub enum Effect {
     },
     /// Keeps reading the last log lines of exactly these tasks. Answered by [`Msg::TaskOutput`]. The first read is
     /// delayed briefly, so that moving the cursor past a row reads nothing.
-    FollowOutput { cluster: ClusterId, tasks: Vec<String> },
+    FollowOutput {
+        cluster: ClusterId,
+        tasks: Vec<String>,
+    },
     /// Reads the values of the settings that a step changes, only for display on the terminal. Answered by
     /// [`Msg::ValuesRead`].
-    ReadValues { cluster: ClusterId, step: Box<ImageStep> },
+    ReadValues {
+        cluster: ClusterId,
+        step: Box<ImageStep>,
+    },
     /// Reads a service's limits and environment variable names, and the value of the variable `reveal`. Answered by
     /// [`Msg::VariablesRead`].
-    ReadVariables { cluster: ClusterId, service: ServiceId, reveal: Option<String> },
+    ReadVariables {
+        cluster: ClusterId,
+        service: ServiceId,
+        reveal: Option<String>,
+    },
     /// Works out what a hotfix would change in a service, without writing anything. Answered by
     /// [`Msg::HotfixProposed`].
-    ProposeHotfix { cluster: ClusterId, service: ServiceId, edits: Vec<Hotfix> },
+    ProposeHotfix {
+        cluster: ClusterId,
+        service: ServiceId,
+        edits: Vec<Hotfix>,
+    },
     /// Compares a release with the swarm; answered by [`Msg::ReleaseProposed`].
-    ProposeRelease { cluster: ClusterId, choice: ReleaseChoice },
+    ProposeRelease {
+        cluster: ClusterId,
+        choice: ReleaseChoice,
+    },
     /// Saves lines of a log to a file; answered by a notice.
     SaveLog {
         /// The name of the file, without its extension.
@@ -241,7 +284,10 @@ pub enum Effect {
     /// Cancels [`Effect::ReadFiles`].
     StopFiles,
     /// Loads the draft of a group's pins; answered by [`Msg::Draft`].
-    LoadDraft { cluster: ClusterId, group: GroupKey },
+    LoadDraft {
+        cluster: ClusterId,
+        group: GroupKey,
+    },
     /// Saves the edited pins of a group, so that the operator can continue editing later.
     SaveDraft {
         cluster: ClusterId,
@@ -249,7 +295,10 @@ pub enum Effect {
         text: String,
     },
     /// Deletes the saved draft of a group's pins.
-    DropDraft { cluster: ClusterId, group: GroupKey },
+    DropDraft {
+        cluster: ClusterId,
+        group: GroupKey,
+    },
     /// Saves a plan to a file; answered by a notice.
     SavePlan {
         /// The name of the file, without its extension.
@@ -258,9 +307,17 @@ pub enum Effect {
     },
     /// Applies a plan, or takes over a change that was left unfinished; answered by [`Msg::ChangeStarted`] or
     /// [`Msg::ChangeRefused`].
-    Execute { cluster: ClusterId, admitted: Admitted, mode: ExecutionPolicy },
+    Execute {
+        cluster: ClusterId,
+        admitted: Admitted,
+        mode: ExecutionPolicy,
+    },
     /// Sends the operator's decision, such as continue or roll back, to a running change.
-    OperatorCommand { cluster: ClusterId, change: ChangeId, order: OperatorCommand },
+    OperatorCommand {
+        cluster: ClusterId,
+        change: ChangeId,
+        order: OperatorCommand,
+    },
     /// Uses these credentials for a registry from now on, in this process only; answered by [`Msg::LoggedIn`].
     Login {
         cluster: ClusterId,
@@ -270,7 +327,10 @@ pub enum Effect {
         password: Redacted,
     },
     /// Records on this machine what happened in a cluster, or the fact that the cluster is being watched.
-    Record { cluster: ClusterId, recording: Recording },
+    Record {
+        cluster: ClusterId,
+        recording: Recording,
+    },
     /// Saves the layout choices, as JSON, for the next session.
     SaveLayout(String),
     /// Copies a text to the operator's clipboard.
@@ -283,10 +343,7 @@ pub enum Effect {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum MouseInput {
     /// A click with the left button.
-    Click {
-        column: u16,
-        row: u16,
-    },
+    Click { column: u16, row: u16 },
     /// A turn of the wheel: true for down, false for up.
     Wheel(bool),
 }

@@ -188,9 +188,7 @@ pub enum KeyParseError {
     },
     /// Shift with a character that has no uppercase form, such as `shift-1`.
     #[error("`{whole}` depends on the keyboard layout")]
-    ShiftedSign {
-        whole: String,
-    },
+    ShiftedSign { whole: String },
 }
 
 impl KeyParseError {

@@ -311,7 +311,6 @@ fn catalog<'t>(user: &'t [SourceText<'t>]) -> FileCatalog<'t> {
     FileCatalog { word: "keymap", root: ROOT, builtin: &builtin::KEYMAPS, user }
 }
 
-
 /// One row of the key reference: an action, its keys, and the contexts in which those keys apply.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct KeyTableRow {

@@ -3,6 +3,7 @@
 //! The wording of a service's state comes from core's `report/summary.rs`, which `status` and the report use too.
 
 use std::collections::BTreeSet;
+use std::mem::take;
 
 use pinnace_core::reference::short;
 use pinnace_core::report::summary::{Condition, Explanation, ExplanationKind, LastChange, Status, Summary};
@@ -27,48 +28,86 @@ use crate::widgets::table::{Column, Fit, Row, Table};
 use crate::widgets::usage;
 use crate::wrap::{cut_error, end, width};
 
-/// The table's columns: the heading, the width rule, and the sort order that a click on the heading selects.
-const COLUMNS: [(&str, Fit, Option<FleetOrder>); 10] = [
-    ("  SERVICE", Fit::Name, Some(FleetOrder::Name)),
-    ("CLUSTER", Fit::Name, None),
-    ("STATE", Fit::Whole, Some(FleetOrder::Trouble)),
-    ("TASKS", Fit::Whole, Some(FleetOrder::Tasks)),
-    ("IMAGE", Fit::Tag, Some(FleetOrder::Image)),
-    ("PORTS", Fit::Optional, None),
-    ("CPU", Fit::Optional, None),
-    ("MEMORY", Fit::Optional, None),
-    ("REGISTRY", Fit::Optional, None),
-    ("LAST CHANGE", Fit::Rest, Some(FleetOrder::Since)),
-];
+/// A column of the service table.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum ServiceColumn {
+    Name,
+    Cluster,
+    State,
+    Tasks,
+    Image,
+    Ports,
+    Cpu,
+    Memory,
+    Registry,
+    LastChange,
+}
+
+impl ServiceColumn {
+    /// The columns from left to right.
+    const ALL: [Self; 10] = [
+        Self::Name,
+        Self::Cluster,
+        Self::State,
+        Self::Tasks,
+        Self::Image,
+        Self::Ports,
+        Self::Cpu,
+        Self::Memory,
+        Self::Registry,
+        Self::LastChange,
+    ];
+
+    fn heading(self) -> &'static str {
+        match self {
+            Self::Name => "  SERVICE",
+            Self::Cluster => "CLUSTER",
+            Self::State => "STATE",
+            Self::Tasks => "TASKS",
+            Self::Image => "IMAGE",
+            Self::Ports => "PORTS",
+            Self::Cpu => "CPU",
+            Self::Memory => "MEMORY",
+            Self::Registry => "REGISTRY",
+            Self::LastChange => "LAST CHANGE",
+        }
+    }
+
+    fn fit(self) -> Fit {
+        match self {
+            Self::Name | Self::Cluster => Fit::Name,
+            Self::State | Self::Tasks => Fit::Whole,
+            Self::Image => Fit::Tag,
+            Self::Ports | Self::Cpu | Self::Memory | Self::Registry => Fit::Optional,
+            Self::LastChange => Fit::Rest,
+        }
+    }
+
+    /// Returns the sort order that a click on the heading selects.
+    fn order(self) -> Option<FleetOrder> {
+        match self {
+            Self::Name => Some(FleetOrder::Name),
+            Self::State => Some(FleetOrder::Trouble),
+            Self::Tasks => Some(FleetOrder::Tasks),
+            Self::Image => Some(FleetOrder::Image),
+            Self::LastChange => Some(FleetOrder::Since),
+            Self::Cluster | Self::Ports | Self::Cpu | Self::Memory | Self::Registry => None,
+        }
+    }
+}
+
 /// The maximum width of the ports column, in cells.
 const PORTS: usize = 18;
 /// The indentation of the detail line below a service, in cells.
 const BELOW: usize = 6;
 
 pub(super) fn order_of_column(at: usize) -> Option<FleetOrder> {
-    COLUMNS.get(at)?.2
+    ServiceColumn::ALL.get(at)?.order()
 }
 
-/// The cells of a row, in the order of [`COLUMNS`].
-#[derive(Default)]
-struct Cells {
-    name: StyledText,
-    cluster: StyledText,
-    state: StyledText,
-    tasks: StyledText,
-    image: StyledText,
-    ports: StyledText,
-    cpu: StyledText,
-    memory: StyledText,
-    minor_badges: StyledText,
-    last_change: StyledText,
-}
-
-impl From<Cells> for Row {
-    fn from(cells: Cells) -> Self {
-        let Cells { name, cluster, state, tasks, image, ports, cpu, memory, minor_badges, last_change } = cells;
-        Self::new([name, cluster, state, tasks, image, ports, cpu, memory, minor_badges, last_change])
-    }
+/// Builds a row by asking `cell` for the content of each column.
+fn row_of(cell: impl FnMut(ServiceColumn) -> StyledText) -> Row {
+    Row::new(ServiceColumn::ALL.map(cell))
 }
 
 /// Builds the service table, with only the rows that are within the scrolled page.
@@ -108,24 +147,26 @@ fn columns(model: &Model, fleet: &FleetState, names_images: bool) -> Vec<Column>
     let shown = || model.clusters.iter().filter(|(id, _)| model.all_clusters || *id == model.active);
     let widest = |of: &dyn Fn(&WidestTexts) -> usize| shown().map(|(_, one)| of(&one.widest)).max().unwrap_or(0);
     let optional = |cells: usize| if names_images { cells } else { 0 };
-    let sizes = [
-        widest(&|widest| widest.row_name(is_flat)),
-        shown().filter(|_| is_flat).map(|(_, one)| width(one.title())).max().unwrap_or(0),
-        "crash-loop".len(),
-        widest(&WidestTexts::task_counts),
-        widest(&|widest| if names_images { widest.named_tag } else { widest.tag }).max("10 images".len()),
-        optional(widest(&|widest| widest.ports).min(PORTS)),
-        optional("10.25".len()),
-        optional("1023 MiB".len()),
-        optional(Badge::BaseOld.label().len()),
-        "12m ago: image, DB_URL".len(),
-    ];
-    let column = |((heading, fit, order), cells): ((&str, Fit, Option<FleetOrder>), usize)| {
-        let is_sorted = order == Some(fleet.order) && fleet.order != FleetOrder::Trouble;
-        let sign = if is_sorted { symbols::order(fleet.order.ascends()) } else { "" };
-        Column::new(format!("{heading}{sign}"), fit).sized(cells)
+    let size = |column| match column {
+        ServiceColumn::Name => widest(&|widest| widest.row_name(is_flat)),
+        ServiceColumn::Cluster => shown().filter(|_| is_flat).map(|(_, one)| width(one.title())).max().unwrap_or(0),
+        ServiceColumn::State => "crash-loop".len(),
+        ServiceColumn::Tasks => widest(&WidestTexts::task_counts),
+        ServiceColumn::Image => {
+            widest(&|widest| if names_images { widest.named_tag } else { widest.tag }).max("10 images".len())
+        }
+        ServiceColumn::Ports => optional(widest(&|widest| widest.ports).min(PORTS)),
+        ServiceColumn::Cpu => optional("10.25".len()),
+        ServiceColumn::Memory => optional("1023 MiB".len()),
+        ServiceColumn::Registry => optional(Badge::BaseOld.label().len()),
+        ServiceColumn::LastChange => "12m ago: image, DB_URL".len(),
     };
-    COLUMNS.into_iter().zip(sizes).map(column).collect()
+    let sized = |column: ServiceColumn| {
+        let is_sorted = column.order() == Some(fleet.order) && fleet.order != FleetOrder::Trouble;
+        let sign = if is_sorted { symbols::order(fleet.order.ascends()) } else { "" };
+        Column::new(format!("{}{sign}", column.heading()), column.fit()).sized(size(column))
+    };
+    ServiceColumn::ALL.map(sized).into()
 }
 
 struct RowView<'a> {
@@ -204,14 +245,14 @@ impl RowView<'_> {
         }
         let tags: BTreeSet<String> = row.images.iter().map(|image| clean(&short(image))).collect();
         let image = if tags.len() == 1 { tags.into_iter().collect() } else { counted(row.images.len(), "image") };
-        Row::from(Cells {
-            name,
-            cluster,
-            state,
-            tasks,
-            image: styled(StyleRole::Dim, image),
-            last_change: self.last_change(&LastChange { at: row.changed, parts: String::new() }),
-            ..Cells::default()
+        row_of(|column| match column {
+            ServiceColumn::Name => name.clone(),
+            ServiceColumn::Cluster => cluster.clone(),
+            ServiceColumn::State => state.clone(),
+            ServiceColumn::Tasks => tasks.clone(),
+            ServiceColumn::Image => styled(StyleRole::Dim, &image),
+            ServiceColumn::LastChange => self.last_change(&LastChange { at: row.changed, parts: String::new() }),
+            ServiceColumn::Ports | ServiceColumn::Cpu | ServiceColumn::Memory | ServiceColumn::Registry => Vec::new(),
         })
     }
 
@@ -226,19 +267,19 @@ impl RowView<'_> {
         let is_short = running < desired && row.state.is_trouble();
         let tasks = if row.service.is_some() { format!("{running}/{desired}") } else { String::new() };
         let minor = row.marks.iter().find(|badge| badge.news().is_none());
-        let [cpu, memory] = self.usage(row);
+        let [mut cpu, mut memory] = self.usage(row);
 
-        let mut line = Row::from(Cells {
-            name,
-            cluster: cluster_cell(row.cluster.as_deref(), row.is_old),
-            state: styled(shown.role, shown.word),
-            tasks: styled(if is_short { shown.role } else { role }, tasks),
-            image: styled(role, self.image(row)),
-            ports: styled(StyleRole::Dim, end(&row.ports, PORTS)),
-            cpu,
-            memory,
-            minor_badges: styled(StyleRole::Dim, minor.map_or("", |badge| badge.label())),
-            last_change: self.progress(row).unwrap_or_else(|| self.last_change(&row.last_change)),
+        let mut line = row_of(|column| match column {
+            ServiceColumn::Name => take(&mut name),
+            ServiceColumn::Cluster => cluster_cell(row.cluster.as_deref(), row.is_old),
+            ServiceColumn::State => styled(shown.role, shown.word),
+            ServiceColumn::Tasks => styled(if is_short { shown.role } else { role }, &tasks),
+            ServiceColumn::Image => styled(role, self.image(row)),
+            ServiceColumn::Ports => styled(StyleRole::Dim, end(&row.ports, PORTS)),
+            ServiceColumn::Cpu => take(&mut cpu),
+            ServiceColumn::Memory => take(&mut memory),
+            ServiceColumn::Registry => styled(StyleRole::Dim, minor.map_or("", |badge| badge.label())),
+            ServiceColumn::LastChange => self.progress(row).unwrap_or_else(|| self.last_change(&row.last_change)),
         });
         if row.has_line_below() {
             line.below.push([styled(StyleRole::Text, " ".repeat(BELOW)), self.line_below(row)].concat());

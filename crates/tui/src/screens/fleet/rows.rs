@@ -63,10 +63,7 @@ pub enum FleetRow {
     /// A service, including its detail line.
     Service(Arc<ServiceRow>),
     /// A line that replaces a group's hidden healthy services.
-    HiddenServices {
-        group: GroupKey,
-        services: usize,
-    },
+    HiddenServices { group: GroupKey, services: usize },
     /// A line that replaces the hidden healthy groups.
     HiddenGroups {
         groups: usize,

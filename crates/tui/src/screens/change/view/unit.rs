@@ -98,8 +98,7 @@ impl ChangeView<'_> {
             && let Some(found) = ServiceReport::of(&one.world, &one.facts, service).diagnosis
         {
             if let Some(words) = &found.last_words {
-                let role = if found.log_label() == "log" { StyleRole::Dim } else { StyleRole::Failing };
-                self.say(role, &format!("{}: {words}", found.log_label()), lines);
+                self.say(StyleRole::Failing, &format!("{}: {words}", found.log_label()), lines);
             }
             if let Some(first) = found.suspects.first() {
                 self.say(StyleRole::Text, &first.headline(), lines);
