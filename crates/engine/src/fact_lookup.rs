@@ -97,39 +97,54 @@ impl Cluster {
     ) -> Result<Vec<PlanDraft>, DockerError> {
         let now = || self.docker.clock().now();
         let mut drafts: Vec<PlanDraft> = goals.iter().map(|goal| plan(goal, options, world, facts, now())).collect();
-        let (mut rounds, mut records) = (0, BTreeSet::new());
-        while rounds < ROUNDS {
-            let wants: BTreeSet<FactQuery> = drafts.iter().flat_map(|draft| &draft.wants).cloned().collect();
-            if wants.is_empty() {
-                break;
+        let (mut rounds, mut records, mut is_first) = (0, BTreeSet::new(), true);
+        let wants = |world: &World, facts: &Facts| {
+            if !std::mem::take(&mut is_first) {
+                for (goal, draft) in goals.iter().zip(&mut drafts).filter(|(_, draft)| !draft.wants.is_empty()) {
+                    *draft = plan(goal, options, world, facts, now());
+                }
             }
+            if rounds == ROUNDS {
+                return BTreeSet::new();
+            }
+            let wants: BTreeSet<FactQuery> = drafts.iter().flat_map(|draft| &draft.wants).cloned().collect();
             // The planner walks back through the journal one record at a time, however long the journal is. So a round
             // that asks for a new record does not count towards the limit.
             let known = records.len();
             records.extend(wants.iter().filter(|want| matches!(want, FactQuery::Record(_))).cloned());
             rounds += usize::from(records.len() == known);
-            self.learn(&wants, world, facts).await?;
-            for (goal, draft) in goals.iter().zip(&mut drafts).filter(|(_, draft)| !draft.wants.is_empty()) {
-                *draft = plan(goal, options, world, facts, now());
-            }
-        }
+            wants
+        };
+        self.learn_within(usize::MAX, world, facts, wants).await?;
         Ok(drafts)
     }
 
-    /// Answers the queries that `wants` returns, and calls `wants` again until it returns none or the limit of rounds
-    /// is reached.
+    /// Calls [`Self::learn_within`] with the usual limit of rounds.
     pub async fn learn_rounds(
         &self,
         world: &mut World,
         facts: &mut Facts,
-        wants: impl Fn(&World, &Facts) -> BTreeSet<FactQuery>,
+        wants: impl FnMut(&World, &Facts) -> BTreeSet<FactQuery>,
     ) -> Result<(), DockerError> {
-        for _ in 0..ROUNDS {
-            let wants = wants(world, facts);
-            if wants.is_empty() {
+        self.learn_within(ROUNDS, world, facts, wants).await
+    }
+
+    /// Answers the queries that `wants` returns, and calls `wants` again until it returns none, for at most `rounds` rounds.
+    ///
+    /// The last call of `wants` sees every answer, so a closure that also computes a result may keep its latest one.
+    pub async fn learn_within(
+        &self,
+        rounds: usize,
+        world: &mut World,
+        facts: &mut Facts,
+        mut wants: impl FnMut(&World, &Facts) -> BTreeSet<FactQuery>,
+    ) -> Result<(), DockerError> {
+        for round in 0..=rounds {
+            let open = wants(world, facts);
+            if open.is_empty() || round == rounds {
                 break;
             }
-            self.learn(&wants, world, facts).await?;
+            self.learn(&open, world, facts).await?;
         }
         Ok(())
     }

@@ -7,7 +7,7 @@ use pinnace_core::reference::RefError;
 use pinnace_core::report::image_search::{ImageUse, ImageUseState, NewerBuild, SearchResult, SearchSubject, search};
 use pinnace_core::text::name_list::counted;
 use pinnace_core::wire::v1::{SearchedCluster, WhereOutput};
-use pinnace_core::world::Observation;
+use pinnace_core::world::{Observation, World};
 
 use crate::cli::args::SearchArgs;
 use crate::cli::connect::clusters::ClusterChoice;
@@ -16,8 +16,6 @@ use crate::cli::several_clusters::{choose, exit_of, is_outside_swarms};
 use crate::cli::{Exit, Failure, usage};
 use crate::out::{Document, Fit, Printer, Table, Tone};
 
-/// The maximum number of query rounds per cluster. The answers of one round can lead to further queries.
-const ROUNDS: usize = 12;
 /// The maximum number of names on one line.
 const NAMED: usize = 5;
 
@@ -87,21 +85,17 @@ async fn search_cluster(cli: &CliContext, choice: ClusterChoice, subject: &Searc
             Ok(events) => drop(world.apply(Observation::Events(events), clock.now())),
             Err(error) => gap = Some(error.to_string()),
         }
-        let mut result = search(subject, &world, &facts, clock.now());
-        for _ in 0..ROUNDS {
-            if gap.is_some() {
-                result.wants.retain(|want| !want.is_for_cluster());
-            }
-            if result.wants.is_empty() {
-                break;
-            }
-            // Continue after an error: the current image of a service is known even without its history.
-            if let Err(fault) = cluster.learn(&result.wants, &mut world, &mut facts).await {
-                gap = Some(fault.why());
-            }
-            result = search(subject, &world, &facts, clock.now());
+        let wants = |world: &World, facts: &Facts| search(subject, world, facts, clock.now()).wants;
+        if gap.is_none() {
+            gap = cluster.learn_rounds(&mut world, &mut facts, wants).await.err().map(|fault| fault.why());
         }
-        Ok(result)
+        // Continue after an error: the current image of a service is known even without its history.
+        if gap.is_some() {
+            let of_registries =
+                |facts: &Facts| wants(&world, facts).into_iter().filter(|want| !want.is_for_cluster()).collect();
+            cluster.learn_all(&mut facts, of_registries).await;
+        }
+        Ok(search(subject, &world, &facts, clock.now()))
     })
     .await;
     if is_unnamed && found.is_err() && is_outside_swarms(&own).await {

@@ -1,6 +1,6 @@
 //! Reads the state of databases from Patroni or from pgEdge's control plane, for the commands that show databases.
 
-use pinnace_core::image::registry::FactQuery;
+use pinnace_core::image::registry::{FactQuery, Facts};
 use pinnace_core::swarm::databases::patroni::Source;
 use pinnace_core::swarm::databases::{DatabaseQuery, DatabaseReport, Effort};
 use pinnace_core::swarm::{GroupKey, Service};
@@ -22,15 +22,13 @@ pub async fn read(
 ) -> Result<(), Failure> {
     let (mut facts, mut queries) = (session.facts(), Vec::new());
     // Repeat until no query is open: if a control plane does not answer, the next round asks Patroni instead.
-    loop {
-        let mut open = world.database_queries(effort, &facts);
+    let wants = |world: &World, facts: &Facts| {
+        let mut open = world.database_queries(effort, facts);
         open.retain(|query| is_chosen(query) && !queries.contains(query));
-        if open.is_empty() {
-            break;
-        }
-        session.cluster.learn(&open.iter().cloned().map(FactQuery::Database).collect(), world, &mut facts).await?;
-        queries.extend(open);
-    }
+        queries.extend(open.iter().cloned());
+        open.into_iter().map(FactQuery::Database).collect()
+    };
+    session.cluster.learn_within(usize::MAX, world, &mut facts, wants).await?;
     let mut gaps = Vec::new();
     for query in &queries {
         let why = match world.database_report(query) {

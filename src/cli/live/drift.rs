@@ -17,16 +17,16 @@ pub async fn read(
     world: &mut World,
     only: Option<&GroupKey>,
 ) -> Result<BTreeMap<ServiceId, String>, Failure> {
-    let mut asked = BTreeSet::new();
-    loop {
-        let (mut drifted, mut wants) = (BTreeMap::new(), BTreeSet::new());
+    let (mut asked, mut drifted) = (BTreeSet::new(), BTreeMap::new());
+    let wants = |world: &World, _: &Facts| {
+        let mut wants = BTreeSet::new();
+        drifted.clear();
         for (group, _) in world.groups().filter(|(group, _)| only.is_none_or(|only| only == *group)) {
             drifted.extend(drift::in_group(world, group, &mut wants));
         }
         wants.retain(|want| asked.insert(want.clone()));
-        if wants.is_empty() {
-            return Ok(drifted);
-        }
-        session.cluster.learn(&wants, world, &mut Facts::default()).await?;
-    }
+        wants
+    };
+    session.cluster.learn_within(usize::MAX, world, &mut Facts::default(), wants).await?;
+    Ok(drifted)
 }

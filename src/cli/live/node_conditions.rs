@@ -30,13 +30,8 @@ pub async fn read(session: &Session, world: &mut World) -> BTreeMap<NodeId, Vec<
         Ok(events) => drop(world.apply(Observation::Events(events), cluster.docker.clock().now())),
         Err(error) => session.out.warn(&error.to_string(), ""),
     }
-    for _ in 0..RECORDS {
-        let wants = condition_queries(world);
-        // If a record cannot be read, the origin stays unknown. The command does not fail.
-        if wants.is_empty() || cluster.learn(&wants, world, &mut Facts::default()).await.is_err() {
-            break;
-        }
-    }
+    // If a record cannot be read, the origin stays unknown. The command does not fail.
+    let _ = cluster.learn_within(RECORDS, world, &mut Facts::default(), |world, _| condition_queries(world)).await;
     let mut found = BTreeMap::new();
     for (at, id) in idle.into_iter().enumerate() {
         if at < NODES {

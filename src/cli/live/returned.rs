@@ -25,17 +25,17 @@ pub async fn read(
     world: &mut World,
     only: Option<&GroupKey>,
 ) -> Result<BTreeMap<ServiceId, Returned>, Failure> {
-    let mut rounds = 0..ROUNDS;
-    loop {
-        let (mut services, mut wants) = (BTreeMap::new(), BTreeSet::new());
+    let mut services = BTreeMap::new();
+    let wants = |world: &World, _: &Facts| {
+        let mut wants = BTreeSet::new();
+        services.clear();
         for (group, _) in world.groups().filter(|(group, _)| only.is_none_or(|only| only == *group)) {
             let found = returned::in_group(world, group);
             services.extend(found.services);
             wants.extend(found.wants);
         }
-        if wants.is_empty() || rounds.next().is_none() {
-            return Ok(services);
-        }
-        session.cluster.learn(&wants, world, &mut Facts::default()).await?;
-    }
+        wants
+    };
+    session.cluster.learn_within(ROUNDS, world, &mut Facts::default(), wants).await?;
+    Ok(services)
 }

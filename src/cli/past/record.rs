@@ -107,13 +107,7 @@ pub async fn unrecorded(
     group: &GroupKey,
     settled: Duration,
 ) -> Result<(Vec<ExternalDeploy>, Vec<String>), Failure> {
-    for _ in 0..ROUNDS {
-        let wants = queries(world, group);
-        if wants.is_empty() {
-            break;
-        }
-        session.cluster.learn(&wants, world, &mut Facts::default()).await?;
-    }
+    session.cluster.learn_within(ROUNDS, world, &mut Facts::default(), |world, _| queries(world, group)).await?;
     let docker = &session.cluster.docker;
     Ok(fresh(world, group, docker.clock().now(), settled, &docker.process().operator()))
 }

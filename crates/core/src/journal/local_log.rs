@@ -73,14 +73,18 @@ pub enum LoggedEventKind {
     Note {
         text: String,
     },
-    End { state: ChangeState },
+    End {
+        state: ChangeState,
+    },
     /// A console observed an external deploy. This event belongs to no change.
     Seen {
         /// A record of kind `seen`, with one step per observed service.
         record: Box<ChangeRecord>,
     },
     /// Something happened in the cluster that pinnace did not cause.
-    Happened { happened: Box<ExternalEvent> },
+    Happened {
+        happened: Box<ExternalEvent>,
+    },
 }
 
 impl LocalEvent {

@@ -34,7 +34,9 @@ pub struct StoredConfig {
 pub enum JournalEntryContent {
     ChangeTicket(Box<ChangeTicket>),
     /// A ticket without a readable change id. Any record of its group may belong to this ticket.
-    DamagedTicket { group_hash: String },
+    DamagedTicket {
+        group_hash: String,
+    },
     /// The record of a change, or of external deploys.
     Record {
         /// The change id, taken from the config's name.

@@ -55,7 +55,10 @@ pub enum Goal {
         spreads: bool,
     },
     /// Finishes an update that Docker has paused.
-    Finish { group: GroupKey, service: String },
+    Finish {
+        group: GroupKey,
+        service: String,
+    },
     /// Resolves drift, which is a difference between the pins and the running images. Either the services return to
     /// their pins, or their images become the pins.
     Drift {
@@ -64,11 +67,16 @@ pub enum Goal {
         how: DriftResolution,
     },
     /// Writes the current pins and running images into the database spec that pgEdge's control plane keeps.
-    Permanent { group: GroupKey },
+    Permanent {
+        group: GroupKey,
+    },
     /// Applies a stack file, a release or a hotfix. This goal cannot be saved, because only one process has its values
     /// in memory.
     #[serde(skip)]
-    Deploy { group: GroupKey, proposal: Arc<Proposal> },
+    Deploy {
+        group: GroupKey,
+        proposal: Arc<Proposal>,
+    },
     Scale {
         group: GroupKey,
         /// The wanted number of replicas, by service name.
@@ -82,7 +90,11 @@ pub enum Goal {
         nodes: Vec<NodeId>,
         action: NodeAction,
     },
-    Labels { group: GroupKey, node: NodeId, labels: NodeLabels },
+    Labels {
+        group: GroupKey,
+        node: NodeId,
+        labels: NodeLabels,
+    },
 }
 
 impl Goal {

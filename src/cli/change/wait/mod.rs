@@ -365,18 +365,12 @@ async fn read_timelines(session: &Session, world: &mut World, rows: &BTreeMap<Se
         rows.keys().filter(|id| !world.knows_history(id)).cloned().map(FactQuery::Tasks).collect();
     // Read the engine's events too: a node that has just come back may explain a failure.
     wants.extend(world.failing().any(|service| rows.contains_key(&service.id)).then_some(FactQuery::EngineEvents));
-    for _ in 0..CHANGES {
-        session.cluster.learn(&wants, world, &mut Facts::default()).await?;
-        wants = rows
-            .keys()
-            .filter_map(|id| world.services.get(id))
-            .flat_map(|service| workload_queries(world, service))
-            .collect();
-        if wants.is_empty() || !world.knows_journal() {
-            break;
-        }
-    }
-    Ok(())
+    session.cluster.learn(&wants, world, &mut Facts::default()).await?;
+    let workloads = |world: &World, _: &Facts| {
+        let services = rows.keys().filter_map(|id| world.services.get(id)).filter(|_| world.knows_journal());
+        services.flat_map(|service| workload_queries(world, service)).collect()
+    };
+    Ok(session.cluster.learn_within(CHANGES - 1, world, &mut Facts::default(), workloads).await?)
 }
 
 async fn record_what_worked(

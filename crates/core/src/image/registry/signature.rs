@@ -1,4 +1,6 @@
 //! Trust rules, which say who must have signed an image, and the query that verifies a signature.
+//!
+//! Whether an image is signed follows from facts alone, like whether an image is outdated.
 
 use crate::reference::ImageRef;
 
