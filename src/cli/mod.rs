@@ -152,7 +152,7 @@ async fn run_and_report(args: Args, out: Out, given: Vec<(String, TestContext)>)
     tracing::info!("pinnace {} started: {}", env!("PINNACE_VERSION"), name.to_lowercase());
     let done = match chosen {
         _ if is_misplaced => Err(usage("`--record` works only with the console", "use it as `pinnace --record FILE`")),
-        one if cli.common.names_several() && several_clusters::reads_each(&one) => {
+        one if cli.common.names_several() && several_clusters::supports_several_clusters(&one) => {
             Box::pin(several_clusters::run(&cli, &one)).await
         }
         one if cli.common.names_several() && matches!(one, Verb::Logs(_) | Verb::Events(_)) => {
@@ -235,12 +235,12 @@ async fn verb(cli: &CliContext, verb: Verb) -> Result<Exit, Failure> {
                 let to = to.map(|to| RollbackChoice::read(&to, world.history(&group)));
                 Goal::Back { group, scope, to }
             };
-            Box::pin(apply::towards(cli, &target, &args, choice.options(), goal)).await
+            Box::pin(apply::plan_and_apply(cli, &target, &args, choice.options(), goal)).await
         }
         Verb::Restart { target, newest, args } => {
             let by = if newest { RedeployImage::Tag } else { RedeployImage::Same };
             let goal = |_: &World, group, scope| Goal::Redeploy { group, scope, by, spreads: false };
-            Box::pin(apply::towards(cli, &target, &args, RollbackOptions::default(), goal)).await
+            Box::pin(apply::plan_and_apply(cli, &target, &args, RollbackOptions::default(), goal)).await
         }
         Verb::Node { verb } => Box::pin(node::run(cli, &verb)).await,
         Verb::Deploy(args) => Box::pin(change::deploy::deploy(cli, &args)).await,

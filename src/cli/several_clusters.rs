@@ -18,7 +18,7 @@ use crate::out::{Document, Medium, Stream, Tone, Transcript};
 
 /// True if the command can print a separate answer for each of several clusters. Such a command only reads, and exits
 /// by itself.
-pub fn reads_each(verb: &Verb) -> bool {
+pub fn supports_several_clusters(verb: &Verb) -> bool {
     match verb {
         Verb::Pins { permanent, write, .. } => !permanent && write.is_none(),
         Verb::Check { explain, stack_file, .. } => explain.is_none() && stack_file.is_empty(),
@@ -64,7 +64,7 @@ struct ClusterAnswer {
 
 impl ClusterAnswer {
     /// True if the cluster cannot be reached or used, which makes the combined answer incomplete.
-    fn is_hole(&self) -> bool {
+    fn is_unusable(&self) -> bool {
         matches!(&self.done, Err(Failure { exit: Exit::Unusable, .. }))
     }
 
@@ -80,7 +80,7 @@ impl ClusterAnswer {
             Ok(_) => document.paragraph("", title),
             Err(failure) => {
                 document.paragraph("", title + ": " + Tone::Bad.prose(&failure.message));
-                if self.is_hole() {
+                if self.is_unusable() {
                     document.hint(2, &failure.hint);
                 }
             }
@@ -122,7 +122,7 @@ pub async fn run(cli: &CliContext, verb: &Verb) -> Result<Exit, Failure> {
     answers.sort_by_key(|(at, _)| *at);
     let exit = exit_of(answers.iter().map(|(_, answer)| answer.exit()));
     let holes: Vec<String> =
-        answers.iter().filter(|(_, answer)| answer.is_hole()).map(|(_, answer)| clean(&answer.cluster)).collect();
+        answers.iter().filter(|(_, answer)| answer.is_unusable()).map(|(_, answer)| clean(&answer.cluster)).collect();
     if wants_json(verb) {
         let clusters = answers.into_iter().map(|(_, answer)| answer.into_wire()).collect();
         cli.out.json(&SeveralClustersOutput { clusters });

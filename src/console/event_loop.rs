@@ -82,7 +82,7 @@ pub fn run(
         }
         let world = &state.model.cluster().world;
         let listed = if world.is_checking { ListStage::Checking } else { ListStage::Checked };
-        frames.note_list(if world.is_painted() { listed } else { ListStage::Absent });
+        frames.note_list(if world.has_nodes_and_services() { listed } else { ListStage::Absent });
         // Compute the consequences of new observations only once per frame.
         if frames.is_due(true) && perform(update::follow_up(state), state, console, &mut carry_out)?.is_break() {
             return Ok(());

@@ -11,7 +11,7 @@ use std::time::Instant;
 use super::flow_control::{FlowControl, QUERY};
 
 /// True while the console owns the terminal. Frames are discarded at all other times.
-pub(super) static OURS: AtomicBool = AtomicBool::new(false);
+pub(super) static OWNS_TERMINAL: AtomicBool = AtomicBool::new(false);
 
 /// The writer behind ratatui. It buffers the bytes of a frame, and passes the frame to the writer thread on flush.
 #[derive(Clone)]
@@ -31,7 +31,7 @@ impl FrameWriter {
         thread::Builder::new().name("terminal".into()).spawn(move || {
             let mut out = io::stdout();
             for frame in frames {
-                if OURS.load(Ordering::SeqCst) {
+                if OWNS_TERMINAL.load(Ordering::SeqCst) {
                     // Ignore errors. A closed terminal is detected by the next read, and by a signal.
                     let _ = out.write_all(&frame).and_then(|()| out.flush());
                 }
@@ -78,7 +78,7 @@ impl Write for FrameWriter {
         let mut frame = std::mem::take(&mut self.gathered);
         // Discard a frame that is drawn while a shell has the terminal. If queued, the frame could end up on the
         // shell's screen.
-        if !OURS.load(Ordering::SeqCst) || (says_nothing(&frame) && self.is_written()) {
+        if !OWNS_TERMINAL.load(Ordering::SeqCst) || (says_nothing(&frame) && self.is_written()) {
             return Ok(());
         }
         frame.extend_from_slice(QUERY);

@@ -25,7 +25,7 @@ use pinnace_tui::config::ColorDepth;
 use pinnace_tui::layout::TerminalSize;
 
 use super::frame_backend::FrameBackend;
-use super::frame_writer::{FrameWriter, OURS};
+use super::frame_writer::{FrameWriter, OWNS_TERMINAL};
 use super::screen_recorder::ScreenRecorder;
 use super::screen_values::ScreenValues;
 use super::task_shell::TaskShell;
@@ -79,7 +79,7 @@ impl ConsoleTerminal {
         }
         let mut outlet = FrameWriter::new()?;
         enable_raw_mode()?;
-        OURS.store(true, Ordering::SeqCst);
+        OWNS_TERMINAL.store(true, Ordering::SeqCst);
         let terminal = set_up(&mut outlet).and_then(|()| fixed(FrameBackend::new(outlet.clone(), depth, None)));
         let terminal = terminal.inspect_err(|_| restore())?;
         Ok(Self {
@@ -129,7 +129,7 @@ impl ConsoleTerminal {
         // Disable raw mode first, because crossterm does nothing if it believes that raw mode is already on.
         disable_raw_mode()?;
         enable_raw_mode()?;
-        OURS.store(true, Ordering::SeqCst);
+        OWNS_TERMINAL.store(true, Ordering::SeqCst);
         self.outlet.forget_frames();
         set_up(&mut self.outlet)?;
         // The next frame sets the title and the mouse mode again.
@@ -347,7 +347,7 @@ impl Drop for ConsoleTerminal {
 /// Restores the terminal, unless that has already been done. Gives up after a timeout if the terminal accepts no
 /// output.
 fn restore() {
-    if !OURS.swap(false, Ordering::SeqCst) {
+    if !OWNS_TERMINAL.swap(false, Ordering::SeqCst) {
         return;
     }
     let _ = disable_raw_mode();
@@ -378,7 +378,7 @@ pub fn install_panic_hook(report: impl Fn(String) + Send + Sync + 'static) {
     let before = panic::take_hook();
     panic::set_hook(Box::new(move |info| {
         let drawing = DRAWS.get() == Some(&thread::current().id());
-        if OURS.load(Ordering::SeqCst) && !drawing {
+        if OWNS_TERMINAL.load(Ordering::SeqCst) && !drawing {
             report(info.to_string());
             return;
         }

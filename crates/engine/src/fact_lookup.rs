@@ -388,8 +388,11 @@ impl Cluster {
             }
             FactQuery::Public(text) => learned(FactUpdate::Exists(want.clone(), self.is_public(text).await)),
             FactQuery::Secret { kind, id, .. } => {
-                let exists =
-                    self.docker.has_secret(*kind, id).await.map_err(|fault| LookupError::Other(fault.to_string()));
+                let exists = self
+                    .docker
+                    .secret_or_config_exists(*kind, id)
+                    .await
+                    .map_err(|fault| LookupError::Other(fault.to_string()));
                 learned(FactUpdate::Exists(want.clone(), self.learned(exists, FactSource::Engine)))
             }
         })
@@ -533,7 +536,7 @@ impl Cluster {
         let answer = if is_by_digest {
             tokio::time::timeout(patience, resolving).await
         } else {
-            self.credentials().timeout_beside_helpers(patience, resolving).await
+            self.credentials().timeout_excluding_helpers(patience, resolving).await
         };
         match answer {
             Ok(Ok(fact)) => fact,

@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 use std::{fs, io};
 
 use super::clock;
-use super::private_files::{plain, private_folder, read_bytes, replace, safe_name};
+use super::private_files::{open_regular_file, private_folder, read_bytes, replace, safe_name};
 use pinnace_core::swarm::GroupKey;
 use pinnace_core::time::Time;
 use tokio::task::spawn_blocking;
@@ -43,7 +43,7 @@ impl PinDraftStore {
     /// Returns a group's draft and the time it was saved, or `None` if the group has no draft.
     pub async fn load(&self, group: &GroupKey) -> io::Result<Option<(String, Option<Time>)>> {
         let path = self.path(group);
-        off_thread(move || match plain(fs::OpenOptions::new().read(true), &path) {
+        off_thread(move || match open_regular_file(fs::OpenOptions::new().read(true), &path) {
             Ok(file) => {
                 let saved = file.metadata()?.modified().ok().map(clock::at);
                 let text = String::from_utf8(read_bytes(file, MOST)?).map_err(io::Error::other)?;

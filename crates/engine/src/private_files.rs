@@ -55,7 +55,7 @@ pub fn check_room(folder: &Path) -> io::Result<()> {
 /// Opens a file for reading and appending, and creates it with mode 0600 if needed. Wider permissions are reset
 /// to 0600. Refuses symbolic links and pipes.
 pub fn private_file(path: &Path) -> io::Result<File> {
-    let file = plain(OpenOptions::new().read(true).append(true).create(true).mode(0o600), path)?;
+    let file = open_regular_file(OpenOptions::new().read(true).append(true).create(true).mode(0o600), path)?;
     if file.metadata()?.mode() & 0o077 != 0 {
         file.set_permissions(fs::Permissions::from_mode(0o600))?;
     }
@@ -68,7 +68,7 @@ pub fn new_private_file(path: &Path) -> io::Result<File> {
 }
 
 /// Opens a regular file. Refuses a symbolic link, and a pipe, which could block forever.
-pub(super) fn plain(options: &mut OpenOptions, path: &Path) -> io::Result<File> {
+pub(super) fn open_regular_file(options: &mut OpenOptions, path: &Path) -> io::Result<File> {
     let flags = OFlags::NOFOLLOW | OFlags::NONBLOCK;
     let flags = i32::try_from(flags.bits()).map_err(io::Error::other)?;
     let file = options.custom_flags(flags).open(path).map_err(|error| match Errno::from_io_error(&error) {
@@ -81,7 +81,7 @@ pub(super) fn plain(options: &mut OpenOptions, path: &Path) -> io::Result<File> 
 /// Reads a UTF-8 file of at most `most` bytes that pinnace itself wrote. Refuses a symbolic link, and a pipe, which
 /// could block forever.
 pub fn read_own_text(path: &Path, most: u64) -> io::Result<String> {
-    let text = read_bytes(plain(OpenOptions::new().read(true), path)?, most)?;
+    let text = read_bytes(open_regular_file(OpenOptions::new().read(true), path)?, most)?;
     String::from_utf8(text).map_err(|_| io::Error::new(io::ErrorKind::InvalidData, "it is not UTF-8 text"))
 }
 

@@ -74,7 +74,7 @@ impl Process {
     }
 
     /// True if the process with the given [`Self::identity`] has certainly ended.
-    pub(crate) fn sees_end_of(&self, identity: &str) -> bool {
+    pub(crate) fn knows_has_ended(&self, identity: &str) -> bool {
         self.simulated.is_none() && is_gone(identity)
     }
 

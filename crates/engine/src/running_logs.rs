@@ -79,7 +79,13 @@ impl Cluster {
             let count = |variables: &[String], command: &[String]| {
                 part.into_activity(|counter| counter.quoted(variables, command))
             };
-            activity.add(self.docker.quote(task, count).boxed().await.map_err(|fault| Unread::Fault(fault.why()))?);
+            activity.add(
+                self.docker
+                    .activity_with_examples(task, count)
+                    .boxed()
+                    .await
+                    .map_err(|fault| Unread::Fault(fault.why()))?,
+            );
         }
         Ok(activity)
     }

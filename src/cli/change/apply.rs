@@ -72,7 +72,7 @@ pub async fn update(cli: &CliContext, target: &str, image: String, how: &PlanApp
 
 /// Resolves `target`, plans the goal that `goal` builds, and applies the plan. With `--dry-run` or `--out`, the plan is
 /// only printed or saved.
-pub async fn towards(
+pub async fn plan_and_apply(
     cli: &CliContext,
     target: &str,
     how: &PlanApplyArgs,

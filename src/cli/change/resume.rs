@@ -3,7 +3,7 @@
 use pinnace_core::admission::{Admitted, Need, Request};
 use pinnace_core::change::{ChangeRecord, OperatorCommand, Progress, Question};
 use pinnace_core::image::registry::{FactQuery, Facts};
-use pinnace_core::journal::{ChangeEntry, ChangeTicket, STILL, find_change};
+use pinnace_core::journal::{ChangeEntry, ChangeTicket, OWNER_SILENCE_LIMIT, find_change};
 use pinnace_core::reference::short_named;
 use pinnace_core::rollout;
 use pinnace_core::rollout::{CommandContext, contradicted, contradiction_note, edited_by_others};
@@ -143,7 +143,7 @@ async fn admit_takeover(
         session.out.remark(&format!(
             "waiting {1} s to check whether {0} is still running the change",
             ticket.labels.by,
-            STILL.as_secs()
+            OWNER_SILENCE_LIMIT.as_secs()
         ));
     }
     Ok(admitted)

@@ -20,7 +20,7 @@ use pinnace_core::text::command::Command;
 use pinnace_core::text::sanitize::quoted;
 use pinnace_engine::docker::DockerError;
 
-use super::clusters::{ClusterChoice, ClusterReach, contexts, guard_of, tables};
+use super::clusters::{ClusterChoice, ClusterReach, contexts, guard_of, matching_cluster_settings};
 use super::session::Session;
 use crate::cli::args::SharedApplyArgs;
 use crate::cli::{Exit, Failure};
@@ -135,7 +135,7 @@ async fn ask_guarded_clusters(session: &Session) -> Result<(WriteProtection, Str
     let mut found = (session.guard, session.name.clone());
     let configured =
         settings.clusters.iter().map(|cluster| (ClusterChoice::configured(cluster), cluster.swarm.as_ref()));
-    let is_other = |context: &ClusterChoice| tables(settings, "", &context.addresses()).is_empty();
+    let is_other = |context: &ClusterChoice| matching_cluster_settings(settings, "", &context.addresses()).is_empty();
     let contexts = contexts().into_iter().filter(|context| !context.addresses().is_empty() && is_other(context));
     let stricter = |(choice, swarm): (ClusterChoice, _)| {
         let guard = guard_of(settings, &choice.name, &choice.addresses(), false);

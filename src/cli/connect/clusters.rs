@@ -271,7 +271,7 @@ pub fn given(common: &CommonArgs, given: &[(String, TestContext)]) -> Vec<Cluste
 /// Returns the strictest protection that applies to a cluster. This considers the cluster's name, the configured
 /// clusters with the same name or a shared address, and the Docker contexts with a shared address.
 pub fn guard_of(settings: &Settings, name: &str, addresses: &[String], read_only: bool) -> WriteProtection {
-    let tables = tables(settings, name, addresses);
+    let tables = matching_cluster_settings(settings, name, addresses);
     let mut names: Vec<String> = tables.iter().map(|table| table.name.clone()).collect();
     names.push(name.to_owned());
     if !settings.guards.is_empty() {
@@ -286,7 +286,11 @@ pub fn guard_of(settings: &Settings, name: &str, addresses: &[String], read_only
 
 /// Returns the configuration's entries for a cluster: first the entry with its name, then the entries that share one of
 /// its addresses.
-pub fn tables<'s>(settings: &'s Settings, name: &str, addresses: &[String]) -> Vec<&'s ClusterSettings> {
+pub fn matching_cluster_settings<'s>(
+    settings: &'s Settings,
+    name: &str,
+    addresses: &[String],
+) -> Vec<&'s ClusterSettings> {
     let has_address =
         |cluster: &&ClusterSettings| ClusterEndpoint::configured(cluster).is_ok_and(|known| known.has_any(addresses));
     let named = settings.clusters.iter().filter(|cluster| cluster.name == name);

@@ -20,7 +20,9 @@ use pinnace_engine::observe::hint;
 use pinnace_engine::registry::{RegistryTls, RegistryTransport};
 use pinnace_engine::version_manifest::{CacheFolder, VersionManifestLoader};
 
-use super::clusters::{self, ClusterChoice, ClusterEndpoint, ClusterReach, TestContext, guard_of, tables};
+use super::clusters::{
+    self, ClusterChoice, ClusterEndpoint, ClusterReach, TestContext, guard_of, matching_cluster_settings,
+};
 use super::config_files::{Configuration, config_file, named_settings, settings};
 use crate::cli::args::{CommonArgs, JournalStoreArg, OnErrors};
 use crate::cli::{Failure, usage};
@@ -186,7 +188,7 @@ impl Session {
         let read_only = common.read_only || config.settings.read_only;
         let addresses = endpoint.addresses();
         let guard = guard_of(&config.settings, &name, &addresses, read_only);
-        let table = tables(&config.settings, &name, &addresses).first().copied();
+        let table = matching_cluster_settings(&config.settings, &name, &addresses).first().copied();
         let name = table.map_or(name, |own| own.name.clone());
         let read_only = guard == WriteProtection::ReadOnly;
         // Prompt for a login now, before the console takes over the terminal. Skip this for several clusters, whose

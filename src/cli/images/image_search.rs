@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use futures_util::future::join_all;
+use pinnace_core::image::registry::Facts;
 use pinnace_core::reference::RefError;
 use pinnace_core::report::image_search::{ImageUse, ImageUseState, NewerBuild, SearchResult, SearchSubject, search};
 use pinnace_core::text::name_list::counted;

@@ -68,7 +68,8 @@ pub(super) async fn run(session: &Session, image: &ImageRef, asked: &InspectArgs
         session.out.print_table(table);
     }
     if let Some(coverage) = commits.coverage(&facts) {
-        let more = if facts.reads_dates(&image.host) && !asked.details { "; `--details` reads all dates" } else { "" };
+        let more =
+            if facts.has_free_lookups(&image.host) && !asked.details { "; `--details` reads all dates" } else { "" };
         session.out.remark(&format!(
             "the commit listed first is the {}, out of {} commits{more}",
             coverage.describe(),

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use pinnace_core::diagnosis::ServiceReport;
-use pinnace_core::diagnosis::cause::{causes, diagnose_node, way_back};
+use pinnace_core::diagnosis::cause::{causes, default_rollback_target, diagnose_node};
 use pinnace_core::diagnosis::circumstances::{Circumstances, absences};
 use pinnace_core::diagnosis::placement::{
     ConditionState, NodeVerdict, PlacementDiagnosis, diagnose, waits_for_placement,
@@ -89,7 +89,7 @@ pub async fn run(cli: &CliContext, target: &str, all_nodes: bool, json: bool) ->
     {
         // If the journal cannot be read, only the rollback suggestion is lost.
         if session.need_journal(&mut world).await.is_ok() {
-            let wants = |world: &World, facts: &Facts| match way_back(world, facts, &service) {
+            let wants = |world: &World, facts: &Facts| match default_rollback_target(world, facts, &service) {
                 TargetSearch::Needs(wants) => wants,
                 _ => BTreeSet::new(),
             };

@@ -7,7 +7,8 @@ use pinnace_core::diagnosis::cause::witness;
 use pinnace_core::image::registry::{FactQuery, Facts};
 use pinnace_core::plan::Scope;
 use pinnace_core::report::handover::{
-    Handover, Period, ailing, charted_stacks, last_crash, restarted, services, troubled,
+    Handover, Period, charted_stacks, last_crash, restarted, services, services_needing_attention,
+    services_with_concerns,
 };
 use pinnace_core::swarm::databases::Effort;
 use pinnace_core::swarm::logs::parse_since;
@@ -79,10 +80,10 @@ async fn logs(
     session.cluster.learn(&wants, world, &mut Facts::default()).await?;
     let world = &*world;
 
-    let failing = troubled(world, only).into_iter().take(SERVICES);
+    let failing = services_needing_attention(world, only).into_iter().take(SERVICES);
     let failing = failing.map(async |service| (service.name.clone(), last_of(session, world, service).await));
     let mut logs = BTreeMap::from_iter(join_all(failing).await);
-    for service in ailing(world, only) {
+    for service in services_with_concerns(world, only) {
         if let Some(error) = world.recurring_error(&service.id) {
             logs.insert(service.name.clone(), error.words.excerpt.clone());
         }

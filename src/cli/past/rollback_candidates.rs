@@ -6,7 +6,7 @@ use pinnace_core::history::{
     CandidateSource, ImageRunOutcome, ListedRevision, Pullable, RollbackCandidate, date_queries, earlier, newest_first,
     queries, revision_list, wants_of,
 };
-use pinnace_core::image::registry::{Build, FEW_PULLS, Facts, builds_apart};
+use pinnace_core::image::registry::{Build, FEW_PULLS, Facts, builds_without_shared_commits};
 use pinnace_core::plan::SpecImage;
 use pinnace_core::reference::commit::commit_in;
 use pinnace_core::reference::{Digest, ImageRef, digest_of, short_named};
@@ -72,7 +72,10 @@ impl Candidates {
             session.cluster.learn_all(&mut facts, |facts| date_queries(&service, facts)).await;
         }
         let images = list(world, &facts);
-        let builds = builds_apart(images.iter().map(|candidate| candidate.editable_fields.image.as_str()), &facts);
+        let builds = builds_without_shared_commits(
+            images.iter().map(|candidate| candidate.editable_fields.image.as_str()),
+            &facts,
+        );
         Ok(Self { images, rows: revision_list(world, &service, &facts, now), facts, builds })
     }
 

@@ -289,7 +289,7 @@ async fn observing() {
     let observer = tokio::spawn(observe(cluster(&lab.socket(2)), given, move |seen| {
         into.lock().unwrap().apply(seen, now());
     }));
-    until("the first screen", async || world.lock().unwrap().is_painted().then_some(())).await;
+    until("the first screen", async || world.lock().unwrap().has_nodes_and_services().then_some(())).await;
     until("the link", async || (world.lock().unwrap().link == ConnectionState::Live).then_some(())).await;
     let name = crate::lab::name("seen");
     let made = Made::new(&lab.socket(1), &spec(&name, &format!("{}/no/such:image", lab.registry)));

@@ -7,7 +7,7 @@ use pinnace_core::change::{
 };
 use pinnace_core::journal::local_log::{self, TicketPresence, fold};
 use pinnace_core::journal::{
-    ChangeTicket, JournalEntryContent, StoredConfig, UpdateIntent, doomed, sightings, ticket_name,
+    ChangeTicket, JournalEntryContent, StoredConfig, UpdateIntent, configs_to_prune, sightings, ticket_name,
 };
 use pinnace_core::plan::{Direction, NodeAction, PlanKind, StepState, identity};
 use pinnace_core::swarm::GroupKey;
@@ -295,7 +295,7 @@ fn what_a_newer_pinnace_made_is_shown_and_left_alone() {
     let done = done.to_string();
     let all: Vec<StoredConfig> = (1..=80).map(|seq| stored(seq, if seq == 3 { NEWER } else { &done })).collect();
     assert!(matches!(&all[2].part, JournalEntryContent::ChangeTicket(ticket) if ticket.is_foreign()));
-    let gone = doomed(&all).concat();
+    let gone = configs_to_prune(&all).concat();
     assert!(gone.len() == 30 && !gone.contains(&"3".to_owned()), "{gone:?}");
 }
 

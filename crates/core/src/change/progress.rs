@@ -198,7 +198,7 @@ impl Progress {
     }
 
     /// True if a step other than the held one may have its new spec, so a rollback would undo more than the canary.
-    pub fn carries_beside_hold(&self) -> bool {
+    pub fn has_applied_more_than_canary(&self) -> bool {
         (0..self.steps.len()).any(|at| self.carries(at) && self.held() != Some(at))
     }
 

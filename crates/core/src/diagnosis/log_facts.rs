@@ -58,7 +58,7 @@ pub(super) fn describe_unread(world: &World, service: &Service) -> Option<String
 /// Describes how long a service has been free of errors since its recurring error stopped.
 pub(crate) fn describe_recovery(world: &World, service: &Service) -> Option<String> {
     let stopped = world.stopped_error(service).filter(|stopped| stopped.quiet > SLACK)?;
-    let lead = if stopped.quiet > stopped.error.telling_pause() { "recovered: " } else { "" };
+    let lead = if stopped.quiet > stopped.error.pause_until_stopped() { "recovered: " } else { "" };
     Some(format!("{lead}no error for {}; previously {}", span(stopped.quiet), stopped.error.describe_rate()))
 }
 
@@ -96,7 +96,7 @@ fn describe_requests(world: &World, service: &Service) -> Option<String> {
 /// Describes how many of the `requests` failed. If the failures do not count as a problem, the text includes the
 /// reason.
 pub(super) fn failed(requests: Requests, log: &RunningLog) -> String {
-    match (requests.failed, why_failures_pass(log)) {
+    match (requests.failed, why_failures_are_ignored(log)) {
         (0, _) => "none with a 5xx".to_owned(),
         (failed, Some(why)) => format!("{failed} with a 5xx ({why})"),
         (failed, None) => format!("{failed} with a 5xx"),
@@ -105,7 +105,7 @@ pub(super) fn failed(requests: Requests, log: &RunningLog) -> String {
 
 /// Returns the reason why the failed requests in a log do not count as a problem, or `None` if they count or may yet
 /// count.
-pub(super) fn why_failures_pass(log: &RunningLog) -> Option<&'static str> {
+pub(super) fn why_failures_are_ignored(log: &RunningLog) -> Option<&'static str> {
     const TOO_FEW: &str = "too few to count as an error";
     let Some(error) = log.errors.iter().find(|error| error.is_of_visits()) else { return Some(TOO_FEW) };
     match error.weight {

@@ -3,7 +3,7 @@
 //!
 //! A command reads logs once ([`queries`]). The console reads them in rounds of about a minute, in which services take
 //! turns ([`routine_queries`]). It reads more often for visible services with recent errors or new tasks
-//! ([`close_queries`]).
+//! ([`follow_up_queries`]).
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
@@ -23,7 +23,7 @@ use crate::world::{Lacks, World};
 /// The maximum number of services whose logs are read at a time, apart from the console's routine rounds.
 pub(super) const BUDGET: usize = 12;
 /// The age at which the console reads a log again for a diagnosis.
-pub(super) const RENEWED: Duration = Duration::from_secs(30);
+pub(super) const LOG_MAX_AGE: Duration = Duration::from_secs(30);
 /// The maximum number of services whose logs are read by one command, or by the console in one round.
 const LOGS: usize = 60;
 /// The maximum number of task logs that the console reads in one round. The first round has no such limit.
@@ -36,7 +36,7 @@ pub const TASKS: usize = 8;
 /// new round each time.
 const ROUND: Duration = Duration::from_secs(50);
 /// The minimum interval between two reads of the same log.
-const CLOSELY: Duration = Duration::from_secs(4);
+const MIN_READ_INTERVAL: Duration = Duration::from_secs(4);
 
 fn runs(world: &World, service: &Service) -> bool {
     !world.state(&service.id).is_trouble() && world.running_tasks(&service.id).next().is_some()
@@ -147,7 +147,7 @@ fn turn(world: &World, service: &Service) -> Option<LogQuery> {
 
 /// Returns the extra log queries for visible services that log errors, have recently stopped logging errors, or have a
 /// new task. The interval between reads grows with the time since the last error or task start.
-pub fn close_queries(world: &World, facts: &Facts, in_sight: &[&Service], now: Time) -> BTreeSet<FactQuery> {
+pub fn follow_up_queries(world: &World, facts: &Facts, in_sight: &[&Service], now: Time) -> BTreeSet<FactQuery> {
     let mut due = Vec::new();
     for service in in_sight.iter().filter(|service| runs(world, service)) {
         let Some(asked) = facts.log_asked(&service.id) else { continue };
@@ -155,7 +155,7 @@ pub fn close_queries(world: &World, facts: &Facts, in_sight: &[&Service], now: T
             world.recurring_error(&service.id).or(world.stopped_error(service).map(|stopped| stopped.error));
         let started = world.running_tasks(&service.id).filter_map(|task| task.since).max();
         let Some(news) = started.max(last_error.map(|error| error.last)) else { continue };
-        let pause = asked.since(news).max(CLOSELY);
+        let pause = asked.since(news).max(MIN_READ_INTERVAL);
         if pause < ROUND && now.since(asked) >= pause {
             due.extend(log_query(world, service).map(|query| (asked, query)));
         }
@@ -193,7 +193,7 @@ pub fn describe_unread(names: &[String]) -> Option<String> {
 pub(super) fn running_log(world: &World, service: &Service, now: Option<Time>) -> Option<FactQuery> {
     let log = world.running_log(&service.id);
     let is_due = match now {
-        Some(now) => world.last_log_read(&service.id).is_none_or(|read| now.since(read) >= RENEWED),
+        Some(now) => world.last_log_read(&service.id).is_none_or(|read| now.since(read) >= LOG_MAX_AGE),
         None => log.is_none_or(|log| log.lacks != Lacks::default()),
     };
     // The console keeps the selected service's log fresh for hours, so each read has to be as cheap as a routine read.

@@ -66,7 +66,7 @@ pub use targets::candidates::{
 };
 pub use targets::default::{TargetSearch, undoes_rollback};
 pub(crate) use targets::default::{
-    before_last_change, default_target, earlier_image, is_mended_by_docker, last_resort,
+    before_last_change, default_target, earlier_image, is_fixed_by_docker_rollback, last_resort,
 };
 pub use targets::last_worked::{RevisionChange, changed_since_good};
 pub(crate) use targets::last_worked::{only_in_previous_spec, worked_with_other_parts};
@@ -75,4 +75,4 @@ pub use targets::revision_list::{newest_first, offers_parts, revision_list};
 pub(crate) use targets::rewrites::{before_rewrite, last_deploy_of, last_step_on, standing_hotfixes};
 pub use targets::rollback_target::RollbackTarget;
 pub(crate) use targets::stack_deploy::{StackDeploy, Together};
-pub(crate) use targets::standing::{PassedDeploy, Standing, passed};
+pub(crate) use targets::standing::{PassedDeploy, PastDeployOutcome, passed};

@@ -4,7 +4,7 @@
 use crate::image::registry::Facts;
 use crate::image::version_tags::version_of;
 use crate::plan::TagVersions;
-use crate::reference::tag::constancy;
+use crate::reference::tag::guess_mutability;
 use crate::reference::{Digest, ImageRef};
 use crate::swarm::{GroupKey, Service};
 use crate::world::World;
@@ -18,7 +18,8 @@ pub(crate) fn tag_versions(
     running: &ImageRef,
     other: &Digest,
 ) -> Option<TagVersions> {
-    let own = running.digest.as_ref().filter(|own| *own != other && constancy(running.tag_or_latest()).floats())?;
+    let own =
+        running.digest.as_ref().filter(|own| *own != other && guess_mutability(running.tag_or_latest()).floats())?;
     let recorded = |digest: &Digest| {
         world.history(&GroupKey::of(service)).updates_of(&service.id).find_map(|change| {
             let versions = change.image.versions.as_ref()?;

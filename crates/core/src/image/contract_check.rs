@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use super::contract::{CommandRule, Contract, FileRules, Glob, MetadataRule, UserRule};
 use crate::image::registry::{BASE_NAME, FileEntry, FileKind, ImageInfo, named_base};
-use crate::reference::tag::constancy;
+use crate::reference::tag::guess_mutability;
 use crate::reference::{ImageRef, Platform};
 use crate::text::name_list::join_names;
 use crate::text::size::size;
@@ -54,7 +54,7 @@ pub(crate) fn violations(contract: &Contract, image: &ImageRef, sides: &[Platfor
     }
     if contract.immutable
         && image.digest.is_none()
-        && let Some(verdict) = tag.map(constancy).filter(|verdict| verdict.floats())
+        && let Some(verdict) = tag.map(guess_mutability).filter(|verdict| verdict.floats())
     {
         let message = format!("the tag `{}` may get a new digest: {}", tag.unwrap_or_default(), verdict.why());
         let hint = "use a tag with a full version, a date or a commit, or add the digest";

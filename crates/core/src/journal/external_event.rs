@@ -166,7 +166,7 @@ impl EventTime {
     ///
     /// Close times match, because Docker dates an update in its status, which appears a moment after the update. An
     /// event without a time from Docker may have happened long before it was found.
-    pub(crate) fn may_be_again(self, found: Self) -> bool {
+    pub(crate) fn may_be_same_event(self, found: Self) -> bool {
         let (known, at) = self.with(found);
         self.is_near(found) || (found.is_seen_time && (self.is_seen_time || known <= at))
     }
@@ -314,7 +314,7 @@ impl ExternalEvent {
     /// True if `other` may be the same occurrence as this event. Removals match at any time, because a service is
     /// removed only once.
     pub(super) fn repeats(&self, other: &Self) -> bool {
-        self.says_the_same(other) && (self.is_removal() || self.when().may_be_again(other.when()))
+        self.says_the_same(other) && (self.is_removal() || self.when().may_be_same_event(other.when()))
     }
 
     /// True if this event is the same deploy or edit as `other`, and has the exact time that `other` lacks.

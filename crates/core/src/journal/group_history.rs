@@ -5,7 +5,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::change::{ChangeRecord, ChangeState, StepMark};
-use crate::journal::{ChangeTicket, ExternalDeploy, RECORD, STILL};
+use crate::journal::{ChangeTicket, ExternalDeploy, OWNER_SILENCE_LIMIT, RECORD};
 use crate::plan::StepState;
 use crate::swarm::{ChangeId, ServiceId};
 use crate::text::{clean, join_names};
@@ -20,10 +20,11 @@ impl ChangeTicket {
         self.created.is_some_and(|began| began <= at) && self.ended().is_none_or(|ended| at < ended)
     }
 
-    /// True if the change is unfinished and its owner's last heartbeat is at least [`STILL`] old. The leader dates the
+    /// True if the change is unfinished and its owner's last heartbeat is at least [`OWNER_SILENCE_LIMIT`] old. The leader dates the
     /// heartbeat, so by any other clock this is only a suspicion.
     pub fn is_overdue(&self, now: Time) -> bool {
-        !self.labels.state.is_terminal() && self.written.is_some_and(|written| now.since(written) >= STILL)
+        !self.labels.state.is_terminal()
+            && self.written.is_some_and(|written| now.since(written) >= OWNER_SILENCE_LIMIT)
     }
 }
 

@@ -45,7 +45,7 @@ pub use external_deploy::{ExternalDeploy, sightings};
 pub(crate) use external_event::{EventAspect, EventTime, KnownEvents, add_events, is_well, may_be_same_revision};
 pub use external_event::{EventService, ExternalEvent, ExternalEventKind, ServiceAction, unknown_events};
 pub use group_history::{AmbiguousId, ChangeEntry, GroupHistory, OwnerState, UnreadableRecord, find_change};
-pub use prune::{JournalEntryContent, StoredConfig, doomed};
+pub use prune::{JournalEntryContent, StoredConfig, configs_to_prune};
 pub use release::{
     CrashMark, GroupReleases, Release, ReleaseFault, ReleaseLoss, ReleasedService, SkippedRelease, SpecOutline,
     SpecStanding,
@@ -53,7 +53,8 @@ pub use release::{
 pub(crate) use service_changes::{JournaledStep, ServiceChange};
 pub use temporary_policy::TemporaryPolicy;
 pub use ticket::{
-    ChangeTicket, OperatorCommandEntry, STILL, TAKEOVER, TicketContent, TicketIdleTimer, operator_name, ticket_name,
+    ChangeTicket, OWNER_SILENCE_LIMIT, OperatorCommandEntry, TAKEOVER, TicketContent, TicketIdleTimer, operator_name,
+    ticket_name,
 };
 pub use watched_time::{UnwatchedTime, WatchedTime, unwatched};
 

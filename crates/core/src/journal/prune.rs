@@ -1,7 +1,7 @@
 //! Selects the journal entries to remove. The decision is a pure function of everything that is stored.
 //!
 //! Changes accumulate in the swarm's store, which every manager holds in memory. The oldest changes are removed unless
-//! they may still be needed. See [`doomed`] for the rules.
+//! they may still be needed. See [`configs_to_prune`] for the rules.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -113,7 +113,7 @@ struct StoreIndex<'a> {
 /// Of the remaining entries, the oldest are removed beyond 50 changes and 50 records of external deploys per group, and
 /// beyond 4 MB in total. A record without a ticket is removed once it can never be claimed, that is, once its group has
 /// a ticket newer than the record's parent. No rule depends on a wall clock.
-pub fn doomed(stored: &[StoredConfig]) -> Vec<Vec<String>> {
+pub fn configs_to_prune(stored: &[StoredConfig]) -> Vec<Vec<String>> {
     let mut store = StoreIndex::default();
     for one in stored {
         match &one.part {
@@ -317,7 +317,7 @@ mod tests {
 
     fn gone(stored: &[StoredConfig]) -> (Vec<u64>, Vec<String>) {
         let (mut numbers, mut others, mut logs) = (Vec::new(), Vec::new(), Vec::new());
-        for chain in doomed(stored) {
+        for chain in configs_to_prune(stored) {
             let (group, _) = chain[0].split_once(':').unwrap();
             let names: Vec<&str> = chain.iter().map(|id| id.split_once(':').unwrap().1).collect();
             match names[0].strip_prefix(TICKET).and_then(|name| name.rsplit_once('.')) {
@@ -350,7 +350,7 @@ mod tests {
         sample.change(1, "running", "p", 1, 10);
         sample.change(2, "done", "d", VERSION + 1, 10);
         (3..=7).for_each(|seq| sample.change(seq, "done", "d", 1, 10));
-        assert_eq!(doomed(&sample.stored), [["shop:pinnace.l.shop-4.o"], ["shop:pinnace.l.shop-3.o"]]);
+        assert_eq!(configs_to_prune(&sample.stored), [["shop:pinnace.l.shop-4.o"], ["shop:pinnace.l.shop-3.o"]]);
     }
 
     #[test]

@@ -382,7 +382,7 @@ pub fn operator_name(by: &str) -> String {
 }
 
 /// How long a ticket must go unwritten before its owner counts as showing no sign of life.
-pub const STILL: Duration = Duration::from_secs(30);
+pub const OWNER_SILENCE_LIMIT: Duration = Duration::from_secs(30);
 /// The longest response time for a ticket read to count towards the idle time. A slower or failed read restarts the
 /// wait.
 pub(crate) const PROMPT: Duration = Duration::from_secs(2);
@@ -398,7 +398,7 @@ pub struct TicketIdleTimer {
 }
 
 impl TicketIdleTimer {
-    /// Records a read of the ticket. Returns true if the version index has stayed the same for [`STILL`].
+    /// Records a read of the ticket. Returns true if the version index has stayed the same for [`OWNER_SILENCE_LIMIT`].
     ///
     /// `asked` and `answered` are the times of the request and the answer. They must come from a local clock that keeps
     /// running during suspend, such as the boot clock.
@@ -412,7 +412,7 @@ impl TicketIdleTimer {
         }
         // The index is known to be unchanged from the first answer to the latest request.
         let since = *self.since.get_or_insert(answered);
-        asked.saturating_sub(since) >= STILL
+        asked.saturating_sub(since) >= OWNER_SILENCE_LIMIT
     }
 
     /// Returns how long the ticket's version index had stayed the same at `asked`, the time of the latest request.

@@ -174,7 +174,9 @@ impl DatabaseSpecReader<'_> {
             versions.push((name.clone(), self.text(node.get("postgres_version"), "nodes[].postgres_version")));
             let opts = self.opts(node.get("orchestrator_opts"), "nodes[].orchestrator_opts");
             let image = match opts {
-                Some(ImportedOptions { image: None }) if shared.is_some() => Some(self.lost(&name)),
+                Some(ImportedOptions { image: None }) if shared.is_some() => {
+                    Some(self.pin_for_node_without_image(&name))
+                }
                 Some(ImportedOptions { image }) => image,
                 None => None,
             };
@@ -227,7 +229,7 @@ impl DatabaseSpecReader<'_> {
     ///
     /// In pgEdge, a db node's options replace the database's options entirely, so the node does not inherit the
     /// database's image.
-    fn lost(&mut self, name: &str) -> String {
+    fn pin_for_node_without_image(&mut self, name: &str) -> String {
         let message = format!(
             "the orchestrator_opts of {0} have no image and override the database's, so pgEdge runs the manifest's \
              image in {0}",

@@ -53,7 +53,7 @@ pub struct RequestedVersions {
 /// The sources are, in order of preference: the pin document, the last image that ran healthy, the pgEdge database
 /// spec, and the current image. Returns `None` if no source has a version. The manifest's default version is never
 /// used, because nobody requested it.
-pub fn asked(doc: &PinDoc, service: &Service, world: &World) -> Option<RequestedVersions> {
+pub(crate) fn requested_versions(doc: &PinDoc, service: &Service, world: &World) -> Option<RequestedVersions> {
     let of_tag = |text: &str| {
         let tag = PgEdgeTag::parse(ImageRef::parse(text).ok()?.tag.as_deref()?)?;
         Some(RequestedVersions { postgres: tag.postgres.to_string(), spock: tag.spock.major().to_string() })
@@ -126,7 +126,7 @@ fn of_manifest(
     manifest: &VersionManifest,
 ) -> Result<(String, String), String> {
     let entry: &VersionEntry = if is_postgres(service) {
-        let asked = asked(doc, service, world).ok_or(
+        let asked = requested_versions(doc, service, world).ok_or(
             "no version is set, and the running image's tag has none: set `postgres_version` and `spock_version`",
         )?;
         manifest.postgres(&asked.postgres, &asked.spock)?

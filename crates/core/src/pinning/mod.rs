@@ -24,7 +24,7 @@ pub mod stack_file;
 pub use database_spec_import::{ImportError, PinImport, import, is_json};
 pub(crate) use edit_findings::edit_findings;
 pub(crate) use effective::image_of_manifest;
-pub use effective::{EffectiveImage, ImageOrigin, RequestedVersions, asked, effective};
+pub use effective::{EffectiveImage, ImageOrigin, RequestedVersions, effective, requested_versions};
 pub(crate) use scopes::covered_by;
 pub use scopes::{cluster_keys, edit, goal, key_for, synonyms, template};
 pub(crate) use short_commits::read_typed;

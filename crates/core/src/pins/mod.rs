@@ -136,11 +136,11 @@ impl PinDoc {
 
     /// True if both documents have the same pins, versions and options, regardless of formatting.
     pub fn means_as(&self, other: &Self) -> bool {
-        self.pins == other.pins && self.same_beside(other)
+        self.pins == other.pins && self.has_same_options(other)
     }
 
     /// True if both documents have the same versions and options. Pins are not compared.
-    pub(crate) fn same_beside(&self, other: &Self) -> bool {
+    pub(crate) fn has_same_options(&self, other: &Self) -> bool {
         let rules = |doc: &Self| -> Vec<(PinScope, PinOptions)> {
             let said = doc.rules.iter().filter(|(_, rules)| **rules != PinOptions::default());
             said.map(|(key, rules)| (key.clone(), rules.clone())).collect()

@@ -66,7 +66,7 @@ pub use steps::node::task_forecast::{ForecastLine, OtherInstances, TaskFate, Tas
 pub(crate) use steps::node::task_forecast::{at_most, risks};
 pub use steps::node::{NodeAction, NodeStep};
 pub(crate) use steps::note::{
-    AllAtOnceCost, BuildFace, CredentialChoice, EarlyEnd, EndedSlots, FailurePolicy, Note, OrderEffect,
+    AllAtOnceCost, BuildSummary, CredentialChoice, EarlyEnd, EndedSlots, FailurePolicy, Note, OrderEffect,
     RedeployedBuild, StartCount, TargetDoubt,
 };
 pub use steps::note::{Rank, StepNote};

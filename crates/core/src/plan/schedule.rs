@@ -37,8 +37,9 @@ impl Plan {
         steps.retain(|step| !step.only_edits_database_spec());
         let names =
             |steps: &[&Step]| join_names(&steps.iter().map(|step| step.named(naming)).collect::<Vec<_>>(), NAMED);
-        let waves: Vec<&[&Step]> =
-            steps.chunk_by(|step, next| step.goes_together() && step.company() == next.company()).collect();
+        let waves: Vec<&[&Step]> = steps
+            .chunk_by(|step, next| step.goes_together() && step.parallel_group() == next.parallel_group())
+            .collect();
         if waves.len() < 2 {
             return (steps.len() > 1 && detail == Detail::Full).then(|| "the services update in parallel".to_owned());
         }
@@ -87,7 +88,7 @@ impl Plan {
             let time =
                 Duration::from_secs(step.seconds?).saturating_add(if is_watched { settle } else { Duration::ZERO });
             let sum = alone.get_or_insert_default();
-            if let Some(wave) = step.company() {
+            if let Some(wave) = step.parallel_group() {
                 let longest = waves.entry(wave).or_default();
                 *longest = time.max(*longest);
             } else {

@@ -23,7 +23,7 @@ use crate::world::rejections::Rejections;
 const USUAL_STOP: Duration = Duration::from_secs(10);
 
 /// Docker's default task history limit: the number of tasks that are kept for each slot.
-const KEPT: usize = 5;
+const TASK_HISTORY_LIMIT: usize = 5;
 
 /// Predicts where tasks go when a set of nodes is drained. None of the drained nodes can take a replacement task.
 pub(crate) struct DrainForecast<'a> {
@@ -139,7 +139,7 @@ impl<'a> DrainForecast<'a> {
         if used >= limit.attempts {
             let why = format!("its restart policy allows {}, and none is left", attempts(limit.attempts));
             (TaskFate::Lost, why)
-        } else if earlier().count() + 1 >= KEPT {
+        } else if earlier().count() + 1 >= TASK_HISTORY_LIMIT {
             let why = format!(
                 "its restart policy allows {}, and Docker no longer shows how many are left",
                 attempts(limit.attempts)

@@ -151,7 +151,7 @@ mod tests {
     use super::PlanDraft;
     use crate::admission::{Consent, plan_needs};
     use crate::change::{ChangeRecord, ChangeState};
-    use crate::diagnosis::cause::way_back;
+    use crate::diagnosis::cause::default_rollback_target;
     use crate::history::{CandidateSource, TargetSearch};
     use crate::image::registry::{Fact, FactQuery, FactSource, FactUpdate, Facts, LookupError, ResolvedImage};
     use crate::journal::{ChangeTicket, RECORD_LIMIT, TicketContent};
@@ -453,7 +453,7 @@ mod tests {
         service.previous = Some(service.editable_fields.clone());
         service.editable_fields.image = "r.io/pg:bad".into();
         world.apply(Observation::SomeServices(vec![service.clone()]), sample::NOW);
-        let ask = |world: &World| way_back(world, &Facts::default(), &world.services["pg-n2-c-id"]);
+        let ask = |world: &World| default_rollback_target(world, &Facts::default(), &world.services["pg-n2-c-id"]);
         assert_eq!(ask(&world), TargetSearch::Needs([FactQuery::Tasks("pg-n2-c-id".into())].into()));
         world.apply(Observation::Tasks { service: service.id.clone(), tasks: Vec::new() }, sample::NOW);
         let TargetSearch::Found(way) = ask(&world) else { panic!() };
@@ -478,7 +478,7 @@ mod tests {
         service.previous = Some(sample::editable_fields("r.io/pg:2"));
         world.apply(Observation::SomeServices(vec![service.clone()]), sample::NOW);
         world.apply(Observation::Tasks { service: service.id.clone(), tasks: vec![waits, old] }, sample::NOW);
-        let TargetSearch::Found(way) = way_back(&world, &Facts::default(), &service) else { panic!() };
+        let TargetSearch::Found(way) = default_rollback_target(&world, &Facts::default(), &service) else { panic!() };
         assert_eq!(
             (way.editable_fields.image.as_str(), way.source),
             (OLD, CandidateSource::OldTask),
@@ -504,7 +504,7 @@ mod tests {
         service.previous = Some(sample::editable_fields("r.io/pg:bad"));
         world.apply(Observation::SomeServices(vec![service.clone()]), sample::NOW);
         world.apply(Observation::Tasks { service: service.id.clone(), tasks }, sample::NOW);
-        let TargetSearch::Found(way) = way_back(&world, &Facts::default(), &service) else { panic!() };
+        let TargetSearch::Found(way) = default_rollback_target(&world, &Facts::default(), &service) else { panic!() };
         assert_eq!((way.editable_fields.image.as_str(), way.source), (OLD, CandidateSource::OldTask));
     }
 

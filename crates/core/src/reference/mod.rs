@@ -228,7 +228,7 @@ impl ImageRef {
     /// True if the reference identifies one specific build. False for a tag that may move and has no digest, because
     /// such a tag does not reveal which build runs.
     pub(crate) fn names_one_build(&self) -> bool {
-        self.digest.is_some() || self.is_id() || !tag::constancy(self.tag_or_latest()).floats()
+        self.digest.is_some() || self.is_id() || !tag::guess_mutability(self.tag_or_latest()).floats()
     }
 
     /// Returns the last part of the repository's path: `api` for `ghcr.io/acme/api`.

@@ -233,7 +233,7 @@ pub(crate) fn is_older(tag: &str, other: &str) -> bool {
 /// # Errors
 ///
 /// A message if the pattern is invalid or has no capture group.
-pub(crate) fn whole_tag(pattern: &str) -> Result<regex::Regex, String> {
+pub(crate) fn compile_tag_pattern(pattern: &str) -> Result<regex::Regex, String> {
     let why = |error: regex::Error| error.to_string().lines().last().unwrap_or_default().replace("error: ", "");
     let regex = regex::Regex::new(pattern).and_then(|_| regex::Regex::new(&format!("^(?:{pattern})$"))).map_err(why)?;
     if regex.captures_len() > 1 { Ok(regex) } else { Err("it has no capture group for a version number".to_owned()) }

@@ -133,7 +133,7 @@ impl TagMutability {
 }
 
 /// Guesses from a tag's format whether it is immutable. Only a digest gives certainty.
-pub(crate) fn constancy(tag: &str) -> TagMutability {
+pub(crate) fn guess_mutability(tag: &str) -> TagMutability {
     use TagMutability::{Floating, Immutable};
     let last = tag.rsplit('-').next().unwrap_or(tag);
     let is_date = last.len() == 8 && number(last).is_some_and(|date| (19_700_101..=29_991_231).contains(&date));
@@ -172,8 +172,8 @@ pub(crate) fn family(tag: &str) -> String {
         parts[0] = format!("{prefix}{}", version.major());
     }
     if parts.len() > 1
-        && !constancy(tag).floats()
-        && parts.last().is_some_and(|part| constancy(&format!("x-{part}")) != constancy("x-word"))
+        && !guess_mutability(tag).floats()
+        && parts.last().is_some_and(|part| guess_mutability(&format!("x-{part}")) != guess_mutability("x-word"))
     {
         parts.pop();
     }
@@ -316,7 +316,7 @@ mod tests {
             ("deadbeef", true, "deadbeef", None),
             ("deadbee1", false, "deadbee1", None),
         ] {
-            assert_eq!(constancy(tag).floats(), floats, "{tag}");
+            assert_eq!(guess_mutability(tag).floats(), floats, "{tag}");
             assert_eq!(family(tag), family_of, "{tag}");
             assert_eq!(leading(tag).map(|version| version.to_string()).as_deref(), leads, "{tag}");
         }

@@ -253,7 +253,7 @@ impl<'a> Chooser<'a> {
     fn note_base(&mut self, service: &'a Service) {
         let facts = self.facts;
         let Ok(image) = ImageRef::parse(service.image()) else { return };
-        if facts.reads_dates(&image.host) {
+        if facts.has_free_lookups(&image.host) {
             let has_base =
                 facts.base_of(&image).is_some() || Build::of(&image.text, facts).is_some_and(|build| build.names_base);
             let wants = if has_base {

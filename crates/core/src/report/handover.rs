@@ -120,7 +120,7 @@ pub fn queries(world: &World, period: Period) -> BTreeSet<FactQuery> {
 }
 
 /// Lists the services whose state needs attention, worst first.
-pub fn troubled<'a>(world: &'a World, only: Only<'a>) -> Vec<&'a Service> {
+pub fn services_needing_attention<'a>(world: &'a World, only: Only<'a>) -> Vec<&'a Service> {
     let mut all: Vec<_> = services(world, only).filter(|service| world.state(&service.id).is_trouble()).collect();
     all.sort_by_key(|service| (world.state(&service.id), &service.name));
     all
@@ -128,7 +128,7 @@ pub fn troubled<'a>(world: &'a World, only: Only<'a>) -> Vec<&'a Service> {
 
 /// Lists the services that have a concern, such as logged errors, although their state needs no attention. Sorted by
 /// name.
-pub fn ailing<'a>(world: &'a World, only: Only<'a>) -> Vec<&'a Service> {
+pub fn services_with_concerns<'a>(world: &'a World, only: Only<'a>) -> Vec<&'a Service> {
     let running = services(world, only).filter(|service| !world.state(&service.id).is_trouble());
     let mut all: Vec<_> = running.filter(|service| !concerns::of(world, service).is_empty()).collect();
     all.sort_by_key(|service| &service.name);
@@ -139,7 +139,11 @@ pub fn ailing<'a>(world: &'a World, only: Only<'a>) -> Vec<&'a Service> {
 pub fn charted_stacks(world: &World, only: Only<'_>) -> Vec<GroupKey> {
     let mut groups: Vec<GroupKey> = match only {
         Some((group, _)) => vec![group.clone()],
-        None => troubled(world, only).into_iter().chain(ailing(world, only)).map(GroupKey::of).collect(),
+        None => services_needing_attention(world, only)
+            .into_iter()
+            .chain(services_with_concerns(world, only))
+            .map(GroupKey::of)
+            .collect(),
     };
     let mut seen = BTreeSet::new();
     groups.retain(|group| {
@@ -211,7 +215,11 @@ impl Handover {
                 entry => {
                     let line = happened(episode, period);
                     if went_back(&entry) {
-                        all.rolled_back.push(format!("{line}{}{}", steps_back(&entry), taken_out(&entry)));
+                        all.rolled_back.push(format!(
+                            "{line}{}{}",
+                            steps_back(&entry),
+                            describe_replaced_images(&entry)
+                        ));
                     }
                     all.changed.push(line);
                     times.push(entry.at());
@@ -356,7 +364,7 @@ fn wrong(world: &World, facts: &Facts, only: Only<'_>, period: Period, quotes: b
         all.extend(diagnose_node(world, facts, node).map(|found| format!("node {}: {}", node.hostname, found.symptom)));
     }
     let is_root = |service: &&Service| causes(world).roots.contains_key(&service.id);
-    let mut listed = [troubled(world, only), ailing(world, only)].concat();
+    let mut listed = [services_needing_attention(world, only), services_with_concerns(world, only)].concat();
     let quiet_roots =
         services(world, only).filter(is_root).filter(|root| listed.iter().all(|other| other.id != root.id));
     listed.splice(..0, quiet_roots.collect::<Vec<_>>());
@@ -496,7 +504,7 @@ fn steps_back(entry: &HistoryEntry<'_>) -> String {
 }
 
 /// Names the images that a rollback replaced, because no other record of their deploy may be left.
-fn taken_out(entry: &HistoryEntry<'_>) -> String {
+fn describe_replaced_images(entry: &HistoryEntry<'_>) -> String {
     let Some(plan) = entry.change().and_then(|change| Some(&change.record.as_ref()?.plan)) else {
         return String::new();
     };

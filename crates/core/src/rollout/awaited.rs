@@ -16,7 +16,7 @@ use crate::timeline::{RepairWatch, Run, RunState, Surplus, Workload};
 use crate::world::World;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Standing {
+pub enum AwaitedStatus {
     Waits(Wait),
     /// All of the service's tasks are up, but must stay up for this long.
     Settles(Duration),
@@ -102,13 +102,13 @@ impl AwaitedDeploy {
         is_meant && (service.has_new_revision() || service.is_relabelled())
     }
 
-    pub fn judge(&mut self, world: &World, id: &ServiceId, now: Time) -> Standing {
+    pub fn judge(&mut self, world: &World, id: &ServiceId, now: Time) -> AwaitedStatus {
         let others_start = self.services.iter().any(|(other, awaited)| other != id && awaited.is_starting);
         let Some((service, awaited)) = world.services.get(id).zip(self.services.get_mut(id)) else {
-            return Standing::Failed("the service was removed".to_owned());
+            return AwaitedStatus::Failed("the service was removed".to_owned());
         };
         if service.is_held() {
-            return Standing::Failed(format!(
+            return AwaitedStatus::Failed(format!(
                 "the update is held after a canary; {} shows how to continue",
                 Command::Status(Some(service.name.clone()))
             ));
@@ -117,11 +117,11 @@ impl AwaitedDeploy {
         seen.view_rollback_as_update();
         if service.rollback() == Some(RollbackOrigin::Engine) && !service.is_rollout_paused() {
             if service.update.as_ref().is_some_and(|update| update.state == UpdateState::RollbackStarted) {
-                return Standing::Waits(Wait::EngineRollsBack);
+                return AwaitedStatus::Waits(Wait::EngineRollsBack);
             }
             if service.last_update() != awaited.earlier_rollback {
                 let rollback = DockerRollback::of(world, &GroupKey::of(service), service);
-                return Standing::Failed(rollback.map(|rollback| rollback.describe()).unwrap_or_default());
+                return AwaitedStatus::Failed(rollback.map(|rollback| rollback.describe()).unwrap_or_default());
             }
             seen.update = None;
         }
@@ -154,35 +154,38 @@ impl AwaitedDeploy {
         let settle = if self.is_settle_chosen { self.settle } else { awaited.repair.length(self.settle) };
         let state = world.state(id);
         let standing = match if is_new { assess_start(&look, others_start) } else { assess_image(&look) } {
-            Convergence::Converged if let Some(surplus) = timeline.surplus() => Standing::Repeated(surplus),
-            Convergence::Pending(Wait::FurtherRun) => Standing::Waits(Wait::FurtherRun),
+            Convergence::Converged if let Some(surplus) = timeline.surplus() => AwaitedStatus::Repeated(surplus),
+            Convergence::Pending(Wait::FurtherRun) => AwaitedStatus::Waits(Wait::FurtherRun),
             // Only Docker can count a job's completed tasks without those of its earlier runs.
-            _ if service.mode.is_job() && state == HealthState::Finished => Standing::Completed,
+            _ if service.mode.is_job() && state == HealthState::Finished => AwaitedStatus::Completed,
             // The failure is final: nothing more will happen, or not before the next scheduled run.
             Convergence::Pending(_) if let Some(task) = timeline.final_failure().filter(|_| !look.may_be_rolling()) => {
-                Standing::Failed(look.describe(task).why)
+                AwaitedStatus::Failed(look.describe(task).why)
             }
             // A global service that fits no node needs no task, so Docker considers it complete.
             Convergence::Converged if service.mode == ServiceMode::Global && world.candidates(service).is_empty() => {
-                Standing::Waits(Wait::NoNodeTakesTasks)
+                AwaitedStatus::Waits(Wait::NoNodeTakesTasks)
             }
             Convergence::Converged if timeline.workload != Workload::Server && !state.is_trouble() => {
-                Standing::Completed
+                AwaitedStatus::Completed
             }
-            Convergence::Converged if look.steady < settle => Standing::Settles(settle),
+            Convergence::Converged if look.steady < settle => AwaitedStatus::Settles(settle),
             Convergence::Converged if let Some(doubt) = repair.doubt(settle).and(repair.doubt(look.steady)) => {
-                Standing::TooEarly(doubt)
+                AwaitedStatus::TooEarly(doubt)
             }
-            Convergence::Converged => Standing::Works(settle),
-            Convergence::Pending(wait) => Standing::Waits(wait),
-            Convergence::Failed { cause, .. } | Convergence::RolledBackByEngine(cause) => Standing::Failed(cause.why),
+            Convergence::Converged => AwaitedStatus::Works(settle),
+            Convergence::Pending(wait) => AwaitedStatus::Waits(wait),
+            Convergence::Failed { cause, .. } | Convergence::RolledBackByEngine(cause) => {
+                AwaitedStatus::Failed(cause.why)
+            }
             Convergence::PausedWithoutFault(cause) => {
-                Standing::Paused(format!("Docker paused the update: {}", cause.why))
+                AwaitedStatus::Paused(format!("Docker paused the update: {}", cause.why))
             }
-            Convergence::Superseded { what } => Standing::Failed(what),
+            Convergence::Superseded { what } => AwaitedStatus::Failed(what),
         };
-        awaited.is_starting = !matches!(standing, Standing::Works(_) | Standing::Completed | Standing::Repeated(_))
-            && look.failure().is_none();
+        awaited.is_starting =
+            !matches!(standing, AwaitedStatus::Works(_) | AwaitedStatus::Completed | AwaitedStatus::Repeated(_))
+                && look.failure().is_none();
         standing
     }
 }

@@ -195,7 +195,7 @@ fn listed(direction: Direction, steps: &[&Step], offered: CommandContext<'_>) ->
     let again = if is_forward { "" } else { " again, with the same image" };
     let which = match (offered.progress.held(), direction) {
         (Some(_), Direction::Forward) => "remaining tasks",
-        (Some(_), Direction::Back) if !offered.progress.carries_beside_hold() => "canary",
+        (Some(_), Direction::Back) if !offered.progress.has_applied_more_than_canary() => "canary",
         _ => "tasks",
     };
     let restarts = (!restarts.is_empty()).then(|| format!("restart the {which} of {restarts}{again}"));
@@ -211,7 +211,7 @@ fn listed(direction: Direction, steps: &[&Step], offered: CommandContext<'_>) ->
             } else if !is_forward && step.fared.failed {
                 Some("was failing".to_owned())
             } else {
-                fared(offered.history, offered.progress.seq, &step.service, image, offered.offset)
+                describe_track_record(offered.history, offered.progress.seq, &step.service, image, offered.offset)
             };
             format!("{}{}", image_at(image), fared.map(|fared| format!(" ({fared})")).unwrap_or_default())
         } else {
@@ -250,7 +250,13 @@ fn revision(step: &ImageStep, direction: Direction) -> Option<String> {
 ///
 /// The record comes from the changes before number `before` that deployed the image. The newest of those changes
 /// decides.
-fn fared(history: &GroupHistory, before: u64, service: &ServiceId, image: &str, offset: i32) -> Option<String> {
+fn describe_track_record(
+    history: &GroupHistory,
+    before: u64,
+    service: &ServiceId,
+    image: &str,
+    offset: i32,
+) -> Option<String> {
     let (mut until, mut ran): (Option<Time>, Option<Duration>) = (None, None);
     for entry in history.newest_first() {
         let Some(plan) = entry.record.as_ref().map(|record| &record.plan) else { continue };

@@ -44,7 +44,7 @@ pub fn replicas_set(service: &Service) -> String {
 
 /// Describes another tool's edits of other fields in a service that has the step's new values. Set `engine_goes_back`
 /// if the service's update policy would roll back automatically.
-pub fn meddled(service: &Service, engine_goes_back: bool) -> String {
+pub fn describe_other_edits(service: &Service, engine_goes_back: bool) -> String {
     let parts = match service.previous_differs.as_slice() {
         // pinnace's own posts for a canary hold change this field, and they have overwritten the spec from before the
         // edit.
@@ -86,8 +86,8 @@ mod tests {
         assert!(overtaken(&service, "r/app:2").contains("control plane"));
         service.previous_differs = vec![SpecDifference::of("/Labels")];
         assert!(
-            meddled(&service, true).contains("(Labels)")
-                && meddled(&service, true).contains("would now keep the new image")
+            describe_other_edits(&service, true).contains("(Labels)")
+                && describe_other_edits(&service, true).contains("would now keep the new image")
         );
     }
 }

@@ -31,7 +31,7 @@ mod unchanged;
 mod verification;
 
 pub use choice_descriptions::{CommandContext, contradiction_note, has_effect, offer};
-pub use conflict_descriptions::{OTHER_REVISION, meddled, node_overtaken, overtaken, replicas_set};
+pub use conflict_descriptions::{OTHER_REVISION, describe_other_edits, node_overtaken, overtaken, replicas_set};
 pub use convergence::Convergence;
 pub use excuse::{Crash, Excuse};
 pub use external_edits::{contradicted, edited_by_others, has_target};

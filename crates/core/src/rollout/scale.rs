@@ -43,7 +43,7 @@ fn ends(look: &ServiceObservation<'_>, scaling: ReplicaChange<'_>) -> Convergenc
     let mut ending = look.tasks.iter().filter(|task| task.desired == TaskState::Remove && !task.state.is_over());
     let Some(first) = ending.next() else { return Convergence::Converged };
     let more = ending.count();
-    if first.node.is_some() && !look.is_heard(first) {
+    if first.node.is_some() && !look.is_on_ready_node(first) {
         return Convergence::Pending(Wait::EndingUnheard { node: look.silent_node(first), more });
     }
     Convergence::Pending(Wait::Ending { host: look.host(first), more })
@@ -51,8 +51,9 @@ fn ends(look: &ServiceObservation<'_>, scaling: ReplicaChange<'_>) -> Convergenc
 
 /// Counts the slots with a running task on a node that responds.
 fn running(look: &ServiceObservation<'_>) -> u64 {
-    let runs =
-        |task: &&Task| task.state == TaskState::Running && task.desired <= TaskState::Running && look.is_heard(task);
+    let runs = |task: &&Task| {
+        task.state == TaskState::Running && task.desired <= TaskState::Running && look.is_on_ready_node(task)
+    };
     let slots: BTreeSet<u64> = look.tasks.iter().filter(runs).filter_map(|task| task.slot).collect();
     slots.len() as u64
 }

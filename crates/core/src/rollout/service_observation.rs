@@ -98,7 +98,7 @@ impl<'a> ServiceObservation<'a> {
         };
         let counts = |run: &&Run<'_>| match run.state {
             _ if !self.is_fresh(run.task) => false,
-            RunState::Running => self.is_heard(run.task),
+            RunState::Running => self.is_on_ready_node(run.task),
             RunState::Completed => self.is_new(run.task) || is_kept(run),
             _ => false,
         };
@@ -222,7 +222,7 @@ impl<'a> ServiceObservation<'a> {
         SilentNode { host: self.host(task), state: self.node(task).map(|node| node.state.clone()) }
     }
 
-    pub(crate) fn is_heard(&self, task: &Task) -> bool {
+    pub(crate) fn is_on_ready_node(&self, task: &Task) -> bool {
         self.node(task).is_some_and(|node| node.state == NodeState::Ready)
     }
 
@@ -282,7 +282,7 @@ impl<'a> ServiceObservation<'a> {
         let has_started = |task: &Task| matches!(task.state, TaskState::Starting | TaskState::Running);
         let is_overtaken = |old: &&Task| {
             let follows = |next: &Task| !next.is_stopping() && has_started(next) && share_slot(self.service, old, next);
-            old.is_stopping() && has_started(old) && self.is_heard(old) && self.tasks.iter().any(follows)
+            old.is_stopping() && has_started(old) && self.is_on_ready_node(old) && self.tasks.iter().any(follows)
         };
         shared_database(self.service, TaskPair::OldAndNew)?;
         self.tasks.iter().find(is_overtaken).map(|old| self.host(old))
@@ -315,7 +315,7 @@ impl<'a> ServiceObservation<'a> {
             .tasks
             .iter()
             .filter(|task| self.is_fresh(task) && !task.state.is_over() && task.desired <= TaskState::Complete)
-            .filter(|task| task.state != TaskState::Running || !self.is_heard(task))
+            .filter(|task| task.state != TaskState::Running || !self.is_on_ready_node(task))
             .max_by_key(|task| (task.desired == TaskState::Running, !task.error.is_empty(), task.created));
         let Some(task) = next else {
             let delay = self.service.policy.delay;
@@ -328,7 +328,7 @@ impl<'a> ServiceObservation<'a> {
             TaskState::Running => NextTask::Unheard(self.silent_node(task)),
             // The old task holds a port or counts toward the per-node maximum until it has stopped, so pending is
             // normal here.
-            TaskState::Pending if self.tasks.iter().any(|old| old.lingers() && self.is_heard(old)) => {
+            TaskState::Pending if self.tasks.iter().any(|old| old.lingers() && self.is_on_ready_node(old)) => {
                 NextTask::AfterOldTask
             }
             _ if !task.error.is_empty() => return Wait::Scheduler(task.error.to_string()),

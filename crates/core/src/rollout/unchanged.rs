@@ -26,7 +26,7 @@ pub fn assess_unchanged(
         return Convergence::Pending(Wait::MonitorPeriod);
     }
     // The tasks that new registry credentials should fix have already failed.
-    let may_fail_first = step.watches_client() || !step.expects.needs.is_empty() || step.mends_by_login();
+    let may_fail_first = step.watches_client() || !step.expects.needs.is_empty() || step.fixes_missing_credentials();
     let grace = if may_fail_first { stuck } else { Duration::ZERO };
     let timeline = look.timeline();
     let health = timeline.health(DEFAULT_WAIT);

@@ -373,7 +373,7 @@ fn tag_pattern(entry: &TomlEntry<'_>) -> Result<(String, String), ConfigWarning>
         repository(entry.key).ok_or_else(|| entry.key_warning(format!("`{}` is not a repository", entry.key)))?;
     let pattern = entry.string()?;
     let hint = r"write it as 'v(\d+)\.(\d+)\.(\d+)-prod'";
-    crate::reference::release::whole_tag(&pattern)
+    crate::reference::release::compile_tag_pattern(&pattern)
         .map_err(|why| entry.warning(format!("the pattern cannot be used: {why}")).with_hint(hint))?;
     Ok((repository, pattern))
 }

@@ -71,7 +71,9 @@ pub(crate) use id::{ChangeId, NodeId, ServiceId};
 pub(crate) use manager_votes::ManagerVotes;
 pub use naming::Naming;
 pub use placement::{NodeLoads, OwnTasks, Refusal, candidates};
-pub(crate) use placement::{admits, admitted_platforms, compared_value, demanded_label, impossible, listed, satisfies};
+pub(crate) use placement::{
+    admits, admitted_platforms, compared_value, demanded_label, listed, satisfies, unsatisfiable_constraints,
+};
 pub(crate) use ports::PortClaims;
 pub use ports::{Port, PublishMode, PublishedPort};
 pub use probe::{Probe, ProbeAnswer};

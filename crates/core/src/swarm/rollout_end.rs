@@ -28,7 +28,7 @@ pub(crate) fn watch_time(policy: &UpdatePolicy) -> Duration {
 
 /// True if a rollout that Docker still reports as `updating` has nothing left to do: all tasks are up to date, and have
 /// run for longer than Docker monitors them.
-pub(crate) fn is_left_over(service: &Service, tasks: &[Task], now: Time) -> bool {
+pub(crate) fn is_rollout_finished(service: &Service, tasks: &[Task], now: Time) -> bool {
     let watched = watch_time(&service.policy);
     let is_done = |task: &Task| {
         task.state == TaskState::Running

@@ -13,7 +13,7 @@ pub(crate) struct Onset {
     pub or_earlier: bool,
 }
 
-pub(super) struct Incident<'t> {
+pub(super) struct SlotIncident<'t> {
     pub slot: &'t [Run<'t>],
     /// The failed runs, newest first. Empty if a task is only waiting to start.
     pub failures: Vec<&'t Run<'t>>,
@@ -23,7 +23,7 @@ pub(super) struct Incident<'t> {
     pub onset: Onset,
 }
 
-impl<'t> Incident<'t> {
+impl<'t> SlotIncident<'t> {
     fn of(timeline: &Timeline<'_>, slot: &'t [Run<'t>]) -> Option<Self> {
         let mut failures: Vec<&Run<'_>> = Vec::new();
         let mut successor = None;
@@ -80,8 +80,8 @@ impl<'t> Incident<'t> {
 
 impl Timeline<'_> {
     /// Returns the newest incident of each slot that has one, including incidents that are over.
-    pub(super) fn incidents(&self) -> Vec<Incident<'_>> {
-        self.slots().filter_map(|slot| Incident::of(self, slot)).collect()
+    pub(super) fn incidents(&self) -> Vec<SlotIncident<'_>> {
+        self.slots().filter_map(|slot| SlotIncident::of(self, slot)).collect()
     }
 
     /// Returns when the current problem began. `None` if the tasks do not show a beginning.
@@ -91,9 +91,9 @@ impl Timeline<'_> {
 }
 
 impl Onset {
-    pub(super) fn of(incidents: &[Incident<'_>]) -> Option<Self> {
+    pub(super) fn of(incidents: &[SlotIncident<'_>]) -> Option<Self> {
         // If all incidents are over, use them anyway: a rollout stays paused after the failures that caused the pause.
-        let all_are_over = incidents.iter().all(Incident::is_over);
+        let all_are_over = incidents.iter().all(SlotIncident::is_over);
         let onsets = incidents.iter().filter(|incident| all_are_over || !incident.is_over());
         onsets
             .map(|incident| incident.onset)

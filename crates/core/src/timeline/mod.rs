@@ -179,7 +179,7 @@ impl<'a> Timeline<'a> {
     /// True if updating the service could run a job again. That applies to jobs and periodic services, and to a service
     /// that is never restarted and has not yet behaved like a long-running service.
     pub(crate) fn may_be_job(&self) -> bool {
-        let may_be_attempt = |run: &Run<'_>| run.has_failed() && self.server_sign(run).is_none();
+        let may_be_attempt = |run: &Run<'_>| run.has_failed() && self.long_running_reason(run).is_none();
         self.workload != Workload::Server
             || (self.service.restart == RestartCondition::None && self.runs.iter().all(may_be_attempt))
     }
@@ -195,8 +195,8 @@ impl<'a> Timeline<'a> {
             })
     }
 
-    fn server_sign(&self, run: &Run<'_>) -> Option<String> {
-        workload::server_sign(self.service, run.task, self.tasks, self.setting)
+    fn long_running_reason(&self, run: &Run<'_>) -> Option<String> {
+        workload::long_running_reason(self.service, run.task, self.tasks, self.setting)
     }
 }
 

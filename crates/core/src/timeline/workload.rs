@@ -33,7 +33,7 @@ impl Workload {
         if let Some(workload) = planned.or_else(|| Self::of_spec(service)) {
             return workload;
         }
-        let is_meant = |task: &Task| server_sign(service, task, tasks, setting).is_none();
+        let is_meant = |task: &Task| long_running_reason(service, task, tasks, setting).is_none();
         let completed = tasks.iter().filter(|task| task.state == TaskState::Complete);
         let (present, earlier): (Vec<&Task>, Vec<&Task>) = completed.partition(|task| service.is_revision_of(task));
         let ends_by_itself = if present.is_empty() && earlier.is_empty() {
@@ -115,7 +115,12 @@ fn ran_too_long(service: &Service, ended: &Task, life: Duration, setting: Settin
 }
 
 /// Returns the reason why an ended task should have kept running. `None` if the task looks like the run of a job.
-pub(super) fn server_sign(service: &Service, ended: &Task, tasks: &[Task], setting: Setting<'_>) -> Option<String> {
+pub(super) fn long_running_reason(
+    service: &Service,
+    ended: &Task,
+    tasks: &[Task],
+    setting: Setting<'_>,
+) -> Option<String> {
     // The engine reports no error when it stops an unhealthy container that then exits with 0 (seen on Docker 28.5).
     let is_restarted = service.restart == RestartCondition::Any;
     let life = if is_restarted { ended.lifetime().saturating_sub(service.restart_delay) } else { ended.lifetime() };
@@ -254,11 +259,11 @@ mod tests {
         ] {
             let mut tasks = vec![ended(TaskState::Complete, lived, 10)];
             tasks.extend(before.map(|(state, lived)| ended(state, lived, 20)));
-            assert_eq!(server_sign(service, &tasks[0], &tasks, setting).is_some(), is_server, "{tasks:#?}");
+            assert_eq!(long_running_reason(service, &tasks[0], &tasks, setting).is_some(), is_server, "{tasks:#?}");
         }
         let postgres = Task { image: "postgres:17".into(), ..ended(TaskState::Complete, 5, 10) };
         assert_eq!(
-            server_sign(&plain, &postgres, &[], setting).as_deref(),
+            long_running_reason(&plain, &postgres, &[], setting).as_deref(),
             Some("the service runs PostgreSQL, so it should keep running")
         );
         for (starts_other_program, starts_app_server, lived, is_server) in
@@ -268,7 +273,12 @@ mod tests {
             service.names.command =
                 crate::swarm::CommandSigns { starts_other_program, starts_app_server, ..Default::default() };
             let task = Task { image: postgres.image.clone(), ..ended(TaskState::Complete, lived, 10) };
-            assert_eq!(server_sign(&service, &task, &[], setting).is_some(), is_server, "{:?}", service.names.command);
+            assert_eq!(
+                long_running_reason(&service, &task, &[], setting).is_some(),
+                is_server,
+                "{:?}",
+                service.names.command
+            );
         }
     }
 }

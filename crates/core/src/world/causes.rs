@@ -80,7 +80,7 @@ pub(crate) enum UnknownHost<'a> {
 
 impl World {
     pub(super) fn outdate_causes(&mut self, is_answer: bool, now: Time) {
-        if is_answer || self.troubled() < MANY || now.since(self.causes.outdated) >= KEPT {
+        if is_answer || self.count_needing_attention() < MANY || now.since(self.causes.outdated) >= KEPT {
             (self.causes.causes, self.causes.outdated) = (OnceLock::new(), now);
         }
     }

@@ -105,7 +105,7 @@ impl World {
     pub(crate) fn has_recovered_in_pause(&self, service: &Service) -> bool {
         self.can_finish_update(service)
             && self.timeline(service).has_recovered()
-            && !self.errs_since_deploy(&service.id)
+            && !self.logs_errors_since_deploy(&service.id)
     }
 
     /// True if a service's update continues only on an operator's order, although its new tasks work. The update is
@@ -142,7 +142,7 @@ impl World {
     }
 
     /// Counts the services whose state needs attention, including missing services.
-    pub fn troubled(&self) -> usize {
+    pub fn count_needing_attention(&self) -> usize {
         self.states().filter(|(state, _)| state.is_trouble()).map(|(_, count)| count).sum()
     }
 
@@ -294,7 +294,11 @@ mod tests {
             let mut task = sample::task("t", &web, "a", state, 60);
             task.error = error.into();
             observe(&mut world, Observation::Tasks { service: web.id.clone(), tasks: vec![task] });
-            assert_eq!((world.troubled(), world.failed_images().count()), (troubled, about_images), "{error}");
+            assert_eq!(
+                (world.count_needing_attention(), world.failed_images().count()),
+                (troubled, about_images),
+                "{error}"
+            );
         }
         assert_eq!(world.states().collect::<Vec<_>>(), [(HealthState::Ok, 1)]);
         observe(&mut world, Observation::GoneServices(vec![web.id]));

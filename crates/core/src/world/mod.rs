@@ -331,7 +331,7 @@ impl World {
     }
 
     /// True once nodes and services have been read, which is enough to draw the first screen.
-    pub fn is_painted(&self) -> bool {
+    pub fn has_nodes_and_services(&self) -> bool {
         !self.nodes.is_empty() && self.services_read
     }
 

@@ -79,7 +79,7 @@ impl World {
     }
 
     /// Counts the tasks that run well with a service's current image and template.
-    pub(crate) fn runs_well_in(&self, service: &Service) -> usize {
+    pub(crate) fn count_working_tasks(&self, service: &Service) -> usize {
         self.timeline(service).survivors().count()
     }
 

@@ -173,7 +173,7 @@ impl RunningLog {
     /// free of errors.
     fn end_errors(&mut self, quiet_at: Time) {
         for error in self.errors.iter_mut().filter(|error| error.last < quiet_at) {
-            error.quiet = error.quiet.max(error.telling_pause() + SLACK);
+            error.quiet = error.quiet.max(error.pause_until_stopped() + SLACK);
         }
         self.errors.sort_by_key(|error| !error.goes_on());
     }
@@ -296,7 +296,7 @@ impl World {
     }
 
     /// Lists the services that keep logging an error that counts against them, sorted by name.
-    pub(crate) fn erring(&self) -> Vec<&Service> {
+    pub(crate) fn services_logging_errors(&self) -> Vec<&Service> {
         let marked = self.running_logs.by_service.iter().filter(|(_, log)| log.ongoing().is_some());
         let mut all: Vec<&Service> = marked.filter_map(|(id, _)| self.services.get(id)).collect();
         all.sort_by_key(|service| &service.name);
@@ -305,7 +305,7 @@ impl World {
 
     /// True if a service keeps logging an error that began with its current revision, or with an earlier revision that
     /// the current one failed to fix.
-    pub(crate) fn errs_since_deploy(&self, service: &ServiceId) -> bool {
+    pub(crate) fn logs_errors_since_deploy(&self, service: &ServiceId) -> bool {
         let Some(log) = self.running_log(service) else { return false };
         match log.ongoing().map(ErrorOnset::of) {
             Some(ErrorOnset::WithDeploy) => true,

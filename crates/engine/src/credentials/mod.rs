@@ -189,7 +189,7 @@ impl CredentialStore {
 
     /// Like [`tokio::time::timeout`], but the timeout does not expire while a credential helper runs, and restarts when
     /// a helper ends. Helpers have their own timeout.
-    pub(crate) async fn timeout_beside_helpers<T>(
+    pub(crate) async fn timeout_excluding_helpers<T>(
         &self,
         limit: Duration,
         work: impl Future<Output = T>,
@@ -534,9 +534,9 @@ mod tests {
         helper(home.path(), "slow", r#"sleep 1; echo '{"Username": "u", "Secret": "s"}'"#);
         let credentials = credentials.with_helpers_in(&format!("{}:/bin:/usr/bin", home.path().display()));
         let limit = Duration::from_millis(300);
-        let login = credentials.timeout_beside_helpers(limit, credentials.get("slow.example")).await;
+        let login = credentials.timeout_excluding_helpers(limit, credentials.get("slow.example")).await;
         assert!(matches!(login, Ok(Ok(Some(_)))));
-        assert!(credentials.timeout_beside_helpers(limit, std::future::pending::<()>()).await.is_err());
+        assert!(credentials.timeout_excluding_helpers(limit, std::future::pending::<()>()).await.is_err());
     }
 
     /// A credential helper runs in its own session, which has no terminal.

@@ -168,7 +168,7 @@ impl Docker {
 
     /// True if the secret or config with this id exists. The response body is not read, because for a config it
     /// includes the data.
-    pub(crate) async fn has_secret(&self, kind: SecretKind, id: &str) -> Result<bool, DockerError> {
+    pub(crate) async fn secret_or_config_exists(&self, kind: SecretKind, id: &str) -> Result<bool, DockerError> {
         let word = kind.word();
         match self.get_stream(&format!("looking for a {word}"), &format!("/{word}s/{}", encoded(id))).await {
             Ok(_) => Ok(true),

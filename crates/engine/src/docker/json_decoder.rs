@@ -171,7 +171,7 @@ impl ServiceJson<'_> {
         let rules = placement(&spec, &published);
         let previous_placement =
             previous.as_ref().map(|spec| placement(spec, &ports(spec))).filter(|before| *before != rules).map(Box::new);
-        let previous_places = previous.as_ref().map(spec_fields::previous_places);
+        let previous_places = previous.as_ref().map(spec_fields::previous_editable_fields);
         let compared = previous.as_mut().and_then(|previous| compared(&mut spec, previous, &previous_differs));
         let edited = compared.as_ref().filter(|_| previous_differs.iter().any(SpecDifference::is_in_template));
         let previous_template = edited.map(|specs| specs.previous.text.clone());

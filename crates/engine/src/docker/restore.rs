@@ -251,7 +251,7 @@ fn in_words(value: &Value, networks: &[Value]) -> String {
         let [user, group] = ["UID", "GID"].map(|key| file[key].as_str().unwrap_or("0"));
         return format!("{name} as {path}, owner {user}:{group}, mode {:04o}", file["Mode"].as_u64().unwrap_or(0));
     }
-    let mut shown = spec_parts::meaning(value);
+    let mut shown = spec_parts::without_zero_fields(value);
     if let Some(network) = networks.iter().find(|network| is_attachment(value) && network["Id"] == value["Target"]) {
         shown["Target"] = network["Name"].clone();
     }

@@ -14,7 +14,7 @@ use super::client::Docker;
 use super::error::DockerError;
 use super::restore::SourceSpec;
 use super::service_update::{ServiceRevision, UpdateCredentials, UpdateReply};
-use super::spec_parts::meaning;
+use super::spec_parts::without_zero_fields;
 use super::{json_decoder, spec_fields, splice};
 
 /// A service update that is ready to post. It is valid only for the service version that it was built from.
@@ -31,9 +31,13 @@ fn with_policy(raw: &str, before: Option<&Value>, after: Option<&Value>) -> Resu
 }
 
 /// Finds the entry in `policies` whose temporary update policy is currently in the service's `spec`.
-fn standing<'a>(spec: &Value, service: &Service, policies: &'a [TemporaryPolicy]) -> Option<&'a TemporaryPolicy> {
-    let has = meaning(spec.pointer(UPDATE_POLICY)?);
-    policies.iter().find(|policy| policy.service == service.id && meaning(&policy.temporary) == has)
+fn active_temporary_policy<'a>(
+    spec: &Value,
+    service: &Service,
+    policies: &'a [TemporaryPolicy],
+) -> Option<&'a TemporaryPolicy> {
+    let has = without_zero_fields(spec.pointer(UPDATE_POLICY)?);
+    policies.iter().find(|policy| policy.service == service.id && without_zero_fields(&policy.temporary) == has)
 }
 
 impl ServiceRevision {
@@ -41,7 +45,7 @@ impl ServiceRevision {
     /// shows the policy that is in force.
     #[must_use]
     pub(crate) fn behind(mut self, policies: &[TemporaryPolicy]) -> Self {
-        let own = standing(&self.spec, &self.service, policies).map(|policy| policy.own.as_ref());
+        let own = active_temporary_policy(&self.spec, &self.service, policies).map(|policy| policy.own.as_ref());
         if let Some((own, Ok(raw))) =
             own.map(|own| (own, with_policy(&self.raw, self.spec.pointer(UPDATE_POLICY), own)))
         {
@@ -60,7 +64,7 @@ impl ServiceRevision {
     /// spec holds a canary, or differs from the current spec only by a temporary policy.
     pub(crate) fn was_paced(&self, policies: &[TemporaryPolicy]) -> bool {
         self.previous_spec().is_some_and(|mut previous| {
-            let had = standing(&previous, &self.service, policies);
+            let had = active_temporary_policy(&previous, &self.service, policies);
             super::spec_parts::set(&mut previous, UPDATE_POLICY, self.spec.pointer(UPDATE_POLICY).cloned());
             had.is_some_and(|had| had.is_hold() || previous == self.spec)
         })
@@ -148,7 +152,10 @@ impl ServiceRevision {
                 (&other.service, &other.temporary) == (&policy.service, &policy.temporary) && other != policy
             };
             known.iter().any(is_rival)
-                || self.spec.pointer(UPDATE_POLICY).is_some_and(|now| meaning(now) == meaning(&policy.temporary))
+                || self
+                    .spec
+                    .pointer(UPDATE_POLICY)
+                    .is_some_and(|now| without_zero_fields(now) == without_zero_fields(&policy.temporary))
         };
         for nanoseconds in 1..=known.len() as u64 + 1 {
             if is_ambiguous(&policy) {

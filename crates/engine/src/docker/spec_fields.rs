@@ -37,7 +37,7 @@ pub(super) fn editable_fields(spec: &Value) -> EditableFields {
 
 /// Extracts the editable fields of a previous spec. The update policy is left out, because it is not part of what the
 /// tasks ran.
-pub(super) fn previous_places(spec: &Value) -> EditableFields {
+pub(super) fn previous_editable_fields(spec: &Value) -> EditableFields {
     EditableFields { update: None, ..editable_fields(spec) }
 }
 

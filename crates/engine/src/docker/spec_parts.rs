@@ -46,7 +46,8 @@ pub(super) fn outer(spec: &Value) -> Vec<SpecPart> {
 
 fn add_parts(value: &Value, path: &str, parts: &mut Vec<SpecPart>) {
     let mut add = |name: String, values: &[&Value]| {
-        let fingerprint = Fingerprint::of(&values.iter().map(|value| meaning(value)).collect::<Value>().to_string());
+        let fingerprint =
+            Fingerprint::of(&values.iter().map(|value| without_zero_fields(value)).collect::<Value>().to_string());
         let references = values.iter().flat_map(|value| references(path, value)).collect();
         let secrecy = match values.last().and_then(|entry| entry.as_str()?.split_once('=')) {
             Some((_, value)) if path == ENVIRONMENT => Secrecy::of(value),
@@ -132,14 +133,14 @@ fn references(path: &str, value: &Value) -> Vec<PartReference> {
 }
 
 /// Removes empty and zero fields recursively, because the engine treats them as absent.
-pub(super) fn meaning(value: &Value) -> Value {
+pub(super) fn without_zero_fields(value: &Value) -> Value {
     match value {
         Value::Object(members) => members
             .iter()
             .filter(|(_, inner)| !is_zero(inner))
-            .map(|(key, inner)| (key.clone(), meaning(inner)))
+            .map(|(key, inner)| (key.clone(), without_zero_fields(inner)))
             .collect(),
-        Value::Array(list) => list.iter().map(meaning).collect(),
+        Value::Array(list) => list.iter().map(without_zero_fields).collect(),
         scalar => scalar.clone(),
     }
 }

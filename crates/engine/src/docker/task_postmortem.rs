@@ -75,7 +75,7 @@ impl Docker {
 
     /// Builds a running task's log activity with example error messages, and resolves the IP addresses in them. `count`
     /// receives the task's environment variables and command, so that it can mask their values.
-    pub(crate) async fn quote(
+    pub(crate) async fn activity_with_examples(
         &self,
         id: &str,
         count: impl FnOnce(&[String], &[String]) -> Activity,

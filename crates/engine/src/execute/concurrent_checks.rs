@@ -45,8 +45,8 @@ impl ChangeRun {
     pub(super) async fn stops_for_others(&mut self, at: usize, step: &Step) -> Result<bool, LeaseLost> {
         let cluster = self.cluster.clone();
         let record = self.record.clone();
-        let mut found = self.insist(|| concurrent_changes(&cluster, &record.plan)).await?;
-        found.extend(Interference::of_nodes(step, &self.insist(|| cluster.docker.nodes()).await?));
+        let mut found = self.retry_read(|| concurrent_changes(&cluster, &record.plan)).await?;
+        found.extend(Interference::of_nodes(step, &self.retry_read(|| cluster.docker.nodes()).await?));
         let Some(new) = found.into_iter().find(|interference| !self.progress.answered.contains(&interference.concern))
         else {
             return Ok(false);

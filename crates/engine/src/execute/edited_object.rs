@@ -22,7 +22,7 @@ pub(crate) const TRIES: u32 = 60;
 
 /// The spec of a service or node together with its version index, as needed to post an update.
 #[async_trait]
-pub(crate) trait Revision: Sized + Send + Sync {
+pub(crate) trait VersionedSpec: Sized + Send + Sync {
     type Id: Sync;
     /// The word for this kind of object in messages: "service" or "node".
     const NOUN: &str;
@@ -81,7 +81,7 @@ pub(crate) trait Revision: Sized + Send + Sync {
 }
 
 #[async_trait]
-impl Revision for ServiceRevision {
+impl VersionedSpec for ServiceRevision {
     type Id = ServiceId;
     const NOUN: &str = "service";
     const OVERTAKEN_HINT: &str = "find out who changed the service, then plan again";
@@ -142,7 +142,7 @@ impl Preparation {
 }
 
 /// Reads a service or node, retrying on errors. Returns `None` if the object no longer exists.
-pub(crate) async fn read<R: Revision>(
+pub(crate) async fn read<R: VersionedSpec>(
     id: &R::Id,
     run: &mut ChangeRun,
     tries: &mut u32,
@@ -171,7 +171,7 @@ pub(crate) async fn read<R: Revision>(
 
 /// Retries a read that a step needs before it can start. `what` names the data in the error message, such as "the
 /// nodes".
-pub(crate) async fn patiently<T, F: Future<Output = Result<T, DockerError>>>(
+pub(crate) async fn read_before_step<T, F: Future<Output = Result<T, DockerError>>>(
     what: &str,
     read: impl Fn() -> F,
 ) -> Result<T, Problem> {

@@ -20,7 +20,7 @@ use pinnace_core::journal::{ChangeTicket, TicketContent};
 const HEARTBEAT: Duration = Duration::from_secs(3);
 /// How old the last successful ticket write may be when the owner posts an update. If the write was sent longer ago,
 /// the owner sends a heartbeat first.
-pub(crate) const FENCE: Duration = Duration::from_secs(10);
+pub(crate) const MAX_HEARTBEAT_AGE: Duration = Duration::from_secs(10);
 /// How long a ticket write may hang before the operator is told.
 const SLOW: Duration = Duration::from_secs(5);
 /// The pause between attempts to write the ticket.
@@ -91,7 +91,7 @@ impl TicketWriter {
     /// Confirms that this process still holds the lease, sending a heartbeat if the last successful write is too old.
     /// Call this right before posting an update.
     pub async fn fresh(&self) -> Result<(), LeaseLost> {
-        while self.clock.boottime().saturating_sub(self.shown.borrow().sent) > FENCE {
+        while self.clock.boottime().saturating_sub(self.shown.borrow().sent) > MAX_HEARTBEAT_AGE {
             self.write(|_| ()).await?;
         }
         self.lost().map_or(Ok(()), Err)

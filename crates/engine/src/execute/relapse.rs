@@ -39,12 +39,12 @@ impl ChangeRun {
             if self.state_of(at) != StepState::Done || ended.is_some_and(|ended| now.since(ended) < SLACK) {
                 continue;
             }
-            let Some(found) = self.insist(|| docker.service_named(&step.name)).await? else { continue };
-            let tasks = self.insist(|| docker.tasks_of(&found.service.id)).await?;
+            let Some(found) = self.retry_read(|| docker.service_named(&step.name)).await? else { continue };
+            let tasks = self.retry_read(|| docker.tasks_of(&found.service.id)).await?;
             if !tasks.iter().any(|task| task.state.is_over() && task.since > ended) {
                 continue;
             }
-            let nodes = nodes_by_id(self.insist(|| docker.nodes()).await?);
+            let nodes = nodes_by_id(self.retry_read(|| docker.nodes()).await?);
             let setting = Setting { planned: step.expects.known_workload(), ..Setting::at(now, &nodes) };
             relapses.extend(Timeline::new(&found.service, &tasks, setting).has_failed_since(ended).then_some(at));
         }

@@ -22,7 +22,7 @@ use super::concurrent_checks::absent_nodes;
 use super::gates::Gates;
 use super::lease::{LeaseLost, TicketWriter};
 use super::run::ChangeRun;
-use super::start::{may_update, reached_nodes, still_holds};
+use super::start::{may_update, reached_nodes, refuse_if_stale};
 use super::{ChangeChannels, ExecuteOptions, RunOutcome, StartRefusal};
 use crate::cluster::Cluster;
 use crate::docker::DockerError;
@@ -204,7 +204,7 @@ pub(super) async fn make_way(
 ) -> Result<(), StartRefusal> {
     let Some(hold) = &plan.ends_hold else { return Ok(()) };
     reached_nodes(cluster).await?;
-    still_holds(cluster, plan).await?;
+    refuse_if_stale(cluster, plan).await?;
     let tell = |text| {
         let (at, kind) = (cluster.docker.clock().now(), ChangeEventKind::Trouble { text });
         drop(control.events.send(pinnace_core::change::ChangeEvent { index: 0, at, kind }));

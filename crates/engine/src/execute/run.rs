@@ -200,7 +200,7 @@ impl ChangeRun {
 
     /// Retries a read that the change cannot continue without, and reports each error. Gives up after about two
     /// minutes.
-    pub(super) async fn insist<T, F: Future<Output = Result<T, DockerError>>>(
+    pub(super) async fn retry_read<T, F: Future<Output = Result<T, DockerError>>>(
         &mut self,
         read: impl Fn() -> F,
     ) -> Result<T, LeaseLost> {

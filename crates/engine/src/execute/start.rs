@@ -43,7 +43,7 @@ pub(super) async fn begin(
     // Check the tickets before the services. A change that ends after this check has already taken our number, so the
     // claim fails.
     newest_is_parent(&cluster, &plan).await?;
-    still_holds(&cluster, &plan).await?;
+    refuse_if_stale(&cluster, &plan).await?;
     if let Some(found) = concurrent_changes(&cluster, &plan).await.map_err(StartRefusal::Fault)?.first() {
         return Err(StartRefusal::Stale { moved: found.text.clone() });
     }
@@ -95,7 +95,7 @@ pub(super) async fn reached_nodes(cluster: &Cluster) -> Result<Vec<Node>, StartR
 }
 
 /// Refuses a plan if any of its services or nodes has changed since the plan was made.
-pub(super) async fn still_holds(cluster: &Cluster, plan: &Plan) -> Result<(), StartRefusal> {
+pub(super) async fn refuse_if_stale(cluster: &Cluster, plan: &Plan) -> Result<(), StartRefusal> {
     let mut seen = BTreeSet::new();
     // If several steps have the same target, only the first starts from the target's current state.
     for step in plan.active().map(|(_, step)| step).filter(|step| seen.insert(step.target())).collect::<Vec<_>>() {

@@ -13,7 +13,7 @@ use pinnace_core::rollout::{Convergence, EditedFieldsState};
 use pinnace_core::text::problem::Problem;
 use pinnace_core::timeline::RepairWatch;
 
-use super::edited_object::Revision;
+use super::edited_object::VersionedSpec;
 use crate::execute::lease::LeaseLost;
 use crate::execute::run::{ChangeRun, Turn};
 use pinnace_core::change::{Decision, OnFailure, next};
@@ -225,7 +225,7 @@ impl<'a> Watch<'a> {
 
     /// Extends the settle time for a service that was crashing before the step, so that a repeat of the crash would be
     /// seen. A settle time that the operator chose is not changed.
-    pub(crate) fn outlive(&mut self, run: &mut ChangeRun, repair: RepairWatch) {
+    pub(crate) fn extend_settle_time(&mut self, run: &mut ChangeRun, repair: RepairWatch) {
         if run.options.chosen.settle_seconds.is_none() {
             self.settle = repair.length(self.settle);
         }
@@ -263,7 +263,12 @@ impl<'a> Watch<'a> {
 
     /// True if the same tasks have stayed up for the settle time, and a fresh read of the spec still has the step's
     /// target values.
-    pub(crate) async fn has_settled<R: Revision>(&mut self, run: &mut ChangeRun, id: &R::Id, now: Duration) -> bool {
+    pub(crate) async fn has_settled<R: VersionedSpec>(
+        &mut self,
+        run: &mut ChangeRun,
+        id: &R::Id,
+        now: Duration,
+    ) -> bool {
         let since = match &self.arrived {
             Some(arrived) if arrived.value == self.up.value => arrived.since,
             _ => {

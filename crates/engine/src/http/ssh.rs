@@ -189,8 +189,8 @@ impl SshHost {
         words.rewind()?;
         words.take(LONGEST).read_to_end(&mut text)?;
         // A control master does not pass on the error messages of a jump host.
-        let why = said(&text).filter(|why| !why.contains(CLOSED));
-        let why = if why.is_none() { self.refusal().await.or(said(&text)) } else { why };
+        let why = failure_reason(&text).filter(|why| !why.contains(CLOSED));
+        let why = if why.is_none() { self.refusal().await.or(failure_reason(&text)) } else { why };
         Err(io::Error::other(why.unwrap_or_else(|| format!("ssh failed with {status}"))))
     }
 
@@ -204,7 +204,7 @@ impl SshHost {
         let mut child = CommandWrap::from(command).wrap(ProcessSession).spawn().ok()?;
         let mut text = Vec::new();
         child.stderr().take()?.take(LONGEST).read_to_end(&mut text).await.ok()?;
-        if child.wait().await.ok()?.success() { None } else { said(&text) }
+        if child.wait().await.ok()?.success() { None } else { failure_reason(&text) }
     }
 
     /// Builds the `ssh` command that logs in and leaves the control master in the background. `asks` is the `BatchMode`
@@ -261,7 +261,7 @@ fn missing_program(error: &io::Error) -> io::Error {
 
 /// Picks the line that names the cause from the error output of `ssh`. That is the last line, since the host's banners
 /// come first. A final "Connection closed by" line, which follows a jump host's refusal, is skipped.
-fn said(text: &[u8]) -> Option<String> {
+fn failure_reason(text: &[u8]) -> Option<String> {
     let text = String::from_utf8_lossy(text);
     let lines = || text.lines().map(str::trim).filter(|line| !line.is_empty()).rev();
     lines().find(|line| !line.contains(CLOSED)).or_else(|| lines().next()).map(clean)
@@ -334,7 +334,8 @@ impl AsyncRead for SshChannel {
                 let _ = timeout(LAST_WORDS, errors.take(LONGEST).read_to_end(&mut text)).await;
             }
             io::Error::other(
-                said(&text).unwrap_or_else(|| "ssh exited without an answer from the Docker daemon".to_owned()),
+                failure_reason(&text)
+                    .unwrap_or_else(|| "ssh exited without an answer from the Docker daemon".to_owned()),
             )
         };
         self.cause.insert(cause.boxed()).poll_unpin(cx).map(Err)
@@ -398,9 +399,9 @@ mod tests {
     #[test]
     fn the_line_that_names_the_cause() {
         let text = b"Welcome to \x1b[1mmgr-1\x1b[0m\nops@mgr-1: Permission denied (publickey).\r\n\n";
-        assert_eq!(said(text).as_deref(), Some("ops@mgr-1: Permission denied (publickey)."));
+        assert_eq!(failure_reason(text).as_deref(), Some("ops@mgr-1: Permission denied (publickey)."));
         let text = b"ops@jump: Permission denied (publickey).\r\nConnection closed by UNKNOWN port 65535\r\n";
-        assert_eq!(said(text).as_deref(), Some("ops@jump: Permission denied (publickey)."));
-        assert_eq!(said(b"\n"), None);
+        assert_eq!(failure_reason(text).as_deref(), Some("ops@jump: Permission denied (publickey)."));
+        assert_eq!(failure_reason(b"\n"), None);
     }
 }

@@ -17,7 +17,7 @@ use serde_json::value::RawValue;
 use sha2::{Digest as _, Sha256};
 use tokio::task::spawn_blocking;
 
-use crate::private_files::{LOCK, lock, plain, private_file, private_folder, safe_name};
+use crate::private_files::{LOCK, lock, open_regular_file, private_file, private_folder, safe_name};
 use crate::process::Process;
 
 /// The maximum number of bytes to read from the end of the log.
@@ -184,8 +184,11 @@ impl LocalLog {
         if !self.path.exists() {
             return Ok(LoadedLog::default());
         }
-        let open =
-            if self.read_only { plain(File::options().read(true), &self.path) } else { private_file(&self.path) };
+        let open = if self.read_only {
+            open_regular_file(File::options().read(true), &self.path)
+        } else {
+            private_file(&self.path)
+        };
         let mut file = open.map_err(|cause| self.io("open", cause))?;
         self.lock(&file, self.read_only)?;
         let mended = if self.read_only { None } else { self.mend(&mut file)? };

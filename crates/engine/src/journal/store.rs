@@ -15,8 +15,8 @@ use std::time::Duration;
 use pinnace_core::change::{ChangeEvent, ChangeRecord};
 use pinnace_core::journal::{
     AuditedConfig, ChangeTicket, ExternalDeploy, FaultyEntry, JournalPlace, JournalRepair, LABEL_GROUP, LABEL_SEEN,
-    LABEL_V, LOG, PREFIX, RECORD, StoredConfig, TICKET, TicketContent, TicketIdleTimer, UnreadableRecord, doomed,
-    sightings, ticket_name,
+    LABEL_V, LOG, PREFIX, RECORD, StoredConfig, TICKET, TicketContent, TicketIdleTimer, UnreadableRecord,
+    configs_to_prune, sightings, ticket_name,
 };
 use pinnace_core::plan::{PlanKind, VERSION};
 use pinnace_core::swarm::GroupKey;
@@ -264,7 +264,7 @@ impl Journal {
         let read = |config: ConfigObject| {
             StoredConfig::read(&config.id, config.index, config.created, &config.name, &config.labels, &config.data)
         };
-        for chain in doomed(&self.store.named(&[RECORD, TICKET, LOG], read).await?) {
+        for chain in configs_to_prune(&self.store.named(&[RECORD, TICKET, LOG], read).await?) {
             for id in chain {
                 if let Err(fault) = self.store.remove(&id).await {
                     tracing::info!(%fault, "left for the next time");
@@ -321,7 +321,7 @@ pub enum Liveness {
 /// True if a change certainly has no owner, because it was detached or the owner's process is known to have exited.
 /// This needs no waiting.
 pub fn is_given_up(ticket: &ChangeTicket, observer: &Process) -> bool {
-    ticket.labels.owner.is_empty() || observer.sees_end_of(&ticket.labels.home)
+    ticket.labels.owner.is_empty() || observer.knows_has_ended(&ticket.labels.home)
 }
 
 impl Journal {

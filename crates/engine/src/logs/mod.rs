@@ -244,7 +244,7 @@ impl<F: Fn(LogNews) + Send + Sync> LogReader<'_, F> {
                 BatchEnd::Silence if follow => {}
                 BatchEnd::Silence => {
                     drop(stream);
-                    self.look_at_nodes().await;
+                    self.check_silent_nodes().await;
                     return Ok(());
                 }
                 BatchEnd::Over => return Ok(()),
@@ -348,7 +348,7 @@ impl<F: Fn(LogNews) + Send + Sync> LogReader<'_, F> {
         sleep(SILENCE).await;
         loop {
             if self.refresh().await.is_ok() {
-                self.look_at_nodes().await;
+                self.check_silent_nodes().await;
             }
             self.directory().await_lines();
             sleep(LOOK).await;
@@ -357,7 +357,7 @@ impl<F: Fn(LogNews) + Send + Sync> LogReader<'_, F> {
 
     /// Reports a gap for each unresponsive node. A node is unresponsive if the managers do not see it as ready, or if
     /// it has sent no line and a request for a task's log times out.
-    async fn look_at_nodes(&self) {
+    async fn check_silent_nodes(&self) {
         let suspects = self.directory().suspects();
         let mut is_new = false;
         let mut has_recovered = false;

@@ -451,7 +451,7 @@ mod tests {
         for one in seen.clone() {
             world.apply(one, Time(1_795_166_000_000));
         }
-        assert!(world.is_painted() && world.knows_journal() && !world.engine.swarm.is_empty());
+        assert!(world.has_nodes_and_services() && world.knows_journal() && !world.engine.swarm.is_empty());
         assert_eq!(world.link, ConnectionState::Live);
         assert_eq!(world.history(&group()).newest().unwrap().ticket.labels.by, "op");
         assert_eq!(links(&seen), [&ConnectionState::Live]);
@@ -688,7 +688,7 @@ mod tests {
         for one in seen {
             world.apply(one, Time(1_795_166_000_000));
         }
-        assert!(world.is_painted() && world.knows_journal());
+        assert!(world.has_nodes_and_services() && world.knows_journal());
         let pinned = world.service_named("probe-pg-storefront-n3-689qacsi").unwrap();
         assert!(world.knows_history(&pinned.id), "counted 1/1 by the engine, on a node that is down");
         assert!(!world.knows_history(&world.service_named("web").unwrap().id));

@@ -473,8 +473,12 @@ mod tests {
         let registry = fake.registry(CredentialStore::default());
         registry.login("reg.example", basic("u", "p~?"));
         assert!(matches!(registry.look(&image("reg.example/a/b:1")).await, Err(LookupError::Other(_))));
-        let with: Vec<String> =
-            fake.came().iter().filter(|came| came.header("authorization").is_some()).map(Came::line).collect();
+        let with: Vec<String> = fake
+            .came()
+            .iter()
+            .filter(|came| came.header("authorization").is_some())
+            .map(ReceivedRequest::line)
+            .collect();
         assert_eq!(
             with,
             [

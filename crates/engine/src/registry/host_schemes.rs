@@ -134,7 +134,7 @@ impl RegistryClientInner {
 
     /// Checks that it is safe to send credentials to `uri`. Plain HTTP is allowed only for an insecure registry that
     /// has never accepted TLS.
-    pub(super) async fn check_secrecy(&self, uri: &Uri) -> Result<(), LookupError> {
+    pub(super) async fn check_safe_for_credentials(&self, uri: &Uri) -> Result<(), LookupError> {
         let authority = uri.authority().map_or("", |it| it.as_str());
         if uri.scheme_str() == Some("https") {
             return Ok(());

@@ -42,7 +42,7 @@ impl RegistryClientInner {
                         index.chosen().ok_or_else(|| LookupError::Broken("its index has no image".to_owned()))?;
                     (manifest, platform) = (entry.digest.clone(), entry.platform.clone());
                     let below = self.manifest(image, &manifest, ManifestAnswer::NotAsked).await;
-                    current = below.map_err(|why| gone(why, &manifest))?;
+                    current = below.map_err(|why| name_missing_manifest(why, &manifest))?;
                     continue;
                 }
                 Manifest::Other => {
@@ -114,7 +114,7 @@ impl RegistryClientInner {
 
 /// Rewords "not found" for a manifest that an index lists, so that the error names the manifest. The image lookup
 /// decides separately whether any node needs that manifest.
-fn gone(why: LookupError, digest: &Digest) -> LookupError {
+fn name_missing_manifest(why: LookupError, digest: &Digest) -> LookupError {
     match why {
         LookupError::NotFound => LookupError::Other(format!("the registry does not have the manifest {digest}")),
         why => why,

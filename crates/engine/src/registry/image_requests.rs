@@ -250,7 +250,7 @@ impl RegistryClientInner {
         for attempt in 0..2 {
             if grant.shown.is_some() {
                 // Check on every request: the credentials may have been accepted while the registry still used HTTPS.
-                self.check_secrecy(&uri).await?;
+                self.check_safe_for_credentials(&uri).await?;
             }
             let answer = self.follow(&method, uri.clone(), accept, grant.header.as_ref()).await?;
             if answer.status != StatusCode::UNAUTHORIZED {
@@ -296,7 +296,7 @@ impl RegistryClientInner {
         }
         let unread = credential.as_ref().err().cloned().map(LookupError::from);
         if secret.is_some() {
-            self.check_secrecy(uri).await?;
+            self.check_safe_for_credentials(uri).await?;
         }
         let header = match (challenge, secret) {
             (None | Some(Challenge::Basic), Some(RegistryCredential::Basic { user, password })) => {
@@ -307,7 +307,7 @@ impl RegistryClientInner {
                 let scope = scope.unwrap_or_else(|| format!("repository:{}:pull", image.path));
                 let mut request = auth::token_request(&realm, service.as_deref(), &scope, secret)?;
                 if secret.is_some() {
-                    self.check_secrecy(request.uri()).await?;
+                    self.check_safe_for_credentials(request.uri()).await?;
                 }
                 request.headers_mut().insert(header::USER_AGENT, self.user_agent());
                 let answer = self.http.send(&request, TOKEN).await?;

@@ -505,10 +505,10 @@ mod tests {
             let why = read(&fake, vec![layer(&blob, OCI)], &LayerLimits::default()).await.unwrap_err();
             let text = "reg.example redirects to evil.example, which requires credentials; none were sent there";
             assert_eq!(why, LookupError::Other(format!("layer {}: {text}", sha(&blob))), "{challenge}");
-            let elsewhere: Vec<Came> =
+            let elsewhere: Vec<ReceivedRequest> =
                 fake.came().into_iter().filter(|came| came.host != "https://reg.example").collect();
             let path = format!("GET https://evil.example/v2/pg/blobs/{}", sha(&blob));
-            assert_eq!(elsewhere.iter().map(Came::line).collect::<Vec<_>>(), [path]);
+            assert_eq!(elsewhere.iter().map(ReceivedRequest::line).collect::<Vec<_>>(), [path]);
             assert_eq!(elsewhere[0].header("authorization"), None, "{challenge}");
         }
     }

@@ -340,7 +340,7 @@ impl RegistryClientInner {
         asking: impl Future<Output = Result<T, LookupError>>,
     ) -> Result<T, LookupError> {
         let limits = &self.policy.limits;
-        self.credentials.timeout_beside_helpers(limits.call, asking).await.unwrap_or_else(|_| {
+        self.credentials.timeout_excluding_helpers(limits.call, asking).await.unwrap_or_else(|_| {
             let seconds = limits.call.as_secs();
             Err(LookupError::Unreachable(format!("{host} did not answer in full within {seconds} s")))
         })
@@ -403,7 +403,7 @@ mod tests {
     }
 
     /// Returns the replies of a registry that has a single image, and serves its configuration from another host.
-    fn single(config: &'static str) -> impl Fn(&Came) -> ScriptedReply + Send + Sync {
+    fn single(config: &'static str) -> impl Fn(&ReceivedRequest) -> ScriptedReply + Send + Sync {
         let body = serde_json::json!({"schemaVersion": 2, "mediaType": "application/vnd.oci.image.manifest.v1+json",
         "config": {"mediaType": "c", "digest": sha(config.as_bytes()), "size": 1},
         "layers": [{"mediaType": "l", "digest": sha(b"l"), "size": 400}, {"mediaType": "l", "digest": sha(b"m"), "size": 12}]})

@@ -137,7 +137,7 @@ async fn no_password_in_the_clear_where_https_ever_answered() {
             "{why:?}"
         );
     }
-    let clear: Vec<Came> = fake.came().into_iter().filter(|came| came.host.starts_with("http://")).collect();
+    let clear: Vec<ReceivedRequest> = fake.came().into_iter().filter(|came| came.host.starts_with("http://")).collect();
     assert!(clear.iter().all(|came| came.header("authorization").is_none()), "{clear:?}");
     std::fs::remove_file(&file).unwrap();
     assert!(client(&fake).look(&image).await.is_ok(), "without its line, plain http is allowed again");

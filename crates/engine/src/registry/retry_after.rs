@@ -11,7 +11,7 @@ use tokio::time::{Instant, sleep_until};
 use crate::lock;
 
 /// The longest `Retry-After` pause that a lookup waits out. With a longer pause, the lookup fails immediately.
-const WAITED: Duration = Duration::from_secs(4);
+const LONGEST_AWAITED_PAUSE: Duration = Duration::from_secs(4);
 /// The cap on a `Retry-After` pause. The operator may have logged in or raised the rate limit in the meantime.
 const KEPT: Duration = Duration::from_secs(60);
 
@@ -27,16 +27,16 @@ impl Pauses {
         let Some(pause) = asked(headers).filter(|_| is_limit || status == StatusCode::SERVICE_UNAVAILABLE) else {
             return false;
         };
-        if is_limit || pause <= WAITED {
+        if is_limit || pause <= LONGEST_AWAITED_PAUSE {
             lock(&self.0).insert(host.to_owned(), Instant::now() + pause.min(KEPT));
         }
-        pause <= WAITED
+        pause <= LONGEST_AWAITED_PAUSE
     }
 
     /// Waits until a host's pause has ended. Fails with `RateLimited` if that would take longer than a few seconds.
     pub async fn wait(&self, host: &str) -> Result<(), LookupError> {
         let Some(end) = lock(&self.0).get(host).copied().filter(|end| *end > Instant::now()) else { return Ok(()) };
-        if end > Instant::now() + WAITED {
+        if end > Instant::now() + LONGEST_AWAITED_PAUSE {
             return Err(LookupError::RateLimited);
         }
         sleep_until(end).await;

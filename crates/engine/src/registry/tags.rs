@@ -189,7 +189,7 @@ mod tests {
         status(200).body(serde_json::json!({"name": "a/pg", "tags": names}).to_string())
     }
 
-    fn query(came: &Came, key: &str) -> Option<String> {
+    fn query(came: &ReceivedRequest, key: &str) -> Option<String> {
         let query = came.path.split_once('?')?.1;
         query.split('&').find_map(|pair| pair.strip_prefix(&format!("{key}="))).map(str::to_owned)
     }

@@ -22,7 +22,7 @@ pub(super) use crate::credentials::Redacted;
 
 /// A request that the test registry received.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) struct Came {
+pub(super) struct ReceivedRequest {
     pub method: Method,
     pub host: String,
     pub path: String,
@@ -30,7 +30,7 @@ pub(super) struct Came {
     pub body: String,
 }
 
-impl Came {
+impl ReceivedRequest {
     pub fn header(&self, name: &str) -> Option<&str> {
         self.headers.get(name).map(String::as_str)
     }
@@ -87,19 +87,19 @@ pub(super) fn index() -> String {
     .to_string()
 }
 
-pub(super) type Answerer = Arc<dyn Fn(&Came) -> ScriptedReply + Send + Sync>;
+pub(super) type Answerer = Arc<dyn Fn(&ReceivedRequest) -> ScriptedReply + Send + Sync>;
 
 /// A test registry that replies from a closure and records every request.
 #[derive(Clone)]
 pub(super) struct Fake {
     pub(super) answer: Answerer,
-    pub(super) came: Arc<Mutex<Vec<Came>>>,
+    pub(super) came: Arc<Mutex<Vec<ReceivedRequest>>>,
     /// True if loopback hosts and hosts in 10.0.0.0/8 accept TLS.
     pub(super) has_tls: Arc<AtomicBool>,
 }
 
 impl Fake {
-    pub fn new(answer: impl Fn(&Came) -> ScriptedReply + Send + Sync + 'static) -> Self {
+    pub fn new(answer: impl Fn(&ReceivedRequest) -> ScriptedReply + Send + Sync + 'static) -> Self {
         Self { answer: Arc::new(answer), came: Arc::default(), has_tls: Arc::default() }
     }
 
@@ -162,7 +162,7 @@ impl Fake {
         let (head, body) = request.into_parts();
         let text = |value: &::http::HeaderValue| String::from_utf8_lossy(value.as_bytes()).into_owned();
         let headers: BTreeMap<_, _> = head.headers.iter().map(|(key, value)| (key.to_string(), text(value))).collect();
-        let came = Came {
+        let came = ReceivedRequest {
             method: head.method,
             host: format!("{scheme}://{}", headers.get("host").cloned().unwrap_or_default()),
             path: head.uri.to_string(),
@@ -184,10 +184,10 @@ impl Fake {
 
     /// Returns the requests received so far, each formatted as `METHOD scheme://host/path`.
     pub fn lines(&self) -> Vec<String> {
-        lock(&self.came).iter().map(Came::line).collect()
+        lock(&self.came).iter().map(ReceivedRequest::line).collect()
     }
 
-    pub fn came(&self) -> Vec<Came> {
+    pub fn came(&self) -> Vec<ReceivedRequest> {
         lock(&self.came).clone()
     }
 }

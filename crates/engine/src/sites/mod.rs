@@ -67,7 +67,7 @@ impl NamedSites {
     }
 }
 
-pub enum SiteStanding {
+pub enum SiteCheckState {
     /// The check is waiting for a good answer to repeat, or for a proxy to read new labels. That takes only seconds, so
     /// the deploy's timeout does not apply. Holds a progress message.
     Confirms(String),
@@ -108,35 +108,35 @@ impl SiteCheck {
 
     /// Polls the site once. `stuck` limits both the wait for old tasks to stop and the wait for an unreachable site.
     /// Requests are shortened so that they do not run long past `deadline`.
-    pub async fn look(&mut self, docker: &Docker, stuck: Duration, deadline: Option<Duration>) -> SiteStanding {
+    pub async fn look(&mut self, docker: &Docker, stuck: Duration, deadline: Option<Duration>) -> SiteCheckState {
         let now = docker.clock().boottime();
         if now < *self.began.get_or_insert(now) + stuck && self.has_old_tasks(docker).await {
-            return SiteStanding::Waits("the check starts once the old tasks have stopped".to_owned());
+            return SiteCheckState::Waits("the check starts once the old tasks have stopped".to_owned());
         }
         self.services.clear();
         if self.relabelled.is_some_and(|at| docker.clock().now().since(at) < LABEL_DISCOVERY) {
             let wait = span(LABEL_DISCOVERY);
-            return SiteStanding::Confirms(format!(
+            return SiteCheckState::Confirms(format!(
                 "the check starts {wait} after the label change, so that the proxy can read the labels"
             ));
         }
         let (answer, _) =
             self.sites.ask(docker, request_limit(deadline.map(|deadline| deadline.saturating_sub(now)))).await;
         match self.verification.take(&answer, docker.clock().boottime(), stuck) {
-            Some(Ok(())) if !answer.is_proof() => SiteStanding::Unverified(format!("not verified: {answer}")),
+            Some(Ok(())) if !answer.is_proof() => SiteCheckState::Unverified(format!("not verified: {answer}")),
             Some(Ok(())) => {
-                SiteStanding::Passed(format!("answered {} times in a row ({answer})", Verification::ROUNDS))
+                SiteCheckState::Passed(format!("answered {} times in a row ({answer})", Verification::ROUNDS))
             }
-            Some(Err(why)) if answer.is_unreached() => SiteStanding::Failed(Problem::new(
+            Some(Err(why)) if answer.is_unreached() => SiteCheckState::Failed(Problem::new(
                 why,
                 "check that the page exists, and that the proxy has a route to the service's network and port",
             )),
-            Some(Err(why)) => SiteStanding::Failed(Problem::new(
+            Some(Err(why)) => SiteCheckState::Failed(Problem::new(
                 why,
                 Command::Logs(self.stack.clone()) + " shows what the services have logged",
             )),
-            None if answer.passes() => SiteStanding::Confirms(format!("{answer}; checking again to confirm")),
-            None => SiteStanding::Waits(answer.to_string()),
+            None if answer.passes() => SiteCheckState::Confirms(format!("{answer}; checking again to confirm")),
+            None => SiteCheckState::Waits(answer.to_string()),
         }
     }
 

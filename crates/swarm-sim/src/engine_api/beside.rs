@@ -6,7 +6,7 @@ use http::Response;
 use serde_json::{Value, json};
 
 use super::logs::frame;
-use super::{EngineCall, error, told};
+use super::{EngineCall, error, into_response};
 use crate::http::{Body, HttpRequest, ResponseResult, full_body, respond};
 use crate::world::{ApiError, World};
 use crate::{Sim, control_plane_api};
@@ -39,7 +39,7 @@ pub(crate) fn json_or_refusal(answer: Option<(u16, Value)>) -> ResponseResult {
 /// Creates an exec instance. As in Docker, the container must run on the node that receives the request.
 pub(super) fn create_exec(world: &mut World, call: &EngineCall) -> Response<Body> {
     let made = call.json().and_then(|order| world.create_exec(call.node.as_deref(), call.subject(), order));
-    told(made.map(|id| (201, json!({ "Id": id }).to_string())))
+    into_response(made.map(|id| (201, json!({ "Id": id }).to_string())))
 }
 
 pub(super) fn start_exec(world: &mut World, call: &EngineCall) -> Response<Body> {
@@ -51,5 +51,5 @@ pub(super) fn start_exec(world: &mut World, call: &EngineCall) -> Response<Body>
 
 pub(super) fn inspect_exec(world: &World, call: &EngineCall) -> Response<Body> {
     let code = world.exit_of_exec(call.subject()).ok_or_else(|| ApiError::new(404, "No such exec instance"));
-    told(code.map(|code| (200, json!({ "Running": false, "ExitCode": code }).to_string())))
+    into_response(code.map(|code| (200, json!({ "Running": false, "ExitCode": code }).to_string())))
 }

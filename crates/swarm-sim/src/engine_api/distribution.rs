@@ -5,7 +5,7 @@ use std::sync::Arc;
 use http::Response;
 use serde_json::{Value, json};
 
-use super::{EngineCall, HandlerResult, told};
+use super::{EngineCall, HandlerResult, into_response};
 use crate::Sim;
 use crate::faults::Misbehaviour;
 use crate::http::Body;
@@ -23,7 +23,7 @@ pub(super) async fn look(sim: &Arc<Sim>, call: &EngineCall) -> Response<Body> {
     let parts = &call.asked.parts;
     let name = parts.get(1..parts.len().saturating_sub(1)).unwrap_or_default().join("/");
     if name.len() == 64 && name.chars().all(|c| c.is_ascii_hexdigit()) {
-        return told(Err(ApiError::new(500, "no manifest found for full image ID")));
+        return into_response(Err(ApiError::new(500, "no manifest found for full image ID")));
     }
     let Some(named) = reference(&name) else {
         let lower = name != name.to_lowercase();
@@ -37,7 +37,7 @@ pub(super) async fn look(sim: &Arc<Sim>, call: &EngineCall) -> Response<Body> {
             let path = path.split(':').next().unwrap_or_default();
             format!("invalid reference format: repository name ({path}) must be lowercase")
         };
-        return told(Err(ApiError::new(400, why)));
+        return into_response(Err(ApiError::new(400, why)));
     };
     // Looking up an unresolvable name lasts until the DNS timeout. Up to API 1.41, such a lookup also blocks all other
     // lookups.
@@ -59,7 +59,7 @@ pub(super) async fn look(sim: &Arc<Sim>, call: &EngineCall) -> Response<Body> {
     if wait > 0 {
         tokio::time::sleep(sim.span(wait)).await;
     }
-    told(sim.with_faults(|world, faults| {
+    into_response(sim.with_faults(|world, faults| {
         if matches!(faults.registries.get(&named.host), Some((Misbehaviour::Hang, _))) {
             let silence = PullError::Unreachable(TIMED_OUT.to_owned());
             return Err(refusal(world, &named, silence));

@@ -166,7 +166,7 @@ fn error(refusal: &ApiError) -> Response<Body> {
     respond(refusal.status, "application/json", full_body(format!("{body}\n")))
 }
 
-fn told(told: HandlerResult) -> Response<Body> {
+fn into_response(told: HandlerResult) -> Response<Body> {
     match told {
         Ok((status, body)) if body.is_empty() => {
             let mut response = Response::new(full_body(Bytes::new()));
@@ -188,35 +188,37 @@ fn control(sim: &Sim, asked: &HttpRequest) -> Response<Body> {
         Err(why) => return error(&ApiError::new(400, why.to_string())),
     };
     let done = sim.with_faults(|world, faults| plan_fault(world, faults, planned));
-    told(done.map(|()| (200, "{}".to_owned())))
+    into_response(done.map(|()| (200, "{}".to_owned())))
 }
 
 async fn route(sim: &Arc<Sim>, call: EngineCall) -> Result<Response<Body>, ApiError> {
     let parts: Vec<&str> = call.asked.parts.iter().map(String::as_str).collect();
     Ok(match (call.asked.method.as_str(), parts.as_slice()) {
         ("GET" | "HEAD", ["_ping"]) => info::ping(sim, &call),
-        ("GET", ["version"]) => told(Ok((200, sim.with(|world| info::version(world))))),
-        ("GET", ["info"]) => told(Ok((200, sim.with_faults(|world, faults| info::info(world, faults, &call))))),
+        ("GET", ["version"]) => into_response(Ok((200, sim.with(|world| info::version(world))))),
+        ("GET", ["info"]) => {
+            into_response(Ok((200, sim.with_faults(|world, faults| info::info(world, faults, &call)))))
+        }
         ("GET", ["events"]) => events::follow(sim, &call)?,
-        ("POST", ["auth"]) => told(sim.with(|world| distribution::login(world, &call))),
+        ("POST", ["auth"]) => into_response(sim.with(|world| distribution::login(world, &call))),
         ("GET", ["distribution", .., "json"]) => distribution::look(sim, &call).await,
-        ("GET", ["containers", "json"]) => told(Ok((200, sim.with(|world| info::containers(world, &call))))),
-        ("GET", ["containers", id, "stats"]) => told(sim.with(|world| local::stats(world, &call, id))),
-        ("GET", ["containers", id, "json"]) => told(sim.with(|world| local::container(world, &call, id))),
-        ("GET", ["volumes", name]) => told(sim.with(|world| local::volume(world, &call, name))),
-        ("GET", ["images", "json"]) => told(Ok((200, sim.with(|world| images::list(world, &call))))),
-        ("DELETE", ["images", id]) => told(sim.with(|world| images::remove(world, &call, id))),
+        ("GET", ["containers", "json"]) => into_response(Ok((200, sim.with(|world| info::containers(world, &call))))),
+        ("GET", ["containers", id, "stats"]) => into_response(sim.with(|world| local::stats(world, &call, id))),
+        ("GET", ["containers", id, "json"]) => into_response(sim.with(|world| local::container(world, &call, id))),
+        ("GET", ["volumes", name]) => into_response(sim.with(|world| local::volume(world, &call, name))),
+        ("GET", ["images", "json"]) => into_response(Ok((200, sim.with(|world| images::list(world, &call))))),
+        ("DELETE", ["images", id]) => into_response(sim.with(|world| images::remove(world, &call, id))),
         ("GET", ["images", id, "json"]) if let Some(image) = sim.with(|world| info::image(world, &call, id)) => {
-            told(Ok((200, image)))
+            into_response(Ok((200, image)))
         }
         ("GET", ["images", name @ .., "json"]) => {
-            told(sim.with(|world| info::named_image(world, &call, &name.join("/"))))
+            into_response(sim.with(|world| info::named_image(world, &call, &name.join("/"))))
         }
         ("POST", ["containers", _, "exec"]) => sim.with(|world| beside::create_exec(world, &call)),
         ("GET", ["exec", _, "json"]) => sim.with(|world| beside::inspect_exec(world, &call)),
         ("POST", ["exec", _, "start"]) => sim.with(|world| beside::start_exec(world, &call)),
-        ("GET", ["networks"]) => told(sim.with(|world| networks::list(world, &call))),
-        ("GET", ["networks", name]) => told(sim.with(|world| networks::one(world, name))),
+        ("GET", ["networks"]) => into_response(sim.with(|world| networks::list(world, &call))),
+        ("GET", ["networks", name]) => into_response(sim.with(|world| networks::one(world, name))),
         _ => route_to_manager(sim, &call, &parts).await?,
     })
 }
@@ -225,10 +227,10 @@ async fn route_to_manager(sim: &Arc<Sim>, call: &EngineCall, parts: &[&str]) -> 
     manager(sim, call)?;
     match (call.asked.method.as_str(), parts) {
         ("GET", [what @ ("services" | "tasks"), _, "logs"]) => logs::logs(sim, call, what),
-        ("GET", _) => Ok(told(sim.with(|world| read(world, call, parts)))),
+        ("GET", _) => Ok(into_response(sim.with(|world| read(world, call, parts)))),
         (_, ["services" | "configs" | "secrets" | "networks" | "nodes", ..]) => {
             hang(sim, call, parts).await?;
-            Ok(told(sim.with_faults(|world, faults| {
+            Ok(into_response(sim.with_faults(|world, faults| {
                 if let ["services", name, "update"] = parts {
                     faults.meddle(world, name);
                 }

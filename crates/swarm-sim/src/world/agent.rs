@@ -32,7 +32,7 @@ impl World {
             task.step = step;
         }
         if let Some(after) = after {
-            self.plant(after, Timer::Step(Id::clone(id), step));
+            self.set_timer(after, Timer::Step(Id::clone(id), step));
         }
     }
 

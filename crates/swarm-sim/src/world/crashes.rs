@@ -26,7 +26,7 @@ impl World {
 
     /// Makes all current and future tasks of a service crash and log `words`, regardless of the spec. This simulates
     /// bad data or an outage at a provider.
-    pub fn spoil(&mut self, name: &str, words: &str) -> Result<(), ApiError> {
+    pub fn keep_crashing(&mut self, name: &str, words: &str) -> Result<(), ApiError> {
         let tasks: Vec<Id> = self.tasks_of(&self.find_service(name)?.id).map(|task| Id::clone(&task.id)).collect();
         self.spoiled.insert(name.to_owned(), words.to_owned());
         for task in tasks {
@@ -35,8 +35,8 @@ impl World {
         Ok(())
     }
 
-    /// Undoes [`World::spoil`], so that the service's next tasks run normally.
-    pub fn mend(&mut self, name: &str) {
+    /// Undoes [`World::keep_crashing`], so that the service's next tasks run normally.
+    pub fn stop_crashing(&mut self, name: &str) {
         self.spoiled.remove(name);
     }
 
@@ -94,7 +94,7 @@ impl World {
             *newest = format.max(*newest);
         }
         if has_obstacle {
-            self.plant(RETRY_TIME, Timer::LastTry(id));
+            self.set_timer(RETRY_TIME, Timer::LastTry(id));
         } else if let Some(task) = self.tasks.get_mut(&id) {
             task.is_listening = true;
         }

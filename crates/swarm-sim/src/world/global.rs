@@ -9,7 +9,7 @@ impl World {
     pub(super) fn reconcile_global(&mut self, id: &Id) {
         let Some(service) = self.services.get(id) else { return };
         let spec = std::sync::Arc::clone(&service.spec);
-        let counted: BTreeMap<TaskSlot, Vec<Id>> = self.countable(id).into_iter().collect();
+        let counted: BTreeMap<TaskSlot, Vec<Id>> = self.replica_slots(id).into_iter().collect();
         let mut slots = Vec::new();
         let mut missing = Vec::new();
         for node in self.nodes.values() {

@@ -120,6 +120,6 @@ impl World {
         if failed {
             self.set_desired(id, TaskState::Shutdown);
         }
-        self.plant(if failed { delay } else { super::MILLI }, super::Timer::Reconcile(service));
+        self.set_timer(if failed { delay } else { super::MILLI }, super::Timer::Reconcile(service));
     }
 }

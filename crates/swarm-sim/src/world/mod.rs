@@ -254,7 +254,7 @@ impl World {
 
     /// Schedules an opaque item, which [`World::take_due`] returns once the delay `after` has passed.
     pub fn later(&mut self, after: Nanos, what: String) {
-        self.plant(after, Timer::Later(what));
+        self.set_timer(after, Timer::Later(what));
     }
 
     pub fn log(&self) -> &EventLog {
@@ -272,7 +272,7 @@ impl World {
         self.bump();
     }
 
-    fn plant(&mut self, after: Nanos, timer: Timer) {
+    fn set_timer(&mut self, after: Nanos, timer: Timer) {
         self.planted += 1;
         self.timers.push(Reverse((self.now + after, self.planted, timer)));
     }
@@ -305,7 +305,7 @@ impl World {
                     self.clients_see(&id);
                     self.task_changed(&id);
                 }
-                PendingEvent::Service(id) => self.plant(2 * MILLI, Timer::Reconcile(id)),
+                PendingEvent::Service(id) => self.set_timer(2 * MILLI, Timer::Reconcile(id)),
                 PendingEvent::Node(id) => self.node_changed(&id),
             }
         }

@@ -153,7 +153,7 @@ impl World {
         node.link = up;
         node.flips += 1;
         let flips = node.flips;
-        self.plant(if up { BACK } else { MISSED }, Timer::NodeFlip(id, flips));
+        self.set_timer(if up { BACK } else { MISSED }, Timer::NodeFlip(id, flips));
         Ok(())
     }
 
@@ -225,7 +225,7 @@ impl World {
             self.services().filter(|service| matches!(service.spec.mode, ServiceMode::Global | ServiceMode::GlobalJob));
         let global: Vec<Id> = global.map(|service| Id::clone(&service.id)).collect();
         for service in global {
-            self.plant(2 * MILLI, Timer::Reconcile(service));
+            self.set_timer(2 * MILLI, Timer::Reconcile(service));
         }
     }
 

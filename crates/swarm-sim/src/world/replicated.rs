@@ -8,7 +8,7 @@ use super::model::{Id, TaskSlot, TaskState};
 
 impl World {
     pub(super) fn reconcile_replicated(&mut self, id: &Id, replicas: u64) {
-        let mut slots = self.countable(id);
+        let mut slots = self.replica_slots(id);
         let wished = usize::try_from(replicas).unwrap_or(usize::MAX);
         if slots.len() > wished {
             self.sort_by_worth(&mut slots);
@@ -60,7 +60,7 @@ impl World {
 
     /// Removes the tasks of slots that no longer count as replicas, except for the slot numbers in `kept`.
     fn drop_dead_slots(&mut self, id: &Id, kept: &BTreeSet<u64>) {
-        let live: BTreeSet<TaskSlot> = self.countable(id).into_iter().map(|(slot, _)| slot).collect();
+        let live: BTreeSet<TaskSlot> = self.replica_slots(id).into_iter().map(|(slot, _)| slot).collect();
         let slots = self.slots.get(id).into_iter().flatten();
         let dead: Vec<Id> = slots
             .filter(|(slot, _)| !live.contains(slot) && number(slot).is_none_or(|slot| !kept.contains(&slot)))

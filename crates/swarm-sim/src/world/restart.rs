@@ -109,10 +109,10 @@ impl World {
         let timers = (self.planted + 1, self.planted + 2);
         let waits = old.is_some();
         self.delays.insert(Id::clone(&next), RestartDelay { old, waited: false, again: false, timers });
-        self.plant(delay, Timer::Delay(Id::clone(&next), timers.0));
+        self.set_timer(delay, Timer::Delay(Id::clone(&next), timers.0));
         if waits {
             // The wait for the old task times out 60 seconds after the delay.
-            self.plant(delay + 60 * SECOND, Timer::Delay(next, timers.1));
+            self.set_timer(delay + 60 * SECOND, Timer::Delay(next, timers.1));
         }
     }
 
@@ -171,7 +171,7 @@ impl World {
     ///
     /// A slot whose newest task has ended and must not be restarted counts too, with that task, except during a
     /// rollback.
-    pub(super) fn countable(&self, service: &Id) -> Vec<(TaskSlot, Vec<Id>)> {
+    pub(super) fn replica_slots(&self, service: &Id) -> Vec<(TaskSlot, Vec<Id>)> {
         let going_back = self
             .services
             .get(service)

@@ -28,7 +28,7 @@ impl World {
     /// Schedules the moment at which a node's promotion or demotion takes effect.
     pub(super) fn change_role(&mut self, id: &Id) {
         let is_manager = self.nodes.get(id).is_some_and(|node| node.role == "manager");
-        self.plant(if is_manager { PROMOTED } else { DEMOTED }, Timer::Role(Id::clone(id)));
+        self.set_timer(if is_manager { PROMOTED } else { DEMOTED }, Timer::Role(Id::clone(id)));
     }
 
     pub(super) fn role_took_effect(&mut self, id: &Id) {

@@ -147,7 +147,7 @@ impl World {
         waiting.sort();
         for id in waiting {
             self.rollouts.remove(&id);
-            self.plant(super::MILLI, Timer::Reconcile(id));
+            self.set_timer(super::MILLI, Timer::Reconcile(id));
         }
     }
 
@@ -177,13 +177,17 @@ impl World {
                 return;
             }
         }
-        self.plant(rollout.policy.monitor, Timer::Monitored(Id::clone(id), rollout.number));
+        self.set_timer(rollout.policy.monitor, Timer::Monitored(Id::clone(id), rollout.number));
     }
 
     /// Makes `worker` begin the update of one slot, reusing an up-to-date task if the slot has one.
     fn take_slot(&mut self, id: &Id, rollout: &mut Rollout, worker: usize, slot: &TaskSlot) {
-        let countable: Vec<Id> =
-            self.countable(id).into_iter().find(|(other, _)| other == slot).map(|(_, tasks)| tasks).unwrap_or_default();
+        let countable: Vec<Id> = self
+            .replica_slots(id)
+            .into_iter()
+            .find(|(other, _)| other == slot)
+            .map(|(_, tasks)| tasks)
+            .unwrap_or_default();
         let clean = |desired: fn(TaskState) -> bool| {
             countable
                 .iter()
@@ -230,7 +234,7 @@ impl World {
             rollout.workers[worker] = UpdateWorker::Idle;
         } else {
             rollout.workers[worker] = UpdateWorker::Waiting;
-            self.plant(rollout.policy.delay, Timer::Worker(Id::clone(id), rollout.number, worker));
+            self.set_timer(rollout.policy.delay, Timer::Worker(Id::clone(id), rollout.number, worker));
         }
     }
 
@@ -273,7 +277,7 @@ impl World {
                 {
                     if rollout.made.contains_key(&task) {
                         rollout.workers[worker] = UpdateWorker::Rising { task, slot };
-                        world.has_it_risen(id, rollout, worker);
+                        world.finish_slot_if_started(id, rollout, worker);
                     } else {
                         world.slot_is_done(id, rollout, worker);
                     }
@@ -283,7 +287,7 @@ impl World {
         });
     }
 
-    fn has_it_risen(&mut self, id: &Id, rollout: &mut Rollout, worker: usize) {
+    fn finish_slot_if_started(&mut self, id: &Id, rollout: &mut Rollout, worker: usize) {
         let UpdateWorker::Rising { task, slot } = rollout.workers[worker].clone() else { return };
         let state = self.tasks.get(&task).map_or(TaskState::Remove, |task| task.state);
         if state < TaskState::Running {
@@ -312,7 +316,7 @@ impl World {
                 }
             }
             for worker in 0..rollout.workers.len() {
-                world.has_it_risen(id, rollout, worker);
+                world.finish_slot_if_started(id, rollout, worker);
             }
             world.advance(id, rollout);
         });

@@ -51,7 +51,7 @@ impl World {
     pub(super) fn schedule_soon(&mut self) {
         if !self.schedules {
             self.schedules = true;
-            self.plant(50 * MILLI, Timer::Schedule);
+            self.set_timer(50 * MILLI, Timer::Schedule);
         }
     }
 

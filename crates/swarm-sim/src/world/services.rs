@@ -80,8 +80,8 @@ impl World {
         };
         self.log.tell(self.now, "service", "create", &id, [("name", service.spec.name.clone())]);
         self.services.insert(Id::clone(&id), service);
-        self.plant(2 * MILLI, Timer::AllocateService(Id::clone(&id)));
-        self.plant(4 * MILLI, Timer::Reconcile(Id::clone(&id)));
+        self.set_timer(2 * MILLI, Timer::AllocateService(Id::clone(&id)));
+        self.set_timer(4 * MILLI, Timer::Reconcile(Id::clone(&id)));
         self.settle();
         Ok(id)
     }
@@ -204,7 +204,7 @@ impl World {
         });
         // The orchestrator acts only after a moment; until then `UpdateStatus` is null.
         self.notes.pop_back();
-        self.plant(super::REACTS, Timer::Reconcile(id));
+        self.set_timer(super::REACTS, Timer::Reconcile(id));
         self.settle();
         Ok(())
     }

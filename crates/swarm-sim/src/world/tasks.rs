@@ -81,7 +81,7 @@ impl World {
         };
         self.tasks.insert(Id::clone(&id), task);
         self.slots.entry(Id::clone(service)).or_default().entry(slot.clone()).or_default().push(Id::clone(&id));
-        self.plant(15 * MILLI, Timer::AllocateTask(Id::clone(&id)));
+        self.set_timer(15 * MILLI, Timer::AllocateTask(Id::clone(&id)));
         self.reap(service, slot);
         Some(id)
     }
@@ -115,7 +115,7 @@ impl World {
         if self.lacks_an_address(task) {
             // The task stays `new`, without an error.
             if task.is_wanted() {
-                self.plant(5 * SECOND, Timer::AllocateTask(Id::clone(id)));
+                self.set_timer(5 * SECOND, Timer::AllocateTask(Id::clone(id)));
             }
             return;
         }

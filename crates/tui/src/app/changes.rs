@@ -112,7 +112,7 @@ pub(super) fn take(
 
 /// Describes what quitting would interrupt: the running changes, or else the queued plans. Returns `None` if there are
 /// neither.
-pub(super) fn at_work_told(state: &State) -> Option<String> {
+pub(super) fn describe_interrupted_work(state: &State) -> Option<String> {
     let mut open = at_work(&state.model);
     let Some((cluster, first)) = open.next() else { return group_queue::left_by_quitting(state) };
     let more = open.count();
@@ -124,7 +124,7 @@ pub(super) fn at_work_told(state: &State) -> Option<String> {
 pub(super) fn settle_question(state: &mut State) {
     let Some(Dialog::Ask(question)) = &state.modal else { return };
     let is_moot = match &question.what {
-        ActionToConfirm::Quit => at_work_told(state).is_none(),
+        ActionToConfirm::Quit => describe_interrupted_work(state).is_none(),
         ActionToConfirm::OperatorCommand(order) => match state.screens.last() {
             Some(OpenScreen::Change(screen)) => shown(&state.model, screen).is_some_and(|seen| {
                 // A stuck step may continue automatically; then there is nothing left to confirm.
@@ -148,7 +148,7 @@ pub(super) fn settle_question(state: &mut State) {
 pub(super) fn is_moving(state: &State) -> bool {
     let Some(OpenScreen::Change(screen)) = state.screens.last() else { return false };
     let one = state.model.clusters.get(screen.cluster);
-    one.and_then(|state| find(&state.local_changes, &screen.id)).is_some_and(LocalChange::is_at_work)
+    one.and_then(|state| find(&state.local_changes, &screen.id)).is_some_and(LocalChange::is_in_progress)
 }
 
 /// Keeps the window with a step's details up to date while the change runs.

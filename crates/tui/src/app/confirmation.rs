@@ -22,7 +22,7 @@ use crate::screens::usage;
 /// Starts the confirmation of an action. Asks for a protected cluster's reason and name, then for a confirmation, and
 /// then acts. Questions that are not needed are skipped.
 pub(super) fn begin(state: &mut State, what: ActionToConfirm, effects: &mut Vec<Effect>) {
-    if !asks(state, what) {
+    if !prompt_if_protected(state, what) {
         ask(state, what, true, effects);
     }
 }
@@ -132,7 +132,7 @@ fn set_name(state: &mut State, typed: Option<(ClusterId, &str)>) {
 }
 
 /// Prompts for a reason or a cluster's name if a protected cluster requires them. Returns true if a prompt was opened.
-pub(super) fn asks(state: &mut State, what: ActionToConfirm) -> bool {
+pub(super) fn prompt_if_protected(state: &mut State, what: ActionToConfirm) -> bool {
     // A typed name is valid for only one attempt.
     set_name(state, None);
     let Some(cluster) = clusters_to_name(state, what).first().copied() else { return false };

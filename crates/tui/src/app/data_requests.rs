@@ -40,7 +40,7 @@ pub(super) fn watch(state: &mut State, effects: &mut Vec<Effect>) {
     }
     // The operator counts as active right after startup, but further registry lookups wait for the first key.
     let at_keys = state.model.is_in_use() && state.model.last_key.is_some();
-    attend(state, effects);
+    request_polling(state, effects);
     follow_output(state, effects);
     for cluster in state.model.clusters.ids() {
         let is_shown = cluster == state.model.active;
@@ -92,7 +92,7 @@ pub(super) fn watch(state: &mut State, effects: &mut Vec<Effect>) {
 fn cause_queries(state: &State, cluster: ClusterId) -> BTreeSet<FactQuery> {
     let (one, selection) = (&state.model.clusters[cluster], state.selection());
     let world = &one.world;
-    if world.troubled() == 0 || world.link != ConnectionState::Live {
+    if world.count_needing_attention() == 0 || world.link != ConnectionState::Live {
         return BTreeSet::new();
     }
     let is_wrong = |service: &&Service| world.state(&service.id).is_trouble();
@@ -115,7 +115,7 @@ fn circumstance_queries(state: &State, cluster: ClusterId, at_keys: bool) -> BTr
 }
 
 /// Emits a `Poll` effect for each cluster that is or was on the screen, if the request has changed.
-fn attend(state: &mut State, effects: &mut Vec<Effect>) {
+fn request_polling(state: &mut State, effects: &mut Vec<Effect>) {
     for cluster in state.model.clusters.ids() {
         let in_view = if shows(state, cluster) { state.top().in_view(&state.model, cluster) } else { Vec::new() };
         let is_known = state.fleet.listed.contains(&cluster) || state.attended.contains_key(&cluster);
@@ -155,7 +155,7 @@ pub(super) fn watch_registries(model: &mut Model, effects: &mut Vec<Effect>) {
 pub(super) fn refresh(state: &mut State, effects: &mut Vec<Effect>) {
     for cluster in state.top().shown_clusters(&state.model) {
         if let Some(one) = state.model.clusters.get_mut(cluster) {
-            one.facts.forget_tags();
+            one.facts.expire_for_refresh();
             one.world.apply(Observation::Refreshed, state.model.now);
         }
         effects.push(Effect::Refresh { cluster });

@@ -10,7 +10,7 @@ use ratatui::Frame;
 use ratatui::layout::Rect;
 
 use crate::action::Action;
-use crate::app::confirmation::{self, asks, take_name};
+use crate::app::confirmation::{self, prompt_if_protected, take_name};
 use crate::app::input_line::{self, complete, help_with_filter, take_line};
 use crate::app::stack::{self, OpenScreen};
 use crate::app::{Dialog, State, go_to, perform, reading_time, resolve_on_screen};
@@ -170,7 +170,7 @@ fn enter_line(state: &mut State, effects: &mut Vec<Effect>) {
             stack::open_plans(state, Vec::from_iter(goal));
         }),
         FooterInputPurpose::ReasonFor(what) => {
-            asks(state, what);
+            prompt_if_protected(state, what);
             Ok(())
         }
         FooterInputPurpose::ClusterName(what) => {

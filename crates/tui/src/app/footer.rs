@@ -81,7 +81,9 @@ impl FooterKey {
         let keys = state.model.config.keymap.keys_for(state.context(), action)?.to_string();
         let name = match &state.modal {
             Some(dialog) => dialog::name(state, dialog, action),
-            None if action == stack::way_out(state) && !stack::is_narrowed(state) => Action::Back.label().to_owned(),
+            None if action == stack::leave_action(state) && !stack::is_narrowed(state) => {
+                Action::Back.label().to_owned()
+            }
             None => action.label_in(state.context()).to_owned(),
         };
         let resolution = resolve_for(state, selection, action);
@@ -129,7 +131,7 @@ fn shown_keys(state: &State) -> Vec<FooterKey> {
     let (wanted, last) = match &state.modal {
         Some(dialog) => (dialog::keys(dialog).to_vec(), vec![Action::Back]),
         None if state.screens.is_empty() => (state.top().keys(&state.model, &selection), vec![Action::Help]),
-        None => (state.top().keys(&state.model, &selection), vec![stack::way_out(state), Action::Help]),
+        None => (state.top().keys(&state.model, &selection), vec![stack::leave_action(state), Action::Help]),
     };
     let entry = |action| FooterKey::new(state, &selection, action).filter(FooterKey::is_shown);
     let last: Vec<FooterKey> = last.into_iter().filter_map(entry).collect();
@@ -157,7 +159,7 @@ fn shown_keys(state: &State) -> Vec<FooterKey> {
 /// Returns the key sequences that begin with the keys pressed so far.
 fn continuations(state: &State, selection: &Selection<'_>) -> Vec<FooterKey> {
     let bindings = state.model.config.keymap.bindings_for(state.context());
-    let going_on = bindings.iter().filter(|binding| binding.keys.goes_on_after(&state.pending));
+    let going_on = bindings.iter().filter(|binding| binding.keys.has_proper_prefix(&state.pending));
     going_on
         .filter_map(|binding| {
             Some(FooterKey { keys: binding.keys.to_string(), ..FooterKey::new(state, selection, binding.action)? })

@@ -271,13 +271,13 @@ pub(super) fn lines_before_quitting(state: &State, change: String) -> Vec<String
     if left.as_ref() == Some(&change) {
         return vec![change];
     }
-    let first = if is_unit_in_work(&state.model) { "pinnace finishes the current step first. " } else { "" };
+    let first = if is_step_in_progress(&state.model) { "pinnace finishes the current step first. " } else { "" };
     let resume = format!("{first}You can resume the change later from any manager.");
     [change, resume].into_iter().chain(left).collect()
 }
 
 /// True if a running change is in the middle of a step. A change that waits for an answer counts only if its step is
 /// stuck.
-fn is_unit_in_work(model: &Model) -> bool {
+fn is_step_in_progress(model: &Model) -> bool {
     at_work(model).any(|(_, local)| matches!(local.progress.asking, None | Some(Question::Stuck { .. })))
 }

@@ -426,7 +426,7 @@ fn refuse(state: &mut State, action: Action, reason: &Unavailable) {
 /// Saves the drafts and quits the console. Asks first if a change is running or queued.
 fn quit(state: &mut State, effects: &mut Vec<Effect>) {
     stack::save_drafts(state, effects);
-    match changes::at_work_told(state) {
+    match changes::describe_interrupted_work(state) {
         None => effects.push(Effect::Quit),
         Some(change) => {
             state.set_dialog(Some(Dialog::Ask(Confirmation {
@@ -440,7 +440,7 @@ fn quit(state: &mut State, effects: &mut Vec<Effect>) {
 
 /// Suspends the console, unless a change is running or queued.
 fn suspend(state: &mut State, effects: &mut Vec<Effect>) {
-    if changes::at_work_told(state).is_some() {
+    if changes::describe_interrupted_work(state).is_some() {
         let hint = "wait for the change to finish, or open it (`h`) and detach (`x`)";
         state.model.say(Severity::Warning, "not suspended: that would also stop the running change", hint);
         return;

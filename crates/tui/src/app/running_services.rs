@@ -29,7 +29,11 @@ pub(super) fn queries(state: &State, id: ClusterId) -> BTreeSet<FactQuery> {
     let model = &state.model;
     let cluster = &model.clusters[id];
     let world = &cluster.world;
-    if world.link != ConnectionState::Live || world.is_checking || !world.is_painted() || state.fleet.is_awaited {
+    if world.link != ConnectionState::Live
+        || world.is_checking
+        || !world.has_nodes_and_services()
+        || state.fleet.is_awaited
+    {
         return BTreeSet::new();
     }
     if id != model.active {
@@ -44,7 +48,7 @@ pub(super) fn queries(state: &State, id: ClusterId) -> BTreeSet<FactQuery> {
         wants.extend(chart::watch_queries(world, &cluster.facts, &stack, model.now));
     }
     if model.is_in_use() {
-        wants.extend(running_logs::close_queries(world, &cluster.facts, &services, model.now));
+        wants.extend(running_logs::follow_up_queries(world, &cluster.facts, &services, model.now));
     }
     if model.unused_for() >= WATCHED {
         services.retain(|service| !concerns::of(world, service).is_empty());

@@ -254,7 +254,7 @@ pub(super) fn is_narrowed(state: &State) -> bool {
 
 /// Returns the action whose key is shown for leaving the top screen: `ClearFilter` if it has a key there, and otherwise
 /// `Back`.
-pub(super) fn way_out(state: &State) -> Action {
+pub(super) fn leave_action(state: &State) -> Action {
     let clears = state.model.config.keymap.keys_for(state.context(), Action::ClearFilter).is_some();
     if clears && !state.screens.is_empty() { Action::ClearFilter } else { Action::Back }
 }

@@ -8,7 +8,7 @@ use ratatui::Frame;
 use ratatui::layout::Rect;
 
 use crate::action::{Action, KeyContext};
-use crate::app::stack::{OpenScreen, is_narrowed, way_out};
+use crate::app::stack::{OpenScreen, is_narrowed, leave_action};
 use crate::app::{State, resolve};
 use crate::config::StyleRole;
 use crate::model::Model;
@@ -71,7 +71,7 @@ pub fn instruction(state: &State) -> Option<TourInstruction> {
         let (action, text) = match (state.model.all_clusters, state.screens.is_empty()) {
             (true, _) => (Action::Tour, "try anything; the demo changes nothing real"),
             (false, true) => (Action::AllClusters, "the other clusters have databases"),
-            (false, false) => (way_out(state), "there is more to fix in the list"),
+            (false, false) => (leave_action(state), "there is more to fix in the list"),
         };
         return Some(TourInstruction { key: key(state, action), text: text.to_owned() });
     };
@@ -90,7 +90,7 @@ pub fn instruction(state: &State) -> Option<TourInstruction> {
         return Some(TourInstruction { key: Some(key), text: text.to_owned() });
     }
     // The step is not possible here, so suggest leaving the editor or going back one screen.
-    let out = [Action::LeaveEditor, way_out(state)].into_iter().find_map(|action| key(state, action));
+    let out = [Action::LeaveEditor, leave_action(state)].into_iter().find_map(|action| key(state, action));
     let text = if out.is_some() { format!("then {}", onward(step)) } else { onward(step).to_owned() };
     Some(TourInstruction { key: out, text })
 }

@@ -273,7 +273,7 @@ impl KeySequence {
     }
 
     /// True if `keys` is a proper prefix of this sequence.
-    pub(crate) fn goes_on_after(&self, keys: &[Key]) -> bool {
+    pub(crate) fn has_proper_prefix(&self, keys: &[Key]) -> bool {
         self.0.len() > keys.len() && self.0.starts_with(keys)
     }
 
@@ -379,8 +379,8 @@ mod tests {
             assert_eq!((keys.to_string().as_str(), keys.as_slice().len()), (written, count));
         }
         let keys: KeySequence = "g g".parse().unwrap();
-        assert!(keys.goes_on_after(&[key("g")]));
-        assert!(!keys.goes_on_after(keys.as_slice()));
+        assert!(keys.has_proper_prefix(&[key("g")]));
+        assert!(!keys.has_proper_prefix(keys.as_slice()));
     }
 
     #[test]

@@ -53,7 +53,8 @@ impl KeymapEntry {
     fn yields_to(&self, users: &Self) -> bool {
         let hides =
             self.keys == users.keys && users.context == KeyContext::Global && !is_original(self.context, &self.keys);
-        let overlaps = self.keys.goes_on_after(users.keys.as_slice()) || users.keys.goes_on_after(self.keys.as_slice());
+        let overlaps =
+            self.keys.has_proper_prefix(users.keys.as_slice()) || users.keys.has_proper_prefix(self.keys.as_slice());
         self.is_built_in && (hides || overlaps)
     }
 }
@@ -114,7 +115,7 @@ impl Keymap {
             if let Some(found) = own.clone().find(|binding| binding.keys.as_slice() == pressed) {
                 return KeyMatch::Run(found.action);
             }
-            if own.any(|binding| binding.keys.goes_on_after(pressed)) {
+            if own.any(|binding| binding.keys.has_proper_prefix(pressed)) {
                 return KeyMatch::Pending;
             }
         }
@@ -256,7 +257,7 @@ impl Keymap {
             let bound: Vec<&KeymapEntry> = self.reachable(*context).filter(|row| row.action.is_some()).collect();
             let sequences: Vec<&&KeymapEntry> = bound.iter().filter(|row| row.keys.as_slice().len() > 1).collect();
             for short in &bound {
-                for long in sequences.iter().filter(|long| long.keys.goes_on_after(short.keys.as_slice())) {
+                for long in sequences.iter().filter(|long| long.keys.has_proper_prefix(short.keys.as_slice())) {
                     let warning = collision(short, long, newest);
                     if !warnings.contains(&warning) {
                         warnings.push(warning);

@@ -32,7 +32,7 @@ pub struct FooterInput {
 pub(crate) fn put(pen: &mut LineBuilder<'_>, input: &FooterInput, model: &Model, room: usize) {
     let (label, hint) = input.what.words(&model.config.keymap);
     // Only the main screen's filter supports fields such as `state:`.
-    let is_plain = input.what == FooterInputPurpose::Filter && !model.is_at_home();
+    let is_plain = input.what == FooterInputPurpose::Filter && !model.is_on_main_screen();
     let hint = if is_plain { "type words to match; !word hides the rows that match" } else { &hint };
     let named = matches!(input.what, FooterInputPurpose::ClusterName(_)).then(|| clean(&model.cluster().name));
     let named = named.map(|name| {

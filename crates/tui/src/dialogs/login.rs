@@ -93,7 +93,7 @@ impl LoginForm {
         let at = LoginField::ALL.iter().position(|field| *field == self.field).unwrap_or(0);
         let last = LoginField::ALL.len() - 1;
         if action == Action::Open && at == last {
-            match self.taken() {
+            match self.validate() {
                 Ok((host, user, password)) => {
                     return Some(Effect::Login { cluster: self.cluster, host, user, password });
                 }
@@ -120,7 +120,7 @@ impl LoginForm {
     /// # Errors
     ///
     /// Returns the first invalid field, and the reason.
-    pub(crate) fn taken(&self) -> Result<(String, String, Redacted), (LoginField, &'static str)> {
+    pub(crate) fn validate(&self) -> Result<(String, String, Redacted), (LoginField, &'static str)> {
         let host = host_of(self.host.text())
             .ok_or((LoginField::Host, "enter the registry as `host` or `host:port`, such as ghcr.io"))?;
         let user = self.user.text().trim();
@@ -264,7 +264,7 @@ mod tests {
     #[test]
     fn what_is_missing_is_named() {
         let mut login = LoginForm::new(ClusterId::FIRST, "");
-        let wrong = |login: &LoginForm| login.taken().unwrap_err().0;
+        let wrong = |login: &LoginForm| login.validate().unwrap_err().0;
         assert_eq!((login.field, wrong(&login)), (LoginField::Host, LoginField::Host));
         login.host = LineInput::new("ghcr.io");
         assert_eq!(wrong(&login), LoginField::User);
@@ -273,9 +273,9 @@ mod tests {
         login.user = LineInput::new(" ops ");
         assert_eq!(wrong(&login), LoginField::Password);
         login.password.line().paste("s3cret word\n");
-        let (host, user, password) = login.taken().unwrap();
+        let (host, user, password) = login.validate().unwrap();
         assert_eq!((host.as_str(), user.as_str(), password.reveal()), ("ghcr.io", "ops", "s3cret word"));
-        let debug = format!("{login:?} {:?}", login.taken());
+        let debug = format!("{login:?} {:?}", login.validate());
         assert!(!debug.contains("s3cret") && debug.matches("***").count() == 2, "{debug}");
         assert_eq!(login.password.lengths(), (11, 0));
     }

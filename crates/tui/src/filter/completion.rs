@@ -198,7 +198,7 @@ fn image_name(image: &str) -> &str {
 fn mistake((worlds, clusters): (&[&World], &[String]), word: &str) -> Option<String> {
     let (_, key, value) = parts(word);
     let services = || worlds.iter().flat_map(|world| world.services.values());
-    let is_all_known = worlds.iter().all(|world| world.is_painted());
+    let is_all_known = worlds.iter().all(|world| world.has_nodes_and_services());
     if value.is_empty() {
         return None;
     }

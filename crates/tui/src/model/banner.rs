@@ -39,7 +39,7 @@ fn other_managers(world: &World) -> String {
 /// Returns the active cluster's most important problem. The list of all clusters has no banner, because each cluster's
 /// heading shows its problem.
 pub fn banner(model: &Model) -> Option<Banner> {
-    let is_in_headings = model.all_clusters && model.is_at_home();
+    let is_in_headings = model.all_clusters && model.is_on_main_screen();
     if is_in_headings { None } else { problem(model, model.active) }
 }
 

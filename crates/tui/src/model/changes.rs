@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use pinnace_core::change::{ChangeAdvance, ChangeEvent, ChangeState, Progress};
 use pinnace_core::finding::Severity;
-use pinnace_core::journal::{ChangeEntry, OwnerState, STILL, operator_name};
+use pinnace_core::journal::{ChangeEntry, OWNER_SILENCE_LIMIT, OwnerState, operator_name};
 use pinnace_core::plan::{Plan, StepState};
 use pinnace_core::swarm::id::{ChangeId, ServiceId};
 use pinnace_core::swarm::logs::LogEntry;
@@ -92,7 +92,7 @@ impl LocalChange {
 
     /// True if this console is starting or running the change. False once the change has an outcome, even if it is
     /// still writing its log.
-    pub(crate) fn is_at_work(&self) -> bool {
+    pub(crate) fn is_in_progress(&self) -> bool {
         self.is_starting() || (matches!(self.stage, ChangeStage::Running { .. }) && self.progress.ended.is_none())
     }
 }
@@ -258,6 +258,6 @@ pub(crate) fn takeover(change: Option<&ChangeEntry>) -> String {
     let Some(entry) = change.filter(|entry| matches!(entry.owner, OwnerState::Owned | OwnerState::Overdue)) else {
         return "Taking over the change: recording the new owner in the journal".to_owned();
     };
-    let (by, most) = (clean(&entry.ticket.labels.by), STILL.as_secs());
+    let (by, most) = (clean(&entry.ticket.labels.by), OWNER_SILENCE_LIMIT.as_secs());
     format!("Checking whether {by} is still running this change; you take over after {most} s without a response")
 }

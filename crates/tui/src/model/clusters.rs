@@ -182,7 +182,7 @@ impl ClusterState {
             change.troubled_before = Some(troubled.cloned().collect());
             change.failures = Failures::of(&self.world, &self.facts, &change.plan);
         }
-        let stays = |known: &LocalChange| known.is_at_work() || (known.plan.refresh && change.plan.refresh);
+        let stays = |known: &LocalChange| known.is_in_progress() || (known.plan.refresh && change.plan.refresh);
         self.local_changes.retain(|known| stays(known) || known.plan.group != change.plan.group);
         self.local_changes.push(change);
     }
@@ -213,7 +213,8 @@ impl ClusterState {
 
     /// Counts the services that are in a problem state, or to which a rolled-back version was deployed again.
     pub(crate) fn needing_attention(&self) -> usize {
-        self.world.troubled() + self.returned.ids().filter(|id| !self.world.state(id).is_trouble()).count()
+        self.world.count_needing_attention()
+            + self.returned.ids().filter(|id| !self.world.state(id).is_trouble()).count()
     }
 
     /// Marks the cluster as not connected. The cluster is listed, and connects when the operator opens it.
@@ -230,7 +231,7 @@ impl ClusterState {
     }
 
     fn at_work_in(&self, group: &GroupKey) -> Option<&LocalChange> {
-        self.local_changes.iter().rfind(|local| local.plan.group == *group && local.is_at_work())
+        self.local_changes.iter().rfind(|local| local.plan.group == *group && local.is_in_progress())
     }
 
     /// Returns the plan of a group's running or unfinished change, if the plan has been loaded.
@@ -278,7 +279,7 @@ pub(crate) fn open_in(cluster: &ClusterState, group: &GroupKey) -> Option<Change
 /// Returns the changes that this console is starting or running, each with its cluster.
 pub fn at_work(model: &Model) -> impl Iterator<Item = (ClusterId, &LocalChange)> {
     let all = model.clusters.iter().flat_map(|(id, one)| one.local_changes.iter().map(move |change| (id, change)));
-    all.filter(|(_, change)| change.is_at_work())
+    all.filter(|(_, change)| change.is_in_progress())
 }
 
 /// Counts the active cluster's services whose images have not been looked up in a registry yet.

@@ -145,7 +145,7 @@ impl Model {
     }
 
     /// True if the main screen is on top.
-    pub(crate) fn is_at_home(&self) -> bool {
+    pub(crate) fn is_on_main_screen(&self) -> bool {
         self.focus.screen == KeyContext::Fleet
     }
 

@@ -3,7 +3,7 @@
 use std::borrow::Cow;
 use std::collections::BTreeSet;
 
-use pinnace_core::diagnosis::cause::way_before_last_deploy;
+use pinnace_core::diagnosis::cause::console_rollback_target;
 use pinnace_core::history::{
     CandidateSource, DockerRollback, RollbackTarget, TargetSearch, evidence, images_had, offers_parts, revisions,
     undoes_rollback,
@@ -88,7 +88,7 @@ fn search(
 ) -> SelectedRollback {
     let ends_hold = one.world.state(&service.id) == HealthState::HeldLong && one.world.has_leftover_hold(service);
     let search =
-        if ends_hold { TargetSearch::NoneKnown } else { way_before_last_deploy(&one.world, &one.facts, service) };
+        if ends_hold { TargetSearch::NoneKnown } else { console_rollback_target(&one.world, &one.facts, service) };
     let has_none = matches!(search, TargetSearch::NoneKnown | TargetSearch::AlreadyRolledBack(_));
     let summary = match &search {
         TargetSearch::Found(target) => Some(summary(model.now, one, service, target)),

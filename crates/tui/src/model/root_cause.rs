@@ -1,6 +1,6 @@
 //! The rollback that `R` offers when the selected service fails because of another service.
 
-use pinnace_core::diagnosis::cause::{causes, root_cause, way_before_last_deploy};
+use pinnace_core::diagnosis::cause::{causes, console_rollback_target, root_cause};
 use pinnace_core::history::TargetSearch;
 use pinnace_core::plan::{Goal, ReplicaTarget, Scope};
 use pinnace_core::swarm::{GroupKey, Service, member_of};
@@ -29,7 +29,7 @@ pub(crate) fn offer(model: &Model, selection: &Selection<'_>) -> Option<RootOffe
         let replicas = [(root.name.clone(), ReplicaTarget::Count(count))].into();
         return Some(RootOffer { goal: Goal::Scale { group: its_group, replicas }, name: format!("{name}'s stop") });
     }
-    if !matches!(way_before_last_deploy(world, &one.facts, root), TargetSearch::Found(_) | TargetSearch::Needs(_)) {
+    if !matches!(console_rollback_target(world, &one.facts, root), TargetSearch::Found(_) | TargetSearch::Needs(_)) {
         return None;
     }
     let scope =

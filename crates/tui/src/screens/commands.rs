@@ -245,14 +245,14 @@ pub(crate) fn drift(model: &Model, selection: &Selection<'_>, how: DriftResoluti
     let one = &model.clusters[selection.cluster];
     one.world.pins(&group).map_err(|_| Unavailable::Reading)?;
     let accepts_returned = how == DriftResolution::Accept && one.returned.any_in(&one.world, &group, &scope);
-    if !accepts_returned && due_images(model, selection).is_empty() {
+    if !accepts_returned && pinned_images_of_drifted(model, selection).is_empty() {
         return Err(Unavailable::NoDrift);
     }
     Ok(Intent::plan(selection.cluster, Goal::Drift { group, scope, how }))
 }
 
 /// Returns the pinned images of the selected services that currently run a different image.
-pub(crate) fn due_images<'a>(model: &'a Model, selection: &Selection<'_>) -> BTreeSet<&'a str> {
+pub(crate) fn pinned_images_of_drifted<'a>(model: &'a Model, selection: &Selection<'_>) -> BTreeSet<&'a str> {
     let Ok((group, scope)) = selection.planned() else { return BTreeSet::new() };
     let one = &model.clusters[selection.cluster];
     // The footer calls this in every frame. Few services have drifted, so only those are looked up.

@@ -46,7 +46,7 @@ pub(crate) fn urgent(model: &Model, screen: &dyn Screen, selection: &Selection<'
     let service = selection.service_id().ok().and_then(|id| cluster.world.services.get(id));
     let is_misplaced = commands::is_misplaced(model, selection);
     let is_stopped = service.is_some_and(|service| service.mode == ServiceMode::Replicated(0));
-    let due = commands::due_images(model, selection);
+    let due = commands::pinned_images_of_drifted(model, selection);
 
     let mut keys = Vec::new();
     let mut add_if = |is_called_for: bool, action| keys.extend(is_called_for.then_some(action));
@@ -89,7 +89,7 @@ pub(crate) fn object(model: &Model, selection: &Selection<'_>, action: Action) -
     let text = match action {
         Action::Rollback => rollback_object(model, selection)?,
         Action::NodeActions => clean(&commands::selected_node(model, selection).ok()?.hostname),
-        Action::ToPin => match Vec::from_iter(commands::due_images(model, selection))[..] {
+        Action::ToPin => match Vec::from_iter(commands::pinned_images_of_drifted(model, selection))[..] {
             [image] => clean(&short(image)),
             _ => return None,
         },

@@ -35,7 +35,7 @@ impl ClusterCounts {
 /// changes. A cluster is called healthy only if it has none of these.
 pub(crate) fn counts(model: &Model, cluster: ClusterId) -> ClusterCounts {
     let world = &model.clusters[cluster].world;
-    if !world.is_painted() {
+    if !world.has_nodes_and_services() {
         return ClusterCounts::new(String::new(), StyleRole::Text);
     }
     let of = |wanted: HealthState| world.count(wanted);
@@ -122,7 +122,9 @@ fn unfinished(model: &Model, cluster: ClusterId) -> (usize, usize) {
         let mut all =
             model.clusters.iter().flat_map(|(id, one)| one.local_changes.iter().map(move |local| (id, local)));
         all.any(|(id, local)| match local.change() {
-            Some(change) => *change == entry.ticket.change && (local.is_at_work() || local.progress.ended.is_some()),
+            Some(change) => {
+                *change == entry.ticket.change && (local.is_in_progress() || local.progress.ended.is_some())
+            }
             None => id == cluster && local.is_starting() && entry.ticket.group().as_ref() == Some(&local.plan.group),
         })
     };
@@ -159,7 +161,7 @@ impl ClusterSign {
             }
             _ if !cluster.ailing.is_empty() => issues(Condition::AtRisk, cluster.ailing.len()),
             (_, Some(limit)) => whole(Condition::AtRisk, limit.label()),
-            _ if world.is_checking || !world.is_painted() => whole(Condition::Unknown, ""),
+            _ if world.is_checking || !world.has_nodes_and_services() => whole(Condition::Unknown, ""),
             _ => whole(Condition::Ok, ""),
         }
     }

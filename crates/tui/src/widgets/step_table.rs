@@ -230,8 +230,10 @@ fn part_row(part: &PlannedPart, all: &[PlannedPart], room: usize) -> Row {
 
 /// Lists a step's changes, effects and edited spec fields, for the details window.
 pub(crate) fn effects(step: &Step, now: Time) -> Vec<String> {
-    let notes =
-        step.effects().map(|note| clean(&note.text)).chain(step.notable_lands().map(|lands| describe(lands, now)));
+    let notes = step
+        .effects()
+        .map(|note| clean(&note.text))
+        .chain(step.notable_candidate_nodes().map(|lands| describe(lands, now)));
     let edits = step.edits().iter().map(|edit| format!("edits    {}{}", clean(&edit.path), in_short(edit)));
     let changes = step.change_lines().into_iter().map(|change| format!("changes  {change}"));
     changes.chain(notes.map(|note| format!("effect   {note}"))).chain(edits).collect()

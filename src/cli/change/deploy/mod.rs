@@ -230,8 +230,9 @@ where
     if is_rest {
         proposal.services.iter_mut().for_each(|service| service.has_login &= service.fate != ServiceFate::Unchanged);
     }
-    let follows_unfinished =
-        how.dry_run && !proposal.files.is_empty() && unfinished::would_give_way(session, &mut world, &group).await?;
+    let follows_unfinished = how.dry_run
+        && !proposal.files.is_empty()
+        && unfinished::can_take_over_unfinished(session, &mut world, &group).await?;
     let mut options = PlanOptions { left_out, follows_unfinished, ..planning::options(&world, &group, choices.plan)? };
     options.rollback.all_at_once = choices.all_at_once;
     let is_busy = world.history(&group).unfinished().is_some();

@@ -66,7 +66,7 @@ where
     let mut may_wait_again = world.history(group).unfinished().is_none();
     loop {
         let behind = newest(&world, group).map(|ticket| ticket.seq);
-        let rested = wait_for_rest(session, &world, group).await?;
+        let rested = wait_until_idle(session, &world, group).await?;
         let refusal = match attempt(Some(Turn { behind, rested })).await {
             Err(refusal) if refusal.exit == Exit::Choice && std::mem::take(&mut may_wait_again) => refusal,
             ended => return ended,
@@ -85,7 +85,7 @@ where
 
 /// Waits until the group's unfinished change ends, asks for a decision, or loses its owner. Returns the change's latest
 /// ticket, or `None` if no change was unfinished.
-pub(in crate::cli::change) async fn wait_for_rest(
+pub(in crate::cli::change) async fn wait_until_idle(
     session: &Session,
     world: &World,
     group: &GroupKey,
@@ -102,7 +102,11 @@ pub(in crate::cli::change) async fn wait_for_rest(
 
 /// True if the stack's unfinished change is a deploy that the next deploy would wait for or take over, without asking
 /// for a decision.
-pub(super) async fn would_give_way(session: &Session, world: &mut World, group: &GroupKey) -> Result<bool, Failure> {
+pub(super) async fn can_take_over_unfinished(
+    session: &Session,
+    world: &mut World,
+    group: &GroupKey,
+) -> Result<bool, Failure> {
     let Some(ticket) = world.history(group).unfinished().map(|entry| entry.ticket.clone()) else { return Ok(false) };
     let plan = plan_of(session, world, group, &ticket).await?.filter(Plan::deploys_file);
     Ok(plan.is_some_and(|plan| !needs_decision(&ticket, &plan, &Progress::of_ticket(&ticket, plan.steps.len()))))

@@ -18,7 +18,7 @@ use pinnace_engine::execute::RunOutcome;
 
 use super::{Asked, Output, text};
 use crate::cli::change::apply::{self, Rerun};
-use crate::cli::change::deploy::unfinished::{needs_decision, plan_of, wait_for_rest};
+use crate::cli::change::deploy::unfinished::{needs_decision, plan_of, wait_until_idle};
 use crate::cli::change::progress_text::is_logged;
 use crate::cli::change::result::ChangeResult;
 use crate::cli::connect::cluster_guard::admit_change;
@@ -76,7 +76,7 @@ impl<'a> Run<'a> {
                 ));
                 continue;
             }
-            let rested = wait_for_rest(session, world, group).await?.unwrap_or(ticket);
+            let rested = wait_until_idle(session, world, group).await?.unwrap_or(ticket);
             let progress = &Progress::of_ticket(&rested, plan.steps.len());
             if !rested.labels.state.is_terminal() && !needs_decision(&rested, &plan, progress) {
                 session.out.remark(&format!(
@@ -118,7 +118,7 @@ impl<'a> Run<'a> {
         let (session, goal) = (self.session, &self.goals[&at]);
         let mut world = session.world().await?;
         self.facts.forget_databases(goal.group());
-        self.facts.forget_secrets();
+        self.facts.expire_for_next_plan();
         let draft = &session.cluster.draft(goal, &self.options, &mut world, &mut self.facts).await?;
         let freshness = &self.queue.freshness(at, draft, &world);
         match freshness {
@@ -210,7 +210,7 @@ impl<'a> Run<'a> {
 
     fn print_endings(&self) {
         for (at, entry) in self.queue.entries().iter().enumerate().filter(|(at, _)| !self.printed.contains(at)) {
-            self.session.out.print(self.endings.get(&at).unwrap_or(&text::fate(entry, Vec::new())));
+            self.session.out.print(self.endings.get(&at).unwrap_or(&text::describe_result(entry, Vec::new())));
         }
     }
 

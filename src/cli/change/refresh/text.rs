@@ -175,7 +175,7 @@ fn add_remarks(session: &Session, remarks: &[Remark], document: &mut Document) {
 }
 
 /// Formats the result of one update of a refresh as a line, with `details` below.
-pub(super) fn fate(entry: &Entry, mut details: Vec<(&'static str, String)>) -> Document {
+pub(super) fn describe_result(entry: &Entry, mut details: Vec<(&'static str, String)>) -> Document {
     let sign = match entry.fate {
         Fate::Ended(Verdict::Done, _) => Tone::Good.of("  ✓ "),
         Fate::Ended(..) => Tone::Bad.of("  ✖ "),
@@ -201,12 +201,12 @@ pub(super) fn fate(entry: &Entry, mut details: Vec<(&'static str, String)>) -> D
 
 /// Formats the result of a successful update, with the effects that were observed on the services.
 pub(super) fn success(entry: &Entry, progress: &Progress) -> Document {
-    fate(entry, seen(progress))
+    describe_result(entry, observed_effects(progress))
 }
 
 /// Returns a line for each effect that the update had on a service. Request counts are omitted, because answered
 /// requests are not worth reporting after an unattended run.
-fn seen(progress: &Progress) -> Vec<(&'static str, String)> {
+fn observed_effects(progress: &Progress) -> Vec<(&'static str, String)> {
     let mut effects = progress.effects.clone();
     for effect in effects.values_mut() {
         effect.requests = None;
@@ -218,7 +218,7 @@ fn seen(progress: &Progress) -> Vec<(&'static str, String)> {
 pub(super) async fn ending(session: &Session, entry: &Entry, result: &ChangeResult<'_>) -> Document {
     let diagnosis = entry.plan.steps.iter().find_map(|step| result.diagnosis(&step.name));
     let mut lines = diagnosis.map(Diagnosis::lines).unwrap_or_default();
-    lines.extend(seen(&result.progress));
+    lines.extend(observed_effects(&result.progress));
     if result.outcome.verdict == Verdict::Failed && entry.plan.refresh {
         lines.extend(is_barred(session, &entry.plan).await.map(|is_barred| {
             (
@@ -241,7 +241,7 @@ pub(super) async fn ending(session: &Session, entry: &Entry, result: &ChangeResu
                 .map(|next| ("next", session.out.invocation.sentence(next))),
         );
     }
-    fate(entry, lines)
+    describe_result(entry, lines)
 }
 
 /// True if one of the plan's new images now counts as rolled back, so that future refreshes will skip that image.

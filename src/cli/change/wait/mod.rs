@@ -15,7 +15,7 @@ use pinnace_core::history::CHANGES;
 use pinnace_core::history::external_deploy_detection::workload_queries;
 use pinnace_core::image::registry::{FactQuery, Facts};
 use pinnace_core::plan::{Goal, PartChoice, PlanOptions, RollbackOptions, Scope};
-use pinnace_core::rollout::awaited::{AwaitedDeploy, Standing};
+use pinnace_core::rollout::awaited::{AwaitedDeploy, AwaitedStatus};
 use pinnace_core::swarm::id::ServiceId;
 use pinnace_core::swarm::{GroupKey, Probe, Service};
 use pinnace_core::text::command::Command;
@@ -184,7 +184,7 @@ impl<'a> Waiting<'a> {
         let read = clock.now();
         for (id, row) in &mut self.rows {
             let standing = deploy.judge(world, id, read);
-            row.is_paused = matches!(standing, Standing::Paused(_));
+            row.is_paused = matches!(standing, AwaitedStatus::Paused(_));
             row.is_halted = row.is_paused || world.services.get(id).is_some_and(|service| world.is_halted(service));
             let probe = world.services.get(id).and_then(Probe::of_label);
             let (outcome, text) = judge(session, id, &row.name, standing, probe.as_ref(), &mut row.probed).await;

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use pinnace_core::change::ServiceEffect;
 use pinnace_core::change::Wait;
-use pinnace_core::rollout::awaited::Standing;
+use pinnace_core::rollout::awaited::AwaitedStatus;
 use pinnace_core::swarm::id::ServiceId;
 use pinnace_core::swarm::{Probe, ProbeAnswer};
 use pinnace_core::text::command::Command;
@@ -102,14 +102,17 @@ pub(super) async fn judge(
     session: &Session,
     id: &ServiceId,
     name: &str,
-    standing: Standing,
+    standing: AwaitedStatus,
     probe: Option<&Probe>,
     probed: &mut Probed,
 ) -> (WaitEnd, String) {
     let (settings, now) = (&session.config.settings, session.cluster.docker.clock().now());
     if !matches!(
         standing,
-        Standing::Works(_) | Standing::TooEarly(_) | Standing::Settles(_) | Standing::Waits(Wait::MonitorPeriod)
+        AwaitedStatus::Works(_)
+            | AwaitedStatus::TooEarly(_)
+            | AwaitedStatus::Settles(_)
+            | AwaitedStatus::Waits(Wait::MonitorPeriod)
     ) {
         *probed = Probed::Unasked;
     } else if let Some(probe) = probe.filter(|_| !matches!(probed, Probed::Passed)) {
@@ -134,18 +137,18 @@ pub(super) async fn judge(
         }
     }
     match standing {
-        Standing::Waits(wait) => (WaitEnd::Open, wait.standalone()),
-        Standing::Settles(settle) => (WaitEnd::Open, format!("watching the tasks for {}", span(settle))),
-        Standing::Failed(why) => (WaitEnd::Failed, why),
-        Standing::Paused(why) => {
+        AwaitedStatus::Waits(wait) => (WaitEnd::Open, wait.standalone()),
+        AwaitedStatus::Settles(settle) => (WaitEnd::Open, format!("watching the tasks for {}", span(settle))),
+        AwaitedStatus::Failed(why) => (WaitEnd::Failed, why),
+        AwaitedStatus::Paused(why) => {
             (WaitEnd::Failed, format!("{why}; {} continues the update", Command::FinishUpdate(name.to_owned())))
         }
-        Standing::TooEarly(why) => (WaitEnd::TooEarly, why),
-        Standing::Repeated(surplus) => {
+        AwaitedStatus::TooEarly(why) => (WaitEnd::TooEarly, why),
+        AwaitedStatus::Repeated(surplus) => {
             (if surplus.goes_on { WaitEnd::Repeats } else { WaitEnd::Done }, surplus.describe())
         }
-        Standing::Completed => (WaitEnd::Done, "no run has failed".to_owned()),
-        Standing::Works(settle) => {
+        AwaitedStatus::Completed => (WaitEnd::Done, "no run has failed".to_owned()),
+        AwaitedStatus::Works(settle) => {
             let probe = probe.map(|probe| format!(", and probe {probe} passed")).unwrap_or_default();
             (WaitEnd::Done, format!("no task has failed for {}{probe}", span(settle)))
         }

@@ -8,7 +8,7 @@ use pinnace_core::rollout::may_route;
 use pinnace_core::swarm::{GroupKey, Service};
 use pinnace_core::text::problem::Problem;
 use pinnace_core::wire::v1::VerifiedSite;
-use pinnace_engine::sites::{NamedSites, SiteCheck, SiteStanding};
+use pinnace_engine::sites::{NamedSites, SiteCheck, SiteCheckState};
 
 use crate::cli::change::progress_text;
 use crate::cli::connect::session::Session;
@@ -74,17 +74,17 @@ pub(super) async fn run(
         let mut told = BTreeSet::new();
         let end = loop {
             let (text, is_confirming) = match check.look(docker, stuck, Some(deadline)).await {
-                SiteStanding::Passed(text) => break SiteEnd::Passed(text),
-                SiteStanding::Unverified(text) => break SiteEnd::Unverified(text),
-                SiteStanding::Failed(problem) => break SiteEnd::Failed(problem),
-                SiteStanding::Waits(text) if docker.clock().boottime() >= deadline => {
+                SiteCheckState::Passed(text) => break SiteEnd::Passed(text),
+                SiteCheckState::Unverified(text) => break SiteEnd::Unverified(text),
+                SiteCheckState::Failed(problem) => break SiteEnd::Failed(problem),
+                SiteCheckState::Waits(text) if docker.clock().boottime() >= deadline => {
                     break SiteEnd::Failed(Problem::new(
                         format!("timed out: {text}"),
                         "wait with a longer `--timeout`",
                     ));
                 }
-                SiteStanding::Confirms(text) => (format!("{name}: {text}"), true),
-                SiteStanding::Waits(text) => (format!("{name}: {text}"), false),
+                SiteCheckState::Confirms(text) => (format!("{name}: {text}"), true),
+                SiteCheckState::Waits(text) => (format!("{name}: {text}"), false),
             };
             // A log gets only the reasons for waiting, each once. A terminal redraws one line.
             let is_news = !progress_text::is_logged(session) || (!is_confirming && told.insert(text.clone()));

@@ -46,7 +46,7 @@ impl Trouble {
         incident.note(&format!("the cause: {self:?}"));
         match self {
             Self::Visible(cause) => cause.inject(incident, client).await,
-            Self::Logged(words) => incident.swarm.sim.with(|world| world.spoil(client, words)).unwrap(),
+            Self::Logged(words) => incident.swarm.sim.with(|world| world.keep_crashing(client, words)).unwrap(),
             Self::Overlay => incident.set_node_3("isolated"),
         }
     }

@@ -43,7 +43,7 @@ async fn a_rollback_says_what_speaks_against_it() {
     let mut incident = Incident::of(SHOP);
     incident.deploy("shop_docs", GOOD);
     pass(300).await;
-    incident.swarm.sim.with(|world| world.spoil("shop_docs", "ValueError: batch too large")).unwrap();
+    incident.swarm.sim.with(|world| world.keep_crashing("shop_docs", "ValueError: batch too large")).unwrap();
     pass(15).await;
     let operator = incident.swarm.at("node-1");
     assert_eq!(first_suspect(&diagnosis(&operator, "shop_docs").await)[0], "unknown");
@@ -96,7 +96,11 @@ async fn a_node_is_the_cause_although_the_client_elsewhere_crashed_once() {
 #[tokio::test(start_paused = true)]
 async fn a_victim_shows_the_error_of_the_service_that_it_names() {
     let incident = Incident::of(SHOP);
-    incident.swarm.sim.with(|world| world.spoil(REDIS, "PANIC could not write: No space left on device")).unwrap();
+    incident
+        .swarm
+        .sim
+        .with(|world| world.keep_crashing(REDIS, "PANIC could not write: No space left on device"))
+        .unwrap();
     pass(40).await;
     assert!(why(&incident, WORKER).await.contains("shop_redis logs: PANIC could not write"));
 }

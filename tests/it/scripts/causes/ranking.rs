@@ -160,7 +160,11 @@ async fn two_outages_whose_victims_share_a_node_are_not_blamed_on_it() {
     let mut incident = Incident::of(&format!("{SHOP}\n{client}\n{stranger}"));
     incident.edit_task(WORKER, &json!({ "Placement": { "Constraints": ["node.hostname==node-3"] } }));
     pass(7200).await;
-    incident.swarm.sim.with(|world| world.spoil("shop_files", "ERROR connect to docs:81: Connection refused")).unwrap();
+    incident
+        .swarm
+        .sim
+        .with(|world| world.keep_crashing("shop_files", "ERROR connect to docs:81: Connection refused"))
+        .unwrap();
     Cause::RootImage.inject(&mut incident, WORKER).await;
     pass(25).await;
     for (victim, expected) in [(WORKER, ["service", REDIS]), ("shop_files", ["unknown", ""])] {

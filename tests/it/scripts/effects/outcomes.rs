@@ -52,7 +52,7 @@ async fn play(kind: Kind, client: Client) -> (Swarm, Said) {
     }
     pass(900).await;
     if matches!(client, Client::Recovers | Client::KeepsFailing) {
-        swarm.sim.with(|world| world.spoil(WORKER, ERROR)).unwrap();
+        swarm.sim.with(|world| world.keep_crashing(WORKER, ERROR)).unwrap();
         pass(60).await;
     }
 
@@ -73,8 +73,8 @@ async fn play(kind: Kind, client: Client) -> (Swarm, Said) {
             pass(1).await;
         }
         match client {
-            Client::Recovers => swarm.sim.with(|world| world.mend(WORKER)),
-            Client::Breaks => swarm.sim.with(|world| world.spoil(WORKER, ERROR)).unwrap(),
+            Client::Recovers => swarm.sim.with(|world| world.stop_crashing(WORKER)),
+            Client::Breaks => swarm.sim.with(|world| world.keep_crashing(WORKER, ERROR)).unwrap(),
             Client::StaysFine | Client::KeepsFailing => {}
         }
         std::future::pending().await
@@ -179,7 +179,7 @@ async fn the_rollback_of_an_update_says_that_the_client_has_recovered() {
 async fn a_repair_answers_for_the_rest_of_its_stack_only_if_nothing_closer_was_failing() {
     for (is_store_failing, exit) in [(true, 0), (false, 5)] {
         let swarm = shop("", if is_store_failing { "behaviour = 'exit:1'" } else { "" });
-        swarm.sim.with(|world| world.spoil("shop_docs", ERROR)).unwrap();
+        swarm.sim.with(|world| world.keep_crashing("shop_docs", ERROR)).unwrap();
         deploy_store(&swarm, "1.0.1");
         pass(60).await;
         let said = swarm.at("node-1").run(&["rollback", STORE, "--ack"]).await.exit(exit);
@@ -192,7 +192,7 @@ async fn a_crash_that_nothing_links_to_the_change_is_only_mentioned() {
     let swarm = shop("", "");
     let crash = async {
         pass(3).await;
-        swarm.sim.with(|world| world.spoil("shop_docs", "FATAL the licence has expired")).unwrap();
+        swarm.sim.with(|world| world.keep_crashing("shop_docs", "FATAL the licence has expired")).unwrap();
     };
     let operator = swarm.at("node-1");
     let (said, ()) = tokio::join!(operator.run(&UPDATE), crash);
@@ -212,7 +212,7 @@ async fn the_console_says_what_a_change_has_broken() {
     desk.idle(2).await;
     desk.press("a");
     desk.idle(2).await;
-    swarm.sim.with(|world| world.spoil(WORKER, ERROR)).unwrap();
+    swarm.sim.with(|world| world.keep_crashing(WORKER, ERROR)).unwrap();
     desk.wait("the end", 90, |screen| screen.contains("shop_worker: began to crash after this change")).await;
     assert!(desk.text().contains("broke a service") && !desk.text().contains('✓'), "{}", desk.text());
 }

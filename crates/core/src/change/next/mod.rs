@@ -211,7 +211,7 @@ pub fn taken_with(
     };
     // A service of an earlier wave that is still updating is watched together with this wave.
     let has_given_way = |at: usize| plan.steps[at].wave.is_some() && progress.state(at) == StepState::Updating;
-    all.retain(|other| plan.steps[*other].company() == step.company() || has_given_way(*other));
+    all.retain(|other| plan.steps[*other].parallel_group() == step.parallel_group() || has_given_way(*other));
     all
 }
 

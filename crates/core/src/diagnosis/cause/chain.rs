@@ -60,7 +60,7 @@ impl<'a> Chain<'a> {
 
     /// Returns the suspects among `services`, which the caller chose although the client's error and spec do not name
     /// them.
-    pub fn among(&mut self, complaint: &Complaint<'_, 'a>, services: Vec<&'a Service>) -> Vec<Suspect<'a>> {
+    pub(super) fn among(&mut self, complaint: &Complaint<'_, 'a>, services: Vec<&'a Service>) -> Vec<Suspect<'a>> {
         let used = self.behind(complaint.world, complaint.service, services);
         self.judge(&Complaint { words: None, ..*complaint }, used, false)
     }

@@ -41,8 +41,10 @@ pub use attribution::Attribution;
 pub use logged_errors::has_own_errors;
 pub(super) use logged_errors::{has_proxy_image, is_passed_on, may_be_behind};
 pub use queries::{queries, watch_queries};
-pub(crate) use ranking::{breaks_others, fails_although_running, is_innocent, may_undo_last_deploy};
-pub use ranking::{causes, is_suspect_node, outgrows_memory_limit, root_cause, way_back, way_before_last_deploy};
+pub(crate) use ranking::{breaks_others, fails_although_running, fails_for_outside_cause, may_undo_last_deploy};
+pub use ranking::{
+    causes, console_rollback_target, default_rollback_target, is_suspect_node, outgrows_memory_limit, root_cause,
+};
 pub use symptom::{Symptom, short_error};
 pub(crate) use words::{AFTER_CONVERSION, CONVERTED_DATA};
 
@@ -202,7 +204,7 @@ pub fn diagnose_node(world: &World, facts: &Facts, node: &Node) -> Option<Diagno
     Some(Diagnosis {
         is_wrong: true,
         symptom,
-        next: Some(words::spare_node(node, true)),
+        next: Some(words::suspect_node_step(node, true)),
         victims: names(world, victims),
         ..found
     })

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use super::chain::Chain;
 use super::failed_start;
 use super::trouble::Trouble;
-use crate::diagnosis::running_logs::{BUDGET, RENEWED, running_log};
+use crate::diagnosis::running_logs::{BUDGET, LOG_MAX_AGE, running_log};
 use crate::history::rebuilt::unread_builds;
 use crate::history::unread;
 use crate::image::registry::{FactQuery, Facts};
@@ -93,7 +93,8 @@ fn open<'a>(
         }
         let Some(task) = trouble.witness() else { continue };
         let is_old = world.postmortem(&service.id).zip(now).is_some_and(|((found, read), now)| {
-            now.since(read) >= RENEWED && (found.task != task.id || !task.state.is_over() || found.last_words.is_err())
+            now.since(read) >= LOG_MAX_AGE
+                && (found.task != task.id || !task.state.is_over() || found.last_words.is_err())
         });
         if is_old || trouble.postmortem().is_none() {
             let after = world.last_log_read(&service.id);

@@ -33,7 +33,8 @@ pub fn causes(world: &World) -> &Arc<Causes> {
                 root.undo = root.undo.or(undo);
             }
         }
-        let running = world.erring().into_iter().filter(|service| !world.state(&service.id).is_trouble());
+        let running =
+            world.services_logging_errors().into_iter().filter(|service| !world.state(&service.id).is_trouble());
         for client in running.take(COMPARED) {
             if let Some((root, undo)) = Attribution::of_errors(world, client).and_then(|blamed| blamed.root()) {
                 let root = causes.roots.entry(root.id.clone()).or_default();
@@ -93,14 +94,14 @@ pub fn root_cause<'a>(world: &'a World, victim: &'a Service) -> Option<(&'a Serv
 }
 
 /// Finds the default rollback target of a service.
-pub fn way_back(world: &World, facts: &Facts, service: &Service) -> TargetSearch {
+pub fn default_rollback_target(world: &World, facts: &Facts, service: &Service) -> TargetSearch {
     default_target(&Past::of(world, service), facts, fails_although_running(world, service))
 }
 
 /// Finds the rollback target that the console offers. For a healthy service, the target restores everything that the
 /// last deploy changed.
-pub fn way_before_last_deploy(world: &World, facts: &Facts, service: &Service) -> TargetSearch {
-    let search = way_back(world, facts, service);
+pub fn console_rollback_target(world: &World, facts: &Facts, service: &Service) -> TargetSearch {
+    let search = default_rollback_target(world, facts, service);
     if may_undo_last_deploy(world, service) { widen_to_last_deploy(&Past::of(world, service), search) } else { search }
 }
 
@@ -115,7 +116,7 @@ pub(crate) fn may_undo_last_deploy(world: &World, service: &Service) -> bool {
 }
 
 /// True if a service is failing for a reason outside the service, and its own revision is not blamed as well.
-pub(crate) fn is_innocent(world: &World, service: &Service) -> bool {
+pub(crate) fn fails_for_outside_cause(world: &World, service: &Service) -> bool {
     world.is_unsettled(service) && Trouble::of(world, service).is_some_and(|trouble| rank(&trouble).is_elsewhere())
 }
 

@@ -54,7 +54,7 @@ impl Worded {
     }
 }
 
-pub(super) fn spare_node(node: &Node, can_move: bool) -> NextStep {
+pub(super) fn suspect_node_step(node: &Node, can_move: bool) -> NextStep {
     let look = format!("check the disk, network and Docker daemon log of {}", node.hostname);
     match node.availability {
         Availability::Active if can_move => step(
@@ -375,7 +375,7 @@ impl Trouble<'_> {
         }
         let exposure = Exposure::of(world, self.service);
         let can_move = exposure.may_roam() && exposure.local_data().is_empty();
-        let next = spare_node(node, can_move || self.service.mode == ServiceMode::Global);
+        let next = suspect_node_step(node, can_move || self.service.mode == ServiceMode::Global);
         Worded::new(SuspectKind::Node, host, format!("the node {host}"), next).because(reasons.join(" "))
     }
 

@@ -183,7 +183,7 @@ impl<'a> Look<'a> {
 
     /// True if an error occurred so recently that it may still be ongoing.
     pub fn is_current(&self, error: &LoggedError) -> bool {
-        self.now.since(error.last) <= error.telling_pause()
+        self.now.since(error.last) <= error.pause_until_stopped()
     }
 
     /// True if the service's recurring error has occurred again since the watch first saw it, which `sighted` records.
@@ -192,7 +192,7 @@ impl<'a> Look<'a> {
         let Some(error) = self.world.recurring_error(&self.service.id) else { return false };
         sighted.take_if(|sighted| !sighted.is_like(error));
         let sighted = sighted.get_or_insert_with(|| error.clone());
-        error.last.since(sighted.last) >= sighted.telling_pause().min(LONGEST_CONFIRMATION) / 2
+        error.last.since(sighted.last) >= sighted.pause_until_stopped().min(LONGEST_CONFIRMATION) / 2
     }
 
     pub fn new_error(&self, error: &LoggedError, attribution: &Attribution<'_>) -> NewError {

@@ -6,7 +6,7 @@ use super::scope::Patience;
 use crate::change::{Harm, Repair, RepairEnd, ServiceEffect};
 use crate::diagnosis::Attribution;
 use crate::diagnosis::log_facts::{
-    describe_lesser, describe_stopped, describe_unread, failed, stopped_work, why_failures_pass,
+    describe_lesser, describe_stopped, describe_unread, failed, stopped_work, why_failures_are_ignored,
 };
 use crate::text::name_list::counted;
 use crate::time::Time;
@@ -21,7 +21,7 @@ pub(super) fn judge(look: &Look<'_>, sighted: &mut Option<LoggedError>) -> Rulin
     let attribution = Attribution::of_errors(look.world, look.service).unwrap_or_default();
     let logs = NewTasks { look, log, attribution, sum: log.sum(), is_confirmed: look.is_confirmed(sighted) };
     let may_wait = look.may_wait && look.change.patience >= Patience::ForTrouble;
-    let is_decided = logs.is_confirmed && logs.is_marking_decisive();
+    let is_decided = logs.is_confirmed && logs.is_recurring_error_decisive();
     logs.wait().filter(|_| may_wait && !is_decided).unwrap_or_else(|| logs.effect().into())
 }
 
@@ -56,7 +56,7 @@ impl NewTasks<'_> {
 
     /// True if a confirmed repeat of the service's recurring error settles the verdict, so that the watch need not wait
     /// any longer.
-    fn is_marking_decisive(&self) -> bool {
+    fn is_recurring_error_decisive(&self) -> bool {
         self.error_to_end().is_some() || self.is_revision_blamed()
     }
 
@@ -110,7 +110,7 @@ impl NewTasks<'_> {
         }
 
         if self.attribution.error.is_some_and(|marking| marking.is_like(error)) {
-            return self.is_marking_decisive();
+            return self.is_recurring_error_decisive();
         }
         // An error that does not count yet, because it was too rare or has paused, may still be worth waiting for.
         if error.weight == Weight::Firm && error.goes_on() {
@@ -212,7 +212,7 @@ impl NewTasks<'_> {
         let requests = self.sum.visits(Period::since(look.now.before(SPAN)));
         // The count includes the tasks that a drain has left in place.
         let answered = format!("the tasks answered {}, {}", counted(requests.all, "request"), failed(requests, log));
-        if requests.failed > 0 && why_failures_pass(log).is_none() {
+        if requests.failed > 0 && why_failures_are_ignored(log).is_none() {
             let is_older =
                 log.errors.iter().any(|error| error.is_of_visits() && ErrorOnset::of(error) == ErrorOnset::Older);
             effect.warnings.push(if is_older { answered + "; requests to the old tasks failed too" } else { answered });

@@ -33,7 +33,12 @@ pub(super) fn servers(world: &World, client: &Service, words: &LastWords, tasks:
 
 /// Lists the facts about the host names and IP addresses in an error that belong to no service. A name that is already
 /// reported as a cause is left out.
-pub(super) fn strangers(world: &World, client: &Service, words: &LastWords, blamed: &Attribution<'_>) -> Vec<String> {
+pub(super) fn describe_unknown_hosts(
+    world: &World,
+    client: &Service,
+    words: &LastWords,
+    blamed: &Attribution<'_>,
+) -> Vec<String> {
     let mut facts: Vec<String> =
         words.ips().into_iter().filter_map(|ip| describe_address(world, client, words, ip)).collect();
     // A proxy's error also names the site that the visitor requested, so an outside host counts only if no service is

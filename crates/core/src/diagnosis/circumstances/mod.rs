@@ -72,7 +72,7 @@ impl Circumstances {
             hosts = hosts::servers(world, service, words, &tasks);
             server_facts = hosts.len();
             let words = to_unused_addresses(world, service).map_or(words, |stale| &stale.words);
-            hosts.extend(hosts::strangers(world, service, words, blamed));
+            hosts.extend(hosts::describe_unknown_hosts(world, service, words, blamed));
         }
         let mut own = Vec::new();
         if let Some(trouble) = &trouble {

@@ -5,14 +5,14 @@ use std::mem::discriminant;
 
 use super::last_nodes::{LastNodes, demanded_id};
 use super::{JudgedNode, NodeVerdict, PlacementInput, is_global};
-use crate::diagnosis::cause::{is_suspect_node, way_back};
+use crate::diagnosis::cause::{default_rollback_target, is_suspect_node};
 use crate::diagnosis::remedy::{NextStep, advice, step};
 use crate::history::{TargetSearch, node_conditions};
 use crate::image::registry::Facts;
 use crate::reference::short;
 use crate::swarm::{
     GroupKey, GroupKind, Node, NodeState, OwnTasks, Refusal, ResourceKind, Service, ServiceId, Shortage,
-    demanded_label, impossible, member_of, share_slot,
+    demanded_label, member_of, share_slot, unsatisfiable_constraints,
 };
 use crate::text::command::Command;
 use crate::text::command::Flag;
@@ -165,7 +165,7 @@ impl<'a> RemedySearch<'a> {
         let service = self.service;
         self.refused().find(|judged| judged.refusals.contains(&Refusal::Platform))?;
         let (world, facts) = (self.input.world, Facts::default());
-        let TargetSearch::Found(target) = way_back(world, &facts, service) else {
+        let TargetSearch::Found(target) = default_rollback_target(world, &facts, service) else {
             return None;
         };
         let fits = |judged: &&JudgedNode<'_>| {
@@ -244,7 +244,7 @@ impl<'a> RemedySearch<'a> {
 
     fn constraints(&self) -> Vec<Advice<'a>> {
         let service = self.service;
-        let impossible = impossible(service, &self.input.world.nodes);
+        let impossible = unsatisfiable_constraints(service, &self.input.world.nodes);
         let mut found: Vec<Advice<'a>> = Vec::new();
         let replace = |old: &str, new: &str| {
             let flags = vec![Flag::ConstraintRemove(old.to_owned()), Flag::ConstraintAdd(new.to_owned())];
@@ -333,7 +333,7 @@ impl<'a> RemedySearch<'a> {
         let lower = "lower the service's reservation (this restarts its tasks)";
         let text = if large.is_some() {
             format!("free {amounts} on {name}{by}, or {lower}")
-        } else if self.refused().any(|other| is_meant(other) && self.is_large(other)) {
+        } else if self.refused().any(|other| satisfies_constraints(other) && self.is_large(other)) {
             format!("{lower}: {name} is too small, even without other tasks")
         } else {
             format!("{lower}: no eligible node is large enough, even without other tasks")
@@ -403,7 +403,7 @@ impl<'a> RemedySearch<'a> {
         let can_change = |refusal: &Refusal| !matches!(refusal, Refusal::Constraint(text) if !is_about_label(text));
         let needs_other_spec =
             |judged: &JudgedNode<'_>| judged.refusals.contains(&Refusal::Platform) || !self.is_large(judged);
-        self.refused_only(can_change).min_by_key(|judged| (!is_meant(judged), needs_other_spec(judged)))
+        self.refused_only(can_change).min_by_key(|judged| (!satisfies_constraints(judged), needs_other_spec(judged)))
     }
 
     /// True if no node that is as suitable as `nearest` has a simple remedy, so the obstacles on `nearest` are worth
@@ -419,10 +419,10 @@ impl<'a> RemedySearch<'a> {
             (has_one_kind(judged) && self.is_large(judged) >= self.is_large(nearest))
                 || (self.has_old_task(judged) && fits())
         };
-        if !is_meant(nearest) {
+        if !satisfies_constraints(nearest) {
             return self.refused_only(lacks_label).next().is_none();
         }
-        !self.refused().any(|judged| is_meant(judged) && has_remedy(judged))
+        !self.refused().any(|judged| satisfies_constraints(judged) && has_remedy(judged))
     }
 
     /// Lists every reason why a node cannot run the task, as one piece of advice.
@@ -461,7 +461,7 @@ fn docker_update(options: &str, service: &Service) -> Command {
 }
 
 /// True if a node satisfies all of the service's placement constraints.
-fn is_meant(judged: &JudgedNode<'_>) -> bool {
+fn satisfies_constraints(judged: &JudgedNode<'_>) -> bool {
     !judged.refusals.iter().any(|refusal| matches!(refusal, Refusal::Constraint(_)))
 }
 

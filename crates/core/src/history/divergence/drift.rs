@@ -11,7 +11,7 @@ use crate::image::registry::FactQuery;
 use crate::journal::{ChangeEntry, ServiceChange};
 use crate::pins::{MANIFEST, PinDoc, PinScope, means};
 use crate::plan::StepState;
-use crate::reference::tag::constancy;
+use crate::reference::tag::guess_mutability;
 use crate::reference::{ImageRef, digest_of, same};
 use crate::swarm::{DATABASE, EditableFields, GroupKey, RollbackOrigin, Service, ServiceId};
 use crate::time::Time;
@@ -144,7 +144,7 @@ fn is_later_build(pinned: &str, has: &str, steps: &[ServiceChange<'_>]) -> bool 
             && !same(before, after)
     };
     bare(pinned) == bare(has)
-        && (constancy(&tag).floats() || steps.iter().any(was_refreshed))
+        && (guess_mutability(&tag).floats() || steps.iter().any(was_refreshed))
         && !steps.iter().any(|step| same(&step.image.from.image, has))
 }
 

@@ -15,7 +15,7 @@ use crate::image::registry::FactQuery;
 use crate::journal::{ChangeEntry, GroupHistory, operator_name};
 use crate::pins::{self, means};
 use crate::plan::{Acceptance, ImageStep, PlacedImageStep, Plan, PlanKind, PlannedPart, StepAction, StepState};
-use crate::reference::tag::constancy;
+use crate::reference::tag::guess_mutability;
 use crate::reference::{ImageRef, apart, same};
 use crate::swarm::{ChangeId, GroupKey, PartsHash, Service, ServiceId, SpecContent, SpecCopy, SpecPart};
 use crate::text::{clean, join_names};
@@ -106,7 +106,7 @@ struct RollbackStep<'a> {
 }
 
 /// True if the change's ticket alone shows that the change may have rolled something back.
-fn is_told_as_rollback(entry: &ChangeEntry) -> bool {
+fn ticket_suggests_rollback(entry: &ChangeEntry) -> bool {
     let labels = &entry.ticket.labels;
     match labels.state {
         _ if entry.ticket.is_foreign() => false,
@@ -119,7 +119,7 @@ fn is_told_as_rollback(entry: &ChangeEntry) -> bool {
 /// Iterates over the steps that rolled a service back, newest first. Changes with unread records are skipped.
 fn rollback_steps(history: &GroupHistory) -> impl Iterator<Item = RollbackStep<'_>> {
     let read = history.newest_first().filter_map(|entry| Some((entry, &entry.record.as_ref()?.plan)));
-    read.filter(|(entry, _)| is_told_as_rollback(entry)).flat_map(move |(entry, plan)| {
+    read.filter(|(entry, _)| ticket_suggests_rollback(entry)).flat_map(move |(entry, plan)| {
         let is_rollback = plan.goes_back();
         let took_out = move |placed: &PlacedImageStep<'_>| match entry.step_state(placed.at) {
             // Cancelling a rollback is no decision against the revision that it would have restored.
@@ -143,7 +143,7 @@ fn is_ordered_back(entry: &ChangeEntry) -> bool {
 fn is_same_build(one: &str, other: &str) -> bool {
     let by_tag = || {
         let (one, other) = (ImageRef::parse(one).ok()?, ImageRef::parse(other).ok()?);
-        let is_fixed = !constancy(one.tag.as_deref()?).floats();
+        let is_fixed = !guess_mutability(one.tag.as_deref()?).floats();
         Some(one.same_repository(&other) && one.tag == other.tag && is_fixed)
     };
     same(one, other) || (!(one.contains('@') && other.contains('@')) && by_tag() == Some(true))
@@ -285,7 +285,7 @@ pub fn in_group(world: &World, group: &GroupKey) -> GroupReturns {
     if history.newest().is_none() || world.member_ids(group).is_empty() {
         return GroupReturns::default();
     }
-    let wants = unread(history, history.newest_first().filter(|entry| is_told_as_rollback(entry)));
+    let wants = unread(history, history.newest_first().filter(|entry| ticket_suggests_rollback(entry)));
     let mut found = GroupReturns { services: BTreeMap::new(), wants };
     for step in rollback_steps(history) {
         let Some(service) = world.services.get(&step.step.service) else { continue };

@@ -65,8 +65,8 @@ pub(crate) fn search_events(world: &World, known: &[ExternalEvent], now: Time) -
         }
     }
     found.extend(world.former_services().iter().flat_map(|former| of_former(world, &known, former)));
-    found.extend(remembered_events::untold(world, &known, &found));
-    let mut deploys = remembered_events::untold_deploys(world, &found, &mut queries);
+    found.extend(remembered_events::unlogged_removals_and_scalings(world, &known, &found));
+    let mut deploys = remembered_events::overwritten_deploys(world, &found, &mut queries);
     deploys.retain(|event| !known.would_drop(event.at));
     found.append(&mut deploys);
     found.sort_by_key(|event| event.at);

@@ -16,7 +16,11 @@ use crate::world::{ServiceEvent, ServiceEventKind, World};
 
 /// Returns the removals and scalings in Docker's event log that pinnace did not cause, and that are in neither `known`
 /// nor `found`.
-pub(super) fn untold(world: &World, known: &KnownEvents<'_>, found: &[ExternalEvent]) -> Vec<ExternalEvent> {
+pub(super) fn unlogged_removals_and_scalings(
+    world: &World,
+    known: &KnownEvents<'_>,
+    found: &[ExternalEvent],
+) -> Vec<ExternalEvent> {
     let remembered = world.remembered_events();
     let mut by_service: BTreeMap<&ServiceId, Vec<&ExternalEvent>> =
         remembered.iter().map(|event| (&event.service, Vec::new())).collect();
@@ -83,7 +87,7 @@ pub(super) fn untold(world: &World, known: &KnownEvents<'_>, found: &[ExternalEv
 ///
 /// A deploy is returned only once its service's tasks have been read, since they show what else changed. Until then,
 /// the task query is added to `queries`.
-pub(super) fn untold_deploys(
+pub(super) fn overwritten_deploys(
     world: &World,
     found: &[ExternalEvent],
     queries: &mut BTreeSet<FactQuery>,

@@ -103,7 +103,7 @@ impl<'a> ServiceUpdate<'a> {
         last.is_some_and(|last| {
             let is_dated = last.when.is_seen_time && !self.when.is_seen_time;
             let is_same = last.edit == self.edit && may_be_same_revision(last.revision, self.revision);
-            is_same && !is_dated && last.when.may_be_again(self.when)
+            is_same && !is_dated && last.when.may_be_same_event(self.when)
         })
     }
 

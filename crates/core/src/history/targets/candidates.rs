@@ -13,7 +13,7 @@ use crate::history::{CandidateSource, RollbackTarget, nodes_that_ran, past_queri
 use crate::image::registry::{Build, Fact, FactQuery, Facts, tags};
 use crate::plan::StepState;
 use crate::reference::commit::CommitForm;
-use crate::reference::tag::{constancy, family};
+use crate::reference::tag::{family, guess_mutability};
 use crate::reference::{Digest, ImageRef, digest_of, same};
 use crate::swarm::{EditableFields, GroupKey, Service, TaskState, with_image};
 use crate::time::{Time, age};
@@ -194,7 +194,7 @@ fn offered(service: &Service, facts: &Facts, known: &[RollbackCandidate]) -> Vec
     let form = CommitForm::of(runs.tag_or_latest(), &listed.names);
     let is_kin = |name: &&String| match &form {
         Some(form) => form.fits(name),
-        None => !constancy(name).floats() && (families.is_empty() || families.contains(&family(name))),
+        None => !guess_mutability(name).floats() && (families.is_empty() || families.contains(&family(name))),
     };
     let names: Vec<String> = listed.names.iter().filter(is_kin).cloned().collect();
     let source = tags::CandidateInput {

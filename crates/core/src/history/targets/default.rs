@@ -8,7 +8,7 @@ use std::collections::BTreeSet;
 
 use super::last_worked::{LastWorked, failure_with_present_parts, is_unproven_previous, last_that_worked};
 use super::rewrites::before_rewrite;
-use super::standing::Standing;
+use super::standing::PastDeployOutcome;
 use crate::history::evidence::revisions::{has_own_trouble, is_failing, revisions_by_copy, revisions_in};
 use crate::history::evidence::{evidence, of_image};
 use crate::history::past::earlier_fields::fields_before;
@@ -104,7 +104,7 @@ impl From<FactQuery> for TargetSearch {
 /// failing even if it looks healthy.
 pub(crate) fn default_target(past: &Past<'_>, facts: &Facts, has_failed: bool) -> TargetSearch {
     let Past { world, ref group, service, .. } = *past;
-    if !(has_failed || world.is_unsettled(service)) || is_mended_by_docker(past) {
+    if !(has_failed || world.is_unsettled(service)) || is_fixed_by_docker_rollback(past) {
         return earlier_image(past, facts);
     }
     if let Some(query) = task_query(world, service).or_else(|| world.release_query(group)) {
@@ -136,7 +136,7 @@ fn search(past: &Past<'_>, facts: &Facts, copies: &[Revision], has_failed: bool)
     if let Some(query) = task_query(world, service) {
         return query.into();
     }
-    if is_mended_by_docker(past) {
+    if is_fixed_by_docker_rollback(past) {
         return TargetSearch::NoneKnown;
     }
 
@@ -188,7 +188,8 @@ fn open_queries(
 /// have worked.
 fn proven_previous<'a>(past: &Past<'a>, worked: &LastWorked<'_, '_>) -> Option<&'a EditableFields> {
     let previous = past.service.previous.as_ref().filter(|previous| same(worked.deploy.image, &previous.image))?;
-    (worked.by_image && Standing::of_image(past, worked.deploy) == Standing::Worked).then_some(previous)
+    (worked.by_image && PastDeployOutcome::of_image(past, worked.deploy) == PastDeployOutcome::Worked)
+        .then_some(previous)
 }
 
 /// Builds the target that restores a deploy. The target has only the image if that is as good as the whole revision.
@@ -244,7 +245,7 @@ fn took_out(past: &Past<'_>, change: &ChangeId, revision: &Revision) -> bool {
 /// Finds the target that undoes the pinnace change that deployed the current build or revision. Returns `None` if
 /// another tool deployed it, or if what the change replaced did not work.
 pub(crate) fn before_last_change(past: &Past<'_>, facts: &Facts) -> Option<TargetSearch> {
-    if is_mended_by_docker(past) {
+    if is_fixed_by_docker_rollback(past) {
         return None;
     }
     let unread = past.history().unread_changes().next();
@@ -342,11 +343,11 @@ pub(crate) fn last_resort(past: &Past<'_>) -> Option<RollbackTarget> {
     }
     let is_half_way =
         service.is_rollout_paused() || service.update.as_ref().is_some_and(|update| update.state.is_in_progress());
-    previous.filter(|_| is_half_way || world.runs_well_in(service) == 0).map(RollbackTarget::from)
+    previous.filter(|_| is_half_way || world.count_working_tasks(service) == 0).map(RollbackTarget::from)
 }
 
 /// True if Docker has rolled back the service's last deploy or is doing so, and the restored revision is not failing.
-pub(crate) fn is_mended_by_docker(past: &Past<'_>) -> bool {
+pub(crate) fn is_fixed_by_docker_rollback(past: &Past<'_>) -> bool {
     let Past { world, service, .. } = *past;
     let last = past.deploys.iter().find(|deploy| deploy.is_new_revision());
     if last.and_then(|deploy| deploy.rollback) != Some(RollbackBy::Docker) || has_own_trouble(world, service) {
@@ -384,7 +385,7 @@ pub fn undoes_rollback(world: &World, service: &Service, image: &str) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::diagnosis::cause::way_back;
+    use crate::diagnosis::cause::default_rollback_target;
     use crate::history::targets::candidates::tests::{HistorySample, at, pinned};
     use crate::history::{external_events, known};
     use crate::image::registry::{Fact, FactSource, ResolvedImage};
@@ -428,7 +429,7 @@ mod tests {
 
     /// Returns the image of the default target, and when the service last had it.
     fn target(tale: &HistorySample) -> Option<(String, Option<Time>)> {
-        match way_back(&tale.world, &tale.facts, &tale.service) {
+        match default_rollback_target(&tale.world, &tale.facts, &tale.service) {
             TargetSearch::Found(way) => {
                 let all = known(&tale.world, &tale.service, sample::NOW);
                 let listed =
@@ -577,7 +578,9 @@ mod tests {
             tale.change(50, &first, StepState::Done, None);
             tale.change(40, &now, StepState::Done, None);
             ran(&mut tale, &[(&zero, 90, 50), (&first, 50, 40)]);
-            let TargetSearch::Found(way) = way_back(&tale.world, &tale.facts, &tale.service) else { panic!() };
+            let TargetSearch::Found(way) = default_rollback_target(&tale.world, &tale.facts, &tale.service) else {
+                panic!()
+            };
             assert_eq!(way.editable_fields.image, first);
             let wants: BTreeSet<FactQuery> = open.iter().map(|image| FactQuery::Image((*image).to_owned())).collect();
             assert_eq!(way.digest_queries(&tale.world, &tale.facts, &tale.service), wants);

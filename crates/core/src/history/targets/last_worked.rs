@@ -1,6 +1,6 @@
 //! Decides which deploy of a service worked last. Rollback targets, plans and `status` all take the answer from here.
 
-use super::standing::Standing;
+use super::standing::PastDeployOutcome;
 use crate::history::evidence::of_image;
 use crate::history::evidence::revisions::{is_failing, revisions_by_copy};
 use crate::history::past::{Deploy, Past, Source, Template};
@@ -32,11 +32,11 @@ pub(super) fn last_that_worked<'p, 'a>(
     };
     let with_copies = || past.deploys.iter().filter_map(|deploy| Some((deploy, copy_of(deploy)?)));
     let images = past.images().into_iter().filter(|deploy| !is_present_build(deploy.image));
-    let worked = images.filter(|deploy| Standing::of_image(past, deploy).has_worked());
+    let worked = images.filter(|deploy| PastDeployOutcome::of_image(past, deploy).has_worked());
 
     // A crash loop soon pushes the proof out of the task history, so the previous spec needs no proof.
     let is_unproven = |(_, revision): &(_, &Revision)| is_unproven_previous(revision);
-    let proven = with_copies().find(|(_, revision)| Standing::of_whole(revision).has_worked());
+    let proven = with_copies().find(|(_, revision)| PastDeployOutcome::of_whole(revision).has_worked());
     let whole = proven.or_else(|| with_copies().next().filter(is_unproven)).map(|(deploy, revision)| {
         let newest = worked.clone().find(|other| same(other.image, deploy.image));
         LastWorked { deploy: newest.unwrap_or(deploy), by_image: newest.is_some(), revision: Some(revision) }

@@ -12,7 +12,7 @@ use crate::timeline::{Clue, RunVerdict};
 
 /// Whether an earlier deploy worked, which decides whether it is a good rollback target.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Standing {
+pub(crate) enum PastDeployOutcome {
     Worked,
     LikelyWorked,
     Unknown,
@@ -20,7 +20,7 @@ pub(crate) enum Standing {
     RolledBack,
 }
 
-impl Standing {
+impl PastDeployOutcome {
     /// Judges a deploy by its image alone, across all task templates that the image ran with.
     pub(in crate::history) fn of_image(past: &Past<'_>, deploy: &Deploy<'_>) -> Self {
         if let Some(rollback) = past.rollback_of(deploy) {
@@ -62,7 +62,7 @@ impl Standing {
 /// A deploy that a rollback would skip, because it lies between the current deploy and the target.
 pub(crate) struct PassedDeploy<'p, 'a> {
     pub deploy: &'p Deploy<'a>,
-    pub standing: Standing,
+    pub standing: PastDeployOutcome,
     /// True if the deploy may have worked, so a rollback must ask before skipping it.
     pub may_have_worked: bool,
 }
@@ -81,13 +81,13 @@ pub(crate) fn passed<'p, 'a>(past: &'p Past<'a>, target: &RollbackTarget) -> Vec
         }
 
         let standing = if has_failed(past, deploy) {
-            Standing::Failed
+            PastDeployOutcome::Failed
         } else if past.rollback_of(deploy).is_some() {
-            Standing::RolledBack
+            PastDeployOutcome::RolledBack
         } else if !has_target_image && !is_named(deploy.image, past.service.image()) {
-            Standing::of_image(past, deploy)
+            PastDeployOutcome::of_image(past, deploy)
         } else if target.revision.is_some() && deploy.template != Template::Copy(0) && is_edit(deploy) {
-            Standing::Unknown
+            PastDeployOutcome::Unknown
         } else {
             continue;
         };
@@ -101,10 +101,10 @@ pub(crate) fn passed<'p, 'a>(past: &'p Past<'a>, target: &RollbackTarget) -> Vec
     all
 }
 
-fn may_have_worked(standing: Standing, rollout: Option<&UpdateState>, is_previous_spec: bool) -> bool {
+fn may_have_worked(standing: PastDeployOutcome, rollout: Option<&UpdateState>, is_previous_spec: bool) -> bool {
     match (standing, rollout) {
-        (Standing::Worked, _) => true,
-        (Standing::Failed | Standing::RolledBack, _) => false,
+        (PastDeployOutcome::Worked, _) => true,
+        (PastDeployOutcome::Failed | PastDeployOutcome::RolledBack, _) => false,
         (_, Some(state)) => *state == UpdateState::Completed,
         (_, None) => is_previous_spec,
     }
@@ -123,7 +123,7 @@ fn has_failed(past: &Past<'_>, deploy: &Deploy<'_>) -> bool {
         return true;
     }
     if let Some(revision) = revision_of(past, deploy) {
-        return Standing::of_whole(&revision) == Standing::Failed;
+        return PastDeployOutcome::of_whole(&revision) == PastDeployOutcome::Failed;
     }
     let remembered = past.world.task_log(&past.service.id).remembered.iter().map(|known| known.clue);
     let mut failures = remembered.filter(Clue::is_failure);

@@ -48,7 +48,7 @@ pub(crate) fn base_verdict(
     base_name: Option<&str>,
     facts: &Facts,
 ) -> (BaseStatus, BTreeSet<FactQuery>) {
-    match stands(about, base_name, facts) {
+    match compare_with_base(about, base_name, facts) {
         Ok(base) => (base, BTreeSet::new()),
         Err(Undecided::Why(why)) => (BaseStatus::Unknown { why }, BTreeSet::new()),
         Err(Undecided::Want(want)) => (BaseStatus::Pending, BTreeSet::from([want])),
@@ -92,7 +92,7 @@ pub(crate) enum Undecided {
     Want(FactQuery),
 }
 
-fn stands(about: &ImageInfo, base_name: Option<&str>, facts: &Facts) -> Result<BaseStatus, Undecided> {
+fn compare_with_base(about: &ImageInfo, base_name: Option<&str>, facts: &Facts) -> Result<BaseStatus, Undecided> {
     let why = |text: String| Undecided::Why(text);
     let name = named_base(about).or_else(|| base_name.map(str::trim).filter(|name| !name.is_empty()));
     let name = name.ok_or_else(|| why(format!("the image does not record its base image ({BASE_NAME})")))?;

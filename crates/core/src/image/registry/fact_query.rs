@@ -2,7 +2,7 @@
 //!
 //! The state of each query is a [`Fact`](super::Fact) in [`Facts`](super::Facts): unknown, pending, known or failed.
 
-use crate::reference::tag::constancy;
+use crate::reference::tag::guess_mutability;
 use crate::swarm::secret_reference::SecretKind;
 use crate::swarm::{ChangeId, GroupKey, ServiceId};
 use crate::time::Time;
@@ -121,7 +121,9 @@ impl FactQuery {
             Self::Image(reference) | Self::Engine(reference) | Self::Date(reference) if reference.contains('@') => {
                 Expiry::Never
             }
-            Self::Date(reference) if reference.rsplit(':').next().is_some_and(|tag| !constancy(tag).floats()) => {
+            Self::Date(reference)
+                if reference.rsplit(':').next().is_some_and(|tag| !guess_mutability(tag).floats()) =>
+            {
                 Expiry::Never
             }
             Self::ImageInfo(_) | Self::Packages(_) | Self::Signature(_) => Expiry::Never,

@@ -343,7 +343,7 @@ impl Facts {
 
     /// Discards failures, and all answers that a refresh should read again. Pending queries are kept, except queries to
     /// the cluster.
-    pub fn forget_tags(&mut self) {
+    pub fn expire_for_refresh(&mut self) {
         self.exhausted.clear();
         self.entries.retain(|query, entry| match (query.expiry(), &entry.answer) {
             (Expiry::WithWorld, _) | (Expiry::AtRefresh | Expiry::AtNextPlan, Some(_)) => false,
@@ -370,7 +370,7 @@ impl Facts {
 
     /// Discards the answers about secrets, configs and the Docker Engine's images, because these objects may have been
     /// removed in the meantime.
-    pub fn forget_secrets(&mut self) {
+    pub fn expire_for_next_plan(&mut self) {
         self.entries.retain(|query, entry| entry.answer.is_none() || query.expiry() != Expiry::AtNextPlan);
     }
 
@@ -487,14 +487,17 @@ impl Facts {
 
     /// True if build times can be read freely from the registry: the registry is known not to limit pulls, and has not
     /// rejected a request as rate-limited.
-    pub fn reads_dates(&self, host: &str) -> bool {
+    pub fn has_free_lookups(&self, host: &str) -> bool {
         self.has_heard(host) && !self.allowances.contains_key(host) && !self.is_exhausted(host)
     }
 
     /// True if the query goes to a registry that is known not to limit pulls, and that has not rejected a request as
     /// rate-limited.
     pub fn is_free(&self, query: &FactQuery) -> bool {
-        query.reference().and_then(|text| ImageRef::parse(text).ok()).is_some_and(|image| self.reads_dates(&image.host))
+        query
+            .reference()
+            .and_then(|text| ImageRef::parse(text).ok())
+            .is_some_and(|image| self.has_free_lookups(&image.host))
     }
 
     pub fn is_exhausted(&self, host: &str) -> bool {
@@ -766,7 +769,7 @@ mod tests {
         facts.take(FactUpdate::Image(by_digest.clone(), known("1")));
         let asked = FactQuery::Image("r/b:1".into());
         facts.ask(&one(&asked), NOW);
-        facts.forget_tags();
+        facts.expire_for_refresh();
         assert_eq!(facts.image("r/a:1"), &Fact::Unknown);
         assert_eq!(facts.ask(&one(&FactQuery::Image(by_digest)), NOW), BTreeSet::new());
         assert_eq!(facts.ask(&one(&asked), NOW), BTreeSet::new());

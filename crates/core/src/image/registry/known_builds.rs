@@ -29,7 +29,7 @@ impl Build {
         let unread = references.filter(|text| !facts.date(text).answered() && Self::of(text, facts).is_none());
         let mut wants: BTreeSet<FactQuery> = if first.is_id() || facts.is_listed_locally(first.repository()) {
             unread.map(|text| FactQuery::Local(text.to_owned())).collect()
-        } else if facts.reads_dates(&first.host) {
+        } else if facts.has_free_lookups(&first.host) {
             let by_digest =
                 |text: &str| ImageRef::parse(text).ok().and_then(|image| Some(image.by_digest(image.digest.as_ref()?)));
             unread.map(|text| FactQuery::Date(by_digest(text).unwrap_or_else(|| text.to_owned()))).collect()
@@ -43,7 +43,10 @@ impl Build {
 
 /// Returns the known build of each reference. A commit that appears in several different builds is removed from those
 /// builds, because the commit may come from a shared base image.
-pub fn builds_apart<'a>(references: impl IntoIterator<Item = &'a str>, facts: &Facts) -> BTreeMap<String, Build> {
+pub fn builds_without_shared_commits<'a>(
+    references: impl IntoIterator<Item = &'a str>,
+    facts: &Facts,
+) -> BTreeMap<String, Build> {
     let mut builds: BTreeMap<String, Build> =
         references.into_iter().filter_map(|text| Some((text.to_owned(), Build::of(text, facts)?))).collect();
     forget_shared_commits(builds.values_mut().collect());

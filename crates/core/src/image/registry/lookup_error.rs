@@ -145,7 +145,7 @@ impl LookupError {
     }
 
     /// True if the same query may succeed later, or with different credentials.
-    pub(crate) fn may_pass(&self) -> bool {
+    pub(crate) fn may_succeed_later(&self) -> bool {
         matches!(self, Self::RateLimited | Self::Unreachable(_) | Self::WebPage(_))
             || self.is_server_error()
             || self.concerns_login()

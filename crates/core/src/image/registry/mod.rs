@@ -45,7 +45,7 @@ pub use image_info::{
     Package, PackageList, PlatformPackages,
 };
 pub(crate) use inherited_date::has_inherited_date;
-pub use known_builds::builds_apart;
+pub use known_builds::builds_without_shared_commits;
 pub use lookup_error::LookupError;
 use serde::{Deserialize, Serialize};
 pub use version_manifest::{

@@ -7,8 +7,8 @@ use std::collections::BTreeSet;
 
 use serde::Serialize;
 
-use crate::pinning::asked;
 use crate::pinning::export::{ExportedService, FixInput, RenderedFix};
+use crate::pinning::requested_versions;
 use crate::pins::PinScope;
 use crate::reference::tag::{PgEdgeTag, Version};
 use crate::swarm::{SERVICE_ID, Service, is_postgres, member_of};
@@ -202,8 +202,9 @@ fn shared<'a>(source: &FixInput<'_>, members: &[DatabaseNodeImage<'a>]) -> Optio
 fn versions(source: &FixInput<'_>, members: &[DatabaseNodeImage<'_>]) -> (Option<String>, Option<String>) {
     let of = |service: &Service| {
         let kept = members.iter().find(|member| member.name == member_of(service));
-        kept.and_then(|member| member.versions.clone())
-            .or_else(|| asked(source.doc, service, source.world).map(|asked| (asked.postgres, asked.spock)))
+        kept.and_then(|member| member.versions.clone()).or_else(|| {
+            requested_versions(source.doc, service, source.world).map(|asked| (asked.postgres, asked.spock))
+        })
     };
     let known: Option<Vec<_>> = instances(source).map(of).collect();
     let one = |pick: fn(&(String, String)) -> &String| {

@@ -455,7 +455,7 @@ impl Step {
     ///
     /// A new image is expected never to have run anywhere. For an image that no registry confirms, a finding already
     /// covers the nodes.
-    pub fn notable_lands(&self) -> Option<&[CandidateNode]> {
+    pub fn notable_candidate_nodes(&self) -> Option<&[CandidateNode]> {
         let lands = self.service()?.lands;
         let is_news = lands.iter().any(|land| land.ran) || self.action == StepAction::Rollback;
         (is_news && !lands.is_empty() && self.image().is_none_or(|image| image.unchecked.is_none())).then_some(lands)

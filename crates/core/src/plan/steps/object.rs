@@ -222,7 +222,7 @@ impl Step {
     }
 
     /// True if the step sends registry credentials to a service whose tasks cannot start without them.
-    pub fn mends_by_login(&self) -> bool {
+    pub fn fixes_missing_credentials(&self) -> bool {
         matches!(self.object(), Some(ObjectStep::Login { .. })) && self.effect.starts > 0
     }
 

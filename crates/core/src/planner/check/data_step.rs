@@ -11,7 +11,7 @@ use crate::image::registry::{Fact, FactQuery, FactSource, ImageInfo};
 use crate::plan::StepState;
 use crate::planner::check::image_check_input::{ImageCheckInput, ImageCheckReason};
 use crate::reference::product::release_lines::ReleaseLines;
-use crate::reference::product::{DataStep, Product, Upgrade, VERSION_LABEL, earlier_majors_in};
+use crate::reference::product::{Product, Upgrade, UpgradeRules, VERSION_LABEL, earlier_majors_in};
 use crate::reference::tag::{Version, leading};
 use crate::reference::{ImageRef, same};
 use crate::swarm::{GroupKey, HealthState, Service, has_started, is_postgres};
@@ -36,7 +36,7 @@ pub(super) struct Comparison<'a> {
 /// A move between two release series of a product that affects the data, such as PostgreSQL 16 to 17.
 struct Crossing {
     product: &'static Product,
-    step: &'static DataStep,
+    step: &'static UpgradeRules,
     old: Version,
     new: Version,
     /// The first intermediate release that the upgrade must not skip, if any.

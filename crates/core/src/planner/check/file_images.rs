@@ -120,7 +120,8 @@ pub(super) fn check(input: &Inputs<'_>, draft: &Draft<'_>) -> Checked {
             checked.findings.push(finding);
         }
     }
-    checked.findings = checked.findings.into_iter().map(|finding| retries::weigh(input, draft, finding)).collect();
+    checked.findings =
+        checked.findings.into_iter().map(|finding| retries::lower_if_settings_changed(input, draft, finding)).collect();
     checked.findings.dedup_by(|one, other| (&one.message, &one.services) == (&other.message, &other.services));
     checked
 }

@@ -5,7 +5,7 @@ use std::ops::Range;
 
 use crate::finding::{Code, Finding, Severity};
 use crate::image::registry::Facts;
-use crate::pinning::{EffectiveImage, ImageOrigin, asked, effective};
+use crate::pinning::{EffectiveImage, ImageOrigin, effective, requested_versions};
 use crate::pins::{PinDoc, PinScope};
 use crate::planner::check::image_check_input::{ImageCheckInput, ImageCheckReason};
 use crate::planner::check::{about_image, data_step, image_check_input};
@@ -89,7 +89,7 @@ impl PinnedImage<'_> {
                 .services
                 .iter()
                 .filter(|service| is_postgres(service))
-                .find_map(|service| asked(doc, service, world))?;
+                .find_map(|service| requested_versions(doc, service, world))?;
             facts.versions().known()?.hint_of_age(&versions.postgres)
         });
         match (&self.effective.origin, &self.effective.problem) {

@@ -137,10 +137,10 @@ pub(super) fn edit(
 
 /// Runs the image checks, including the signature check, for the services that would run the image.
 pub(crate) fn about_image(case: &ImageCheckInput<'_>) -> Vec<Finding> {
-    [beside_signature(case), signatures::check(case)].concat()
+    [checks_except_signature(case), signatures::check(case)].concat()
 }
 
-pub(crate) fn beside_signature(case: &ImageCheckInput<'_>) -> Vec<Finding> {
+pub(crate) fn checks_except_signature(case: &ImageCheckInput<'_>) -> Vec<Finding> {
     // A rollback restores exactly the reference that ran, also one without a tag.
     if case.by != ImageCheckReason::Back
         && let Some(finding) = tags::no_tag(case)

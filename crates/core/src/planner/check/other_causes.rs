@@ -18,12 +18,12 @@ use crate::world::{OtherEdit, World};
 pub(crate) fn copy_is_gone(world: &World, service: &str) -> Hint {
     "Docker no longer has the revision that worked: deploy the earlier stack file, or fix an environment variable with "
         + Command::Set(service.to_owned(), vec![Flag::EnvAdd])
-        + keep_copies(world)
+        + enable_releases_hint(world)
 }
 
 /// Returns a hint suffix that suggests enabling releases, so that working revisions are saved. Empty if releases are
 /// already enabled, or were lost.
-pub(crate) fn keep_copies(world: &World) -> Hint {
+pub(crate) fn enable_releases_hint(world: &World) -> Hint {
     // If releases were lost, enabling them again would create a new key that gets in the way of restoring a saved key.
     if world.keeps_releases() || world.release_loss().is_some() {
         Hint::default()
@@ -38,7 +38,7 @@ pub(crate) fn way_out_of_pause(world: &World, service: &Service) -> Option<Hint>
     if !service.is_rollout_paused() {
         return None;
     }
-    Some(Hint::from(edited(&world.other_edit(service)?)) + " changed: " + way_out(world, service, false))
+    Some(Hint::from(edited(&world.other_edit(service)?)) + " changed: " + undo_edit_hint(world, service, false))
 }
 
 pub(crate) fn check(world: &World, service: &Service, step: &Step, is_rollback: bool) -> Option<Finding> {
@@ -58,7 +58,7 @@ pub(crate) fn check(world: &World, service: &Service, step: &Step, is_rollback: 
     if image.restore().is_some() {
         return not_the_image(world, service, "the current revision").or_else(|| ran_since(world, service, image));
     }
-    let edit = other_edit(world, service, Some(&risk(world, service)));
+    let edit = other_edit(world, service, Some(&describe_kept_edit_risk(world, service)));
     if edit.is_some() || !is_rollback || image.keeps_image() {
         return edit;
     }
@@ -85,7 +85,11 @@ pub(crate) fn other_edit(world: &World, service: &Service, effect: Option<&str>)
         "{edit} changed, and no task is known to have run well since; {}",
         effect.unwrap_or("that edit stays in place")
     );
-    Some(about(service, Severity::Warning, Code::OtherEdit, message).hint(way_out(world, service, effect.is_some())))
+    Some(about(service, Severity::Warning, Code::OtherEdit, message).hint(undo_edit_hint(
+        world,
+        service,
+        effect.is_some(),
+    )))
 }
 
 /// Warns about a rollback to an image that ran with different settings than the service has today.
@@ -109,7 +113,7 @@ fn edit_since(world: &World, service: &Service, step: &ImageStep) -> Option<Find
     let (severity, message) = if came_later && !world.is_unsettled(service) {
         (Severity::Info, format!("{edit} changed since {image} ran; this plan keeps that edit"))
     } else {
-        (Severity::Warning, format!("{edit} changed since {image} ran; {}", risk(world, service)))
+        (Severity::Warning, format!("{edit} changed since {image} ran; {}", describe_kept_edit_risk(world, service)))
     };
     Some(about(service, severity, Code::OtherEdit, message).hint(hint))
 }
@@ -130,7 +134,7 @@ fn edited(edit: &OtherEdit) -> String {
 }
 
 /// Describes the risk to a service's tasks if the plan keeps a suspicious change to the service's settings.
-fn risk(world: &World, service: &Service) -> String {
+fn describe_kept_edit_risk(world: &World, service: &Service) -> String {
     match world.health(&service.id).map_or(0, |health| health.running) {
         0 => "this plan keeps that edit, so the new tasks may fail too".to_owned(),
         1 => "this plan keeps that edit, and may take down the only running task".to_owned(),
@@ -140,7 +144,7 @@ fn risk(world: &World, service: &Service) -> String {
 
 /// Returns a hint on how to undo a change to a service's settings. `is_posted` is true if the plan updates the service,
 /// which overwrites the service's previous spec.
-fn way_out(world: &World, service: &Service, is_posted: bool) -> Hint {
+fn undo_edit_hint(world: &World, service: &Service, is_posted: bool) -> Hint {
     let all = revisions(world, service);
     let rollback = if all.first().is_some_and(|present| is_failing(world, service, present)) {
         Command::rollback(&service.name) + " undoes that edit"
@@ -172,7 +176,7 @@ fn not_the_image(world: &World, service: &Service, what: &str) -> Option<Finding
     if !(state.is_trouble() || state == HealthState::Starting) || is_rolling_out(service) {
         return None;
     }
-    let good = Some(world.runs_well_in(service)).filter(|count| *count > 0)?;
+    let good = Some(world.count_working_tasks(service)).filter(|count| *count > 0)?;
     let (tasks, them) = (plural(good, "task"), if good == 1 { "that task" } else { "those tasks" });
     let message =
         format!("{what} runs well in {good} {tasks}, so it may not be the cause; this plan replaces {them} too");

@@ -7,7 +7,7 @@ use super::planned_update::one_shot;
 use super::room::remedy;
 use crate::finding::{Code, Finding, FindingWithoutSubject, Severity};
 use crate::reference::short;
-use crate::swarm::rollout_end::is_left_over;
+use crate::swarm::rollout_end::is_rollout_finished;
 use crate::swarm::{
     COMPONENT, GroupKey, GroupKind, Node, NodeLoads, NodeNames, OwnTasks, STACK_IMAGE, Service, ServiceMode, Task,
     TaskPair, UpdateState, admits, is_postgres, listed, shared_database,
@@ -41,7 +41,7 @@ pub fn rollout(service: &Service, tasks: &[Task], to: u64, now: Time) -> Option<
     let name = &service.name;
     let is_fewer = matches!(service.mode, ServiceMode::Replicated(from) if to < from);
     let (what, hint) = match service.update.as_ref()?.state {
-        UpdateState::Updating if is_left_over(service, tasks, now) => return None,
+        UpdateState::Updating if is_rollout_finished(service, tasks, now) => return None,
         UpdateState::Updating if is_fewer && tasks.iter().any(Task::waits_for_node) => {
             let message = format!(
                 "the update to `{}` is waiting for a node, and continues if scaling down makes room",

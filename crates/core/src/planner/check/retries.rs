@@ -13,7 +13,7 @@ use crate::swarm::{PartsHash, RollbackOrigin, Service};
 
 /// Lowers a warning about a previously failed image to an informational finding, if the deploy changes the settings
 /// that the image failed with.
-pub(super) fn weigh(input: &Inputs<'_>, draft: &Draft<'_>, finding: Finding) -> Finding {
+pub(super) fn lower_if_settings_changed(input: &Inputs<'_>, draft: &Draft<'_>, finding: Finding) -> Finding {
     let named = || draft.proposed(input).filter(|proposed| finding.services.contains(&proposed.after.name));
     let is_mended = if finding.is(Code::FailedHere) || finding.is(Code::BringsBack) {
         named().all(|proposed| is_untried(input, proposed))

@@ -47,7 +47,7 @@ pub fn check(group: &GroupKey, in_force: &PinDoc, world: &World, facts: &Facts) 
         }
         let mut unpinned = ImageCheckInput { services: case.services.clone(), ..case };
         unpinned.services.retain(|service| in_force.effective(group, service).is_none());
-        if let Some(about) = about_running(&image, facts) {
+        if let Some(about) = running_image_info(&image, facts) {
             found.extend(unpinned.each(|service| {
                 image_content::outdated(&image, about, in_force.rules_for(group, service).base.as_deref(), facts)
             }));
@@ -87,7 +87,7 @@ fn moved_tag(running: &ImageRef, facts: &Facts) -> Option<ImageRef> {
 }
 
 /// Returns the metadata of a running image, if it has been loaded.
-fn about_running<'a>(image: &ImageRef, facts: &'a Facts) -> Option<&'a ImageInfo> {
+fn running_image_info<'a>(image: &ImageRef, facts: &'a Facts) -> Option<&'a ImageInfo> {
     let named = || facts.image(&image.text).known().map(|fact| fact.digest.clone());
     facts.image_info(&image.by_digest(&image.digest.clone().or_else(named)?)).known().map(AsRef::as_ref)
 }
@@ -97,18 +97,18 @@ fn about_running<'a>(image: &ImageRef, facts: &'a Facts) -> Option<&'a ImageInfo
 pub fn is_concerned(image: &str, answered: &ImageRef, facts: &Facts) -> bool {
     // A malformed reference is looked up by its raw text, so any answer may apply.
     let Ok(image) = ImageRef::parse(image) else { return true };
-    (&image.host, &image.path) == (&answered.host, &answered.path) || about_running(&image, facts).is_some()
+    (&image.host, &image.path) == (&answered.host, &answered.path) || running_image_info(&image, facts).is_some()
 }
 
 /// True if the metadata of `image`, which names the base image, has been loaded.
 pub(crate) fn is_described(image: &str, facts: &Facts) -> bool {
-    ImageRef::parse(image).is_ok_and(|image| about_running(&image, facts).is_some())
+    ImageRef::parse(image).is_ok_and(|image| running_image_info(&image, facts).is_some())
 }
 
 /// Returns the name of the base image, if `image` is known to be built on an outdated build of that base.
 pub fn old_base(image: &str, facts: &Facts) -> Option<String> {
     let image = ImageRef::parse(image).ok()?;
-    let about = about_running(&image, facts).filter(|about| !about.is_official(&image))?;
+    let about = running_image_info(&image, facts).filter(|about| !about.is_official(&image))?;
     let (status, _) = base_verdict(about, facts.base_of(&image), facts);
     if let BaseStatus::Outdated { name, .. } = status { Some(name) } else { None }
 }
@@ -135,7 +135,7 @@ pub fn wants_of(image: &str, facts: &Facts) -> BTreeSet<FactQuery> {
     };
     if there && *via == FactSource::Registry {
         wants.insert(FactQuery::ImageInfo(image.by_digest(digest)));
-        if let Some(about) = about_running(&image, facts) {
+        if let Some(about) = running_image_info(&image, facts) {
             wants.extend(base_verdict(about, facts.base_of(&image), facts).1);
         }
     }

@@ -147,7 +147,7 @@ fn unprotected_data(
     service: &Service,
     wants: &mut Vec<FactQuery>,
 ) -> Option<Finding> {
-    let image = if exposure.is_data_loss_up_to_image() { image_config(facts, service.image(), wants) } else { None };
+    let image = if exposure.data_loss_depends_on_image() { image_config(facts, service.image(), wants) } else { None };
     Some(data_ends(service, &exposure.data_loss(image)?))
 }
 

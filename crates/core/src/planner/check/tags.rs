@@ -5,7 +5,7 @@ use crate::image::registry::{Facts, LookupError};
 use crate::planner::check::data_step;
 use crate::planner::check::image_check_input::{ImageCheckInput, ImageCheckReason};
 use crate::reference::commit::DIGITS;
-use crate::reference::tag::{TagMutability, constancy};
+use crate::reference::tag::{TagMutability, guess_mutability};
 use crate::reference::{Digest, ImageRef, is_hex};
 use crate::swarm::Service;
 
@@ -32,7 +32,7 @@ pub fn check(case: &ImageCheckInput<'_>) -> Vec<Finding> {
     let mut found = Vec::from_iter(disagree(case));
     found.extend(case.each(|service| {
         let tag = case.image.tag.as_deref()?;
-        let TagMutability::Floating(why) = constancy(tag) else { return None };
+        let TagMutability::Floating(why) = guess_mutability(tag) else { return None };
         if case.image.digest.is_some() || doc.rules_for(case.group, service).floating != Some(true) {
             return None;
         }
@@ -60,7 +60,7 @@ pub(super) fn disagree(case: &ImageCheckInput<'_>) -> Option<Finding> {
         return Some(case.all(Severity::Warning, Code::ChildManifest, message).hint(hint));
     }
     // A floating tag is expected to get ahead of the pinned digest. A fixed tag that disagrees is probably a mistake.
-    let is_expected = constancy(tag).floats() || (case.ran_here() && !changes_only_tag(case));
+    let is_expected = guess_mutability(tag).floats() || (case.ran_here() && !changes_only_tag(case));
     let severity = if is_expected { Severity::Info } else { Severity::Warning };
     let message = format!("`{tag}` now points to @{index}, but the pinned digest @{part} will run");
     let hint = format!(

@@ -7,7 +7,7 @@ use crate::finding::{Code, Finding, FindingWithoutSubject, Severity};
 use crate::history::evidence;
 use crate::history::images_had;
 use crate::image::registry::{FactQuery, ImageInfo, Stability, VersionEntry, VersionManifest, named_base};
-use crate::pinning::{asked, image_of_manifest};
+use crate::pinning::{image_of_manifest, requested_versions};
 use crate::pins::PinDoc;
 use crate::planner::check::data_step::{self, Comparison};
 use crate::planner::check::image_check_input::{ImageCheckInput, ImageCheckReason};
@@ -28,7 +28,7 @@ pub fn check(case: &ImageCheckInput<'_>) -> Vec<Finding> {
     let Some(manifest) = case.facts.versions().known() else { return found };
     found.extend(unstable(case, manifest));
     if let ImageCheckReason::Pin(_) = case.by {
-        found.extend(case.each(|service| beside_the_manifest(case, doc, service)));
+        found.extend(case.each(|service| compare_with_manifest(case, doc, service)));
         found.extend(case.each(|service| newer_version(case, service)));
     }
     found
@@ -72,7 +72,7 @@ fn mismatch(case: &ImageCheckInput<'_>, doc: &PinDoc, service: &Service) -> Opti
     };
     let message = format!("image tag {what} version {has} does not match spec version {wanted}");
     let manifest = case.facts.versions().known();
-    let of_asked = manifest.zip(asked(doc, service, case.world));
+    let of_asked = manifest.zip(requested_versions(doc, service, case.world));
     let of_asked = of_asked.and_then(|(manifest, asked)| manifest.postgres(&asked.postgres, &asked.spock).ok());
     let hint = match of_asked {
         Some(entry) => format!("pin {}, the manifest image", short(&entry.image)),
@@ -115,7 +115,8 @@ fn older(case: &ImageCheckInput<'_>, service: &Service) -> Option<FindingWithout
     if by_product && data_step::check(case, service).is_some() {
         return None;
     }
-    let ran = evidence(case.world, service, &before.text).ran_healthy() && !case.world.errs_since_deploy(&service.id);
+    let ran =
+        evidence(case.world, service, &before.text).ran_healthy() && !case.world.logs_errors_since_deploy(&service.id);
     let known = if ran { "which ran healthy here" } else { "which this service had before" };
     let resolved = case.fact().map_or_else(|| case.image.text.clone(), |fact| case.image.pinned(&fact.digest));
     let (new, old) = apart(&resolved, &before.text);
@@ -176,7 +177,7 @@ fn unstable(case: &ImageCheckInput<'_>, manifest: &VersionManifest) -> Option<Fi
 /// from the pin document, or else from the pin's tag, or else from the running service.
 fn compared(case: &ImageCheckInput<'_>, doc: &PinDoc, service: &Service) -> Option<(String, String)> {
     let tag = pg_tag(case.image);
-    let running = asked(doc, service, case.world);
+    let running = requested_versions(doc, service, case.world);
     let postgres = doc.postgres_version.clone().or_else(|| tag.as_ref().map(|tag| tag.postgres.to_string()));
     let spock = doc.spock_version.clone().or_else(|| tag.as_ref().map(|tag| tag.spock.major().to_string()));
     Some((
@@ -186,7 +187,7 @@ fn compared(case: &ImageCheckInput<'_>, doc: &PinDoc, service: &Service) -> Opti
 }
 
 /// Reports whether a pinned image matches the image that the version manifest lists for the same version.
-fn beside_the_manifest(case: &ImageCheckInput<'_>, doc: &PinDoc, service: &Service) -> Option<FindingWithoutSubject> {
+fn compare_with_manifest(case: &ImageCheckInput<'_>, doc: &PinDoc, service: &Service) -> Option<FindingWithoutSubject> {
     let manifest = case.facts.versions().known()?;
     if !is_postgres(service) {
         let (_, entry) = manifest.of_image(case.image)?;

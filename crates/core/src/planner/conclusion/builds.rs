@@ -4,12 +4,12 @@
 use crate::history::tag_versions;
 use crate::image::direction::older_by;
 use crate::image::registry::tags::CommitTags;
-use crate::image::registry::{Build, Fact, FactQuery, FactSource, builds_apart};
+use crate::image::registry::{Build, Fact, FactQuery, FactSource, builds_without_shared_commits};
 use crate::image::version_tags::VersionTags;
-use crate::plan::{BuildFace, ImageStep, Note, TagVersions};
+use crate::plan::{BuildSummary, ImageStep, Note, TagVersions};
 use crate::planner::{Draft, Inputs};
 use crate::reference::commit::names_version;
-use crate::reference::tag::constancy;
+use crate::reference::tag::guess_mutability;
 use crate::reference::{ImageRef, apart, short, without_digest};
 
 /// Returns the notes that compare the step's old and new build. `goes_back` is true for a rollback, whose target is
@@ -36,7 +36,7 @@ pub(super) fn notes(input: &Inputs<'_>, draft: &mut Draft<'_>, step: &ImageStep,
     let has_versions_in_row = step.versions.as_ref().is_some_and(|versions| versions.ends().is_some());
     let versions = step.versions.as_ref().filter(|_| !input.is_rollback() && !has_versions_in_row);
     let versions = versions.map(|versions| Note::TagMoved(versions.describe(to.tag_or_latest())));
-    let builds = builds_apart(
+    let builds = builds_without_shared_commits(
         [&from, &to].into_iter().filter(|image| image.names_one_build()).map(|image| image.text.as_str()),
         input.facts,
     );
@@ -44,7 +44,7 @@ pub(super) fn notes(input: &Inputs<'_>, draft: &mut Draft<'_>, step: &ImageStep,
         notes.extend(versions);
         return notes;
     };
-    let face = |build: &Build| BuildFace {
+    let face = |build: &Build| BuildSummary {
         commit: build.commit_beside(to.tag_or_latest()).map(str::to_owned),
         age: build.time.map(|time| input.now.since(time)),
     };
@@ -95,7 +95,7 @@ fn want_builds(input: &Inputs<'_>, draft: &mut Draft<'_>, (from, to): (&ImageRef
         .any(|text| matches!(facts.image(text), Fact::Known { via: FactSource::Registry, .. }));
     let is_worth_it = if goes_back {
         let has_versions = [from, to].iter().all(|image| names_version(image.tag_or_latest())) && from.tag != to.tag;
-        facts.reads_dates(&to.host)
+        facts.has_free_lookups(&to.host)
             && (!has_versions || Build::of(&to.text, facts).is_some_and(|build| build.names_origin()))
     } else {
         !facts.is_scarce(&to.host)
@@ -116,7 +116,7 @@ pub(super) fn versions(input: &Inputs<'_>, draft: &mut Draft<'_>, step: &ImageSt
     let new = facts.digest(&step.to.image).filter(|_| without_digest(&step.to.image) == tag)?;
     let found = tag_versions(input.world, facts, input.world.services.get(&step.service)?, &from, &new);
 
-    let has_moved = from.digest.as_ref()? != &new && constancy(from.tag.as_ref()?).floats();
+    let has_moved = from.digest.as_ref()? != &new && guess_mutability(from.tag.as_ref()?).floats();
     let is_complete = found.as_ref().is_some_and(|found| found.from.is_some() && found.to.is_some());
     if has_moved && !is_complete && !input.is_rollback() && facts.image(tag).known().is_some() {
         draft.want(input, FactQuery::Tags(from.repository().to_owned()));

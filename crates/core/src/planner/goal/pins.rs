@@ -49,7 +49,7 @@ pub(crate) fn edit_pins(input: &Inputs<'_>, draft: &mut Draft<'_>, text: &str, s
     if !touched.is_empty() {
         draft.wants.extend(check::edit_queries(input.group, before, &after, input.world, input.facts));
     }
-    let beside = !before.same_beside(&after);
+    let beside = !before.has_same_options(&after);
     for placed in check::edit(input.group, before, &after, input.world, input.facts) {
         let is_edited = beside || placed.key.is_none_or(|key| before.pins.get(&key) != after.pins.get(&key));
         if is_edited || placed.finding.services.iter().any(|service| touched.contains(service)) {

@@ -2,7 +2,7 @@
 
 use crate::finding::{Code, Severity};
 use crate::plan::{Goal, Note, PlanKind, Scope, Step};
-use crate::planner::check::other_causes::keep_copies;
+use crate::planner::check::other_causes::enable_releases_hint;
 use crate::planner::{Draft, Inputs};
 use crate::text::clean;
 use crate::text::command::Command;
@@ -39,7 +39,7 @@ pub(super) fn require_service(input: &Inputs<'_>, draft: &mut Draft<'_>) {
     let name = if let Scope::Service(name) = scope { name.clone() } else { input.group.to_string() };
     let hint = match input.world.releases(input.group).last_with(scope) {
         Some(release) => Command::restore(&name, release.number) + " restores it",
-        None => "deploy it again" + keep_copies(input.world),
+        None => "deploy it again" + enable_releases_hint(input.world),
     };
     draft.findings.retain(|finding| !finding.is(Code::NoWayBack) && !finding.is(Code::NothingToDo));
     let message = clean(&format!("{name} was removed, so there is nothing to roll back"));

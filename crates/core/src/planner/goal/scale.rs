@@ -254,7 +254,7 @@ mod tests {
     use super::*;
     use crate::admission::{Consent, plan_needs};
     use crate::change::{ChangeRecord, ChangeState};
-    use crate::diagnosis::cause::way_back;
+    use crate::diagnosis::cause::default_rollback_target;
     use crate::history::TargetSearch;
     use crate::image::registry::Facts;
     use crate::journal::{ChangeTicket, TicketContent};
@@ -477,7 +477,8 @@ mod tests {
         }]);
         let tasks = tasks.collect();
         world.apply(Observation::Tasks { service: service.id.clone(), tasks }, sample::NOW);
-        let target = |world: &World| match way_back(world, &Facts::default(), &world.services["web-id"]) {
+        let target = |world: &World| match default_rollback_target(world, &Facts::default(), &world.services["web-id"])
+        {
             TargetSearch::Found(way) => way.editable_fields.image,
             other => panic!("{other:?}"),
         };

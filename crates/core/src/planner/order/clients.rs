@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::graph::{Edge, Graph};
 use super::precautions::{has_health_check, new_build};
-use super::uses::{Party, parties};
+use super::uses::{ServiceWithDependencies, parties};
 use crate::image::registry::FactQuery;
 use crate::plan::{NeededService, Note, Stage, WatchReason};
 use crate::planner::object_steps::watch_step;
@@ -24,7 +24,8 @@ pub(super) fn watch_clients(input: &Inputs<'_>, draft: &mut Draft<'_>) {
     let disturbed = (0..parties.len()).filter(|at| parties[*at].is_disturbed());
     // A migration changes its database for all clients.
     let jobs = parties.iter().filter(|party| party.is_job() && party.is_disturbed());
-    let migrated: BTreeSet<usize> = jobs.flat_map(Party::used).filter(|at| parties[*at].is_database()).collect();
+    let migrated: BTreeSet<usize> =
+        jobs.flat_map(ServiceWithDependencies::used).filter(|at| parties[*at].is_database()).collect();
     let may_restart = uses.behind(disturbed.clone().filter(|at| !parties[*at].is_job()));
     let may_break = uses.behind(disturbed.chain(migrated.iter().copied()));
 
@@ -67,14 +68,14 @@ pub(super) fn watch_clients(input: &Inputs<'_>, draft: &mut Draft<'_>) {
 ///
 /// With plain Docker, such a job may still reach the old database task. pinnace runs the job after the restart, so
 /// every attempt would meet a database that is still starting.
-fn head_starts(input: &Inputs<'_>, parties: &[Party<'_>]) -> BTreeSet<String> {
+fn head_starts(input: &Inputs<'_>, parties: &[ServiceWithDependencies<'_>]) -> BTreeSet<String> {
     let jobs = parties.iter().filter(|party| party.is_job() && party.service.restart == RestartCondition::None);
-    let used = jobs.flat_map(Party::used).map(|at| &parties[at]);
+    let used = jobs.flat_map(ServiceWithDependencies::used).map(|at| &parties[at]);
     let restarted = used.filter(|party| party.is_database() && party.step.is_some_and(|step| step.effect.restarts > 0));
     restarted.map(|party| needed(input, party)).filter(|need| !need.is_checked).map(|need| need.name).collect()
 }
 
-fn needed(input: &Inputs<'_>, party: &Party<'_>) -> NeededService {
+fn needed(input: &Inputs<'_>, party: &ServiceWithDependencies<'_>) -> NeededService {
     let is_checked = party.step.is_some_and(|step| {
         step.is_job()
             || step.is_member()

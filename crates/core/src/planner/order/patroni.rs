@@ -11,8 +11,8 @@ use crate::plan::{PlanKind, PlannedGate, Step};
 use crate::planner::interruptions::interruptions;
 use crate::planner::{Draft, Inputs, NAMED};
 use crate::swarm::databases::patroni::{
-    Doubt, Member, MemberRule, MemberService, MemberState, PatroniCluster, PlannedRole, Source, Survey, Way, doubts,
-    members_at_any_scale,
+    Doubt, Member, MemberRule, MemberService, MemberState, PatroniCluster, PlannedRole, Source, StopDecision, Survey,
+    doubts, members_at_any_scale,
 };
 use crate::swarm::databases::{DatabaseReport, Effort, Situation};
 use crate::swarm::safety_labels::PATRONI_LABEL;
@@ -157,7 +157,7 @@ fn guard_cluster(
         };
         if cluster.has_answered || cluster.is_paused || cluster.is_failsafe || services.len() == 1 {
             let before: Vec<ServiceId> = members[..nth].iter().map(|earlier| earlier.service.clone()).collect();
-            foresee(input, draft, &cluster, one, &mut rule, &before);
+            predict_gate(input, draft, &cluster, one, &mut rule, &before);
         }
         rule.allows_no_replica = input.allows(Code::NoReplicaStreams);
         rule.allows_not_whole = input.allows(Code::ClusterNotWhole);
@@ -221,7 +221,7 @@ fn stale_start(
 
 /// Predicts what the Patroni gate will decide for a member, once the members in `before` have had their steps. Adds the
 /// resulting findings, and records in `rule` whether a switchover is needed.
-fn foresee(
+fn predict_gate(
     input: &Inputs<'_>,
     draft: &mut Draft<'_>,
     cluster: &PatroniCluster,
@@ -251,17 +251,17 @@ fn foresee(
     let mut way = then.way(rule, &situation);
     if is_tolerant && !goes_back && !is_drain {
         // Add the error although the operator allowed it, so that the override is recorded.
-        if let Way::Blocked(code @ Code::ClusterNotWhole, problem) = cluster.way(rule, &situation) {
+        if let StopDecision::Blocked(code @ Code::ClusterNotWhole, problem) = cluster.way(rule, &situation) {
             draft.findings.push(about(Severity::Error, code, &problem.why));
         }
         way = then.way(&MemberRule { allows_not_whole: true, ..rule.clone() }, &situation);
     }
-    rule.switches_over = matches!(way, Way::SwitchOver { .. });
+    rule.switches_over = matches!(way, StopDecision::SwitchOver { .. });
     let cost = match way {
-        Way::Blocked(code, problem) => {
+        StopDecision::Blocked(code, problem) => {
             return draft.findings.push(about(Severity::Error, code, &problem.why).hint(problem.hint));
         }
-        Way::Clear(Some(cost)) => cost,
+        StopDecision::Clear(Some(cost)) => cost,
         _ if cluster.is_strict && cluster.members.len() == 2 => {
             "with strict synchronous mode and only one replica, writes stop while either member restarts"
         }

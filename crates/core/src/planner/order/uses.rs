@@ -10,7 +10,7 @@ use crate::plan::{DeploySource, Stage, Step, StepAction};
 use crate::planner::{Draft, Inputs};
 use crate::swarm::{Database, GroupKind, Service};
 
-pub(super) struct Party<'a> {
+pub(super) struct ServiceWithDependencies<'a> {
     /// The service as it is after the change.
     pub service: &'a Service,
     pub step: Option<&'a Step>,
@@ -23,7 +23,7 @@ pub(super) struct Party<'a> {
     is_successor: bool,
 }
 
-impl Party<'_> {
+impl ServiceWithDependencies<'_> {
     pub(super) fn is_job(&self) -> bool {
         self.step.is_some_and(Step::is_job)
     }
@@ -64,7 +64,7 @@ pub(super) fn unread_dependencies(input: &Inputs<'_>) -> BTreeSet<FactQuery> {
 
 /// Returns the plan's services, sorted by name, each with its step and dependencies. The steps of periodic services are
 /// omitted, because they run last regardless of dependencies.
-pub(super) fn parties<'a>(input: &Inputs<'a>, draft: &'a Draft<'_>) -> Vec<Party<'a>> {
+pub(super) fn parties<'a>(input: &Inputs<'a>, draft: &'a Draft<'_>) -> Vec<ServiceWithDependencies<'a>> {
     let proposed: BTreeMap<_, _> = draft.proposed(input).map(|proposed| (&proposed.after.name, proposed)).collect();
     let mut all: BTreeMap<_, _> = proposed.iter().map(|(name, proposed)| (*name, (&proposed.after, None))).collect();
     for step in draft.steps.iter().filter(|step| step.stage() == Stage::Services && step.action != StepAction::None) {
@@ -89,7 +89,7 @@ pub(super) fn parties<'a>(input: &Inputs<'a>, draft: &'a Draft<'_>) -> Vec<Party
         };
         let declared = declared.into_iter().flatten();
         let named = service.names.hosts.iter().filter_map(|host| servers.get(&host)).flatten();
-        parties.push(Party {
+        parties.push(ServiceWithDependencies {
             service,
             step,
             declared: declared.filter_map(|name| places.get(name)).copied().filter(|at| *at != own).collect(),

@@ -8,7 +8,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::graph::{Edge, Graph};
-use super::uses::{Party, parties, unread_dependencies};
+use super::uses::{ServiceWithDependencies, parties, unread_dependencies};
 use crate::plan::{Stage, Step, StepAction};
 use crate::planner::{Draft, Inputs};
 use crate::swarm::{Database, Service};
@@ -65,9 +65,10 @@ pub(crate) fn form_waves(input: &Inputs<'_>, draft: &mut Draft<'_>) {
 
 /// Orders each job after the services that it needs, and before all other existing long-running services. Returns a
 /// flag for each service that is true if the service has to work before a job runs.
-fn place_jobs(graph: &mut Graph, parties: &[Party<'_>]) -> Vec<bool> {
-    let those =
-        |is_meant: fn(&Party<'_>) -> bool| (0..parties.len()).filter(|at| is_meant(&parties[*at])).collect::<Vec<_>>();
+fn place_jobs(graph: &mut Graph, parties: &[ServiceWithDependencies<'_>]) -> Vec<bool> {
+    let those = |is_meant: fn(&ServiceWithDependencies<'_>) -> bool| {
+        (0..parties.len()).filter(|at| is_meant(&parties[*at])).collect::<Vec<_>>()
+    };
     let mut jobs = those(|party| party.is_job() && party.is_disturbed());
     let servers = those(|party| party.step.is_some() && !party.is_job() && !party.is_new());
     let new_databases = those(|party| party.is_new() && party.is_database());
@@ -101,7 +102,7 @@ fn place_jobs(graph: &mut Graph, parties: &[Party<'_>]) -> Vec<bool> {
 
 /// Returns the dependencies implied by host names in environment variables and arguments. Two new services do not wait
 /// for each other, because they may need each other in ways that no spec shows.
-fn named_edges(parties: &[Party<'_>]) -> Vec<Edge> {
+fn named_edges(parties: &[ServiceWithDependencies<'_>]) -> Vec<Edge> {
     let mut edges = Vec::new();
     for (from, party) in parties.iter().enumerate().filter(|(_, party)| party.step.is_some() && !party.is_job()) {
         let used = party.named.iter().copied().filter(|to| parties[*to].is_disturbed());
@@ -112,8 +113,8 @@ fn named_edges(parties: &[Party<'_>]) -> Vec<Edge> {
 
 /// Links the steps that run alone into a cycle, so that they share one depth and keep their order. If the plan has
 /// jobs, canaries get a separate cycle, so that a job can run between the databases and the canaries.
-fn one_at_a_time(parties: &[Party<'_>], alone: &[bool]) -> Vec<Edge> {
-    let has_jobs = parties.iter().any(Party::is_job);
+fn one_at_a_time(parties: &[ServiceWithDependencies<'_>], alone: &[bool]) -> Vec<Edge> {
+    let has_jobs = parties.iter().any(ServiceWithDependencies::is_job);
     let (canaries, others): (Vec<usize>, Vec<usize>) = (0..parties.len())
         .filter(|at| alone[*at])
         .partition(|at| has_jobs && parties[*at].step.and_then(Step::canary).is_some());
@@ -138,7 +139,7 @@ fn goes_alone(input: &Inputs<'_>, step: &Step, service: &Service) -> bool {
 }
 
 /// Returns the edges that make a service wait for another service to release a port that it needs.
-fn port_edges(input: &Inputs<'_>, draft: &Draft<'_>, parties: &[Party<'_>]) -> Vec<Edge> {
+fn port_edges(input: &Inputs<'_>, draft: &Draft<'_>, parties: &[ServiceWithDependencies<'_>]) -> Vec<Edge> {
     let mut holders: BTreeMap<_, Vec<_>> = BTreeMap::new();
     for (at, party) in parties.iter().enumerate() {
         for (port, mode) in

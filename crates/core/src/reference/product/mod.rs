@@ -46,7 +46,7 @@ pub struct Product {
     /// version.
     majors: RangeInclusive<u64>,
     /// Which upgrades change the product's data. `None` if no upgrade is known to need care.
-    pub(crate) data_step: Option<DataStep>,
+    pub(crate) data_step: Option<UpgradeRules>,
     /// The versions that introduced a new format for the product's dump file. A newer server reads all older dumps, but
     /// an older server refuses a newer dump.
     dump_formats: &'static [[u64; 2]],
@@ -56,7 +56,7 @@ pub struct Product {
 
 /// A product's upgrade rules: which version changes affect the data, and how the data is converted.
 #[derive(Debug, PartialEq, Eq)]
-pub(crate) struct DataStep {
+pub(crate) struct UpgradeRules {
     /// The first major version in which a change of the second number does not affect the data. This is 10 for
     /// PostgreSQL, where 9.5 and 9.6 are incompatible, but 16.4 and 16.10 are compatible.
     minor_is_safe_from: u64,
@@ -234,7 +234,7 @@ pub fn version_numbers(entries: &[String], names: &[String]) -> BTreeMap<String,
     versions.map(|(name, value)| (name.to_owned(), numbers(value))).collect()
 }
 
-impl DataStep {
+impl UpgradeRules {
     /// Returns the part of a version that determines the data format: 16 for PostgreSQL 16.4, or 8.0 for `MySQL`
     /// 8.0.39.
     pub fn series(&self, version: &Version) -> Version {

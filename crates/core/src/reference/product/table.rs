@@ -3,7 +3,7 @@
 //! The directories and environment variables are those of the products' official images and of Bitnami's images.
 //! `docs/reference/upgrade-rules.md` gives the source of each rule.
 
-use super::{DataStep, Detour, Product, Refusal, Upgrade};
+use super::{Detour, Product, Refusal, Upgrade, UpgradeRules};
 
 /// The defaults for an entry in the table: a database without any upgrade rules.
 const DATABASE: Product = Product {
@@ -24,7 +24,7 @@ const DATABASE: Product = Product {
 const ALWAYS: u64 = 0;
 const NEVER: u64 = u64::MAX;
 
-const BY_MAJOR: DataStep = DataStep {
+const BY_MAJOR: UpgradeRules = UpgradeRules {
     minor_is_safe_from: ALWAYS,
     upgrade: Upgrade::InPlace,
     detours: &[],
@@ -71,7 +71,7 @@ pub(super) const POSTGRESQL: Product = Product {
     version_variables: &["PG_MAJOR", "PG_VERSION", "PGVERSION", "POSTGRESQL_VERSION"],
     version_marker: Some("pg"),
     majors: 8..=40,
-    data_step: Some(DataStep {
+    data_step: Some(UpgradeRules {
         minor_is_safe_from: 10,
         upgrade: Upgrade::Migration,
         advice: "migrate the data first (pg_upgrade, or dump and restore)",
@@ -93,7 +93,7 @@ pub(super) static PRODUCTS: &[Product] = &[
         directory_settings: &["--dbpath"],
         version_variables: &["MONGO_VERSION", "MONGO_MAJOR"],
         majors: 2..=30,
-        data_step: Some(DataStep {
+        data_step: Some(UpgradeRules {
             minor_is_safe_from: NEVER,
             upgrade: Upgrade::InPlaceThrough(&["3.4", "3.6", "4.0", "4.2", "4.4", "5.0", "6.0", "7.0", "8.0", "9.0"]),
             detours: &[Detour { from: &[8, 2], through: &[8, 3], to: &[9] }],
@@ -110,7 +110,7 @@ pub(super) static PRODUCTS: &[Product] = &[
         directory_settings: &["--datadir"],
         version_variables: &["MYSQL_VERSION", "MYSQL_MAJOR"],
         majors: 5..=99,
-        data_step: Some(DataStep {
+        data_step: Some(UpgradeRules {
             minor_is_safe_from: NEVER,
             upgrade: Upgrade::InPlaceThrough(&["5.6", "5.7", "8.0", "8.4", "9.7"]),
             // The number of a calendar version does not say whether its line has long-term support.
@@ -128,7 +128,7 @@ pub(super) static PRODUCTS: &[Product] = &[
         directory_settings: &["--datadir"],
         version_variables: &["MARIADB_VERSION", "MARIADB_MAJOR"],
         majors: 5..=30,
-        data_step: Some(DataStep {
+        data_step: Some(UpgradeRules {
             minor_is_safe_from: NEVER,
             upgrade: Upgrade::InPlace,
             advice: "back up first, and run mariadb-upgrade afterwards",
@@ -143,7 +143,7 @@ pub(super) static PRODUCTS: &[Product] = &[
         default_directories: &["/var/opt/mssql/data"],
         directory_settings: &["MSSQL_DATA_DIR"],
         majors: 2017..=2099,
-        data_step: Some(DataStep { upgrade: Upgrade::InPlace, advice: "back up every database first", ..BY_MAJOR }),
+        data_step: Some(UpgradeRules { upgrade: Upgrade::InPlace, advice: "back up every database first", ..BY_MAJOR }),
         ..DATABASE
     },
     Product {
@@ -152,7 +152,7 @@ pub(super) static PRODUCTS: &[Product] = &[
         data_directories: &["/usr/share/elasticsearch/data", "/bitnami/elasticsearch"],
         default_directories: &["/usr/share/elasticsearch/data", "/bitnami/elasticsearch/data"],
         directory_settings: &["-Epath.data", "path.data"],
-        data_step: Some(DataStep {
+        data_step: Some(UpgradeRules {
             upgrade: Upgrade::InPlaceByMajor,
             detours: &[
                 Detour { from: &[7], through: &[7, 17], to: &[8] },
@@ -171,7 +171,7 @@ pub(super) static PRODUCTS: &[Product] = &[
         data_directories: &["/usr/share/opensearch/data", "/bitnami/opensearch"],
         default_directories: &["/usr/share/opensearch/data", "/bitnami/opensearch/data"],
         directory_settings: &["-Epath.data", "path.data"],
-        data_step: Some(DataStep {
+        data_step: Some(UpgradeRules {
             upgrade: Upgrade::InPlaceByMajor,
             refusal: Refusal::AnyUpdate,
             advice: "update to the last minor version and take a snapshot first",
@@ -185,7 +185,7 @@ pub(super) static PRODUCTS: &[Product] = &[
         data_directories: &["/var/lib/cassandra", "/bitnami/cassandra"],
         default_directories: &["/var/lib/cassandra/data", "/bitnami/cassandra/data"],
         version_variables: &["CASSANDRA_VERSION"],
-        data_step: Some(DataStep {
+        data_step: Some(UpgradeRules {
             upgrade: Upgrade::InPlaceByMajor,
             advice: "take a snapshot first, and run nodetool upgradesstables afterwards",
             ..BY_MAJOR
@@ -198,7 +198,7 @@ pub(super) static PRODUCTS: &[Product] = &[
         data_directories: &["/var/lib/clickhouse", "/bitnami/clickhouse"],
         default_directories: &["/var/lib/clickhouse", "/bitnami/clickhouse/data"],
         majors: 18..=99,
-        data_step: Some(DataStep {
+        data_step: Some(UpgradeRules {
             minor_is_safe_from: NEVER,
             upgrade: Upgrade::InPlaceAfterAYear,
             advice: "back up, and read the backward incompatible changes in its changelog first",
@@ -224,7 +224,7 @@ pub(super) static PRODUCTS: &[Product] = &[
             "INFLUXDB_DATA_DIR",
         ],
         version_variables: &["INFLUXDB_VERSION"],
-        data_step: Some(DataStep {
+        data_step: Some(UpgradeRules {
             upgrade: Upgrade::Migration,
             refusal: Refusal::MinorOf(2),
             advice: "migrate the data first (influxd upgrade, or export and import)",
@@ -238,7 +238,7 @@ pub(super) static PRODUCTS: &[Product] = &[
         names: &["nextcloud"],
         version_variables: &["NEXTCLOUD_VERSION"],
         majors: 9..=99,
-        data_step: Some(DataStep {
+        data_step: Some(UpgradeRules {
             upgrade: Upgrade::InPlaceByMajor,
             refusal: Refusal::AnyUpdate,
             advice: "back up its database and its files first",

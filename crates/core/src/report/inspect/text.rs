@@ -7,7 +7,7 @@ use crate::image::failure;
 use crate::image::registry::{
     BASE_DIGEST, BASE_NAME, BaseStatus, FileEntry, FileKind, ImageFilesState, ImageInfo, ImageLayer, LayerReadProgress,
 };
-use crate::reference::tag::constancy;
+use crate::reference::tag::guess_mutability;
 use crate::text::hint::Hint;
 use crate::text::name_list::counted;
 use crate::text::size::size;
@@ -93,7 +93,7 @@ impl InspectionInput<'_> {
             Err(why) => toned(LineTone::Bad, "not signed", why),
         }));
         if self.image.digest.is_none() {
-            let verdict = constancy(self.image.tag_or_latest());
+            let verdict = guess_mutability(self.image.tag_or_latest());
             let word = if verdict.floats() { "may get a new digest" } else { "should keep its digest" };
             lines.push(toned(LineTone::Quiet, "tag", format!("{word}: {}", verdict.why())));
         }

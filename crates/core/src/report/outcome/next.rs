@@ -87,7 +87,7 @@ impl EndedChange<'_> {
     fn decide_canary(&self, at: usize) -> Hint {
         let resume = |flag| Command::Resume(self.plan.change_name(), vec![flag]);
         let choices = resume(Flag::Continue) + " updates the rest; " + resume(Flag::RollBack);
-        if self.progress.carries_beside_hold() {
+        if self.progress.has_applied_more_than_canary() {
             choices
                 + " undoes the whole change; "
                 + Command::rollback(&self.plan.steps[at].name)

@@ -67,7 +67,7 @@ fn services(world: &World, plan: &Plan, progress: &Progress, naming: Naming) -> 
     for service in world.members(&plan.group) {
         let Some(health) = world.health(&service.id) else { continue };
         let step = steps.get(&service.name).filter(|(_, step)| {
-            step.changes_service() || step.only_watches() || step.finishes_update() || step.mends_by_login()
+            step.changes_service() || step.only_watches() || step.finishes_update() || step.fixes_missing_credentials()
         });
         if let Some((at, _)) = step.filter(|(_, step)| step.is_job()) {
             let state = job_state(world, service, plan, progress, *at);

@@ -303,7 +303,7 @@ impl Outdated {
                 let build = Build::of(&text, facts);
                 let offer = Offer::new(level, tag, text.clone(), build.as_ref());
                 let mut offer = Offer { digest: facts.digest(&text).or(offer.digest), ..offer };
-                self.doubt_date(&mut offer, facts);
+                self.clear_inherited_date(&mut offer, facts);
                 if self.clears(subject, tag, &offer, build.as_ref()) {
                     if self.rule.min_age.is_some() && self.rule.hold().is_none() && may_be_taken && build.is_none() {
                         // Each round reads as many dates as there were too-recent tags so far, so a long series takes

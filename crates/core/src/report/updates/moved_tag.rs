@@ -2,9 +2,9 @@
 
 use super::{Level, Obstacle, Offer, Outdated, Subject, SurveyedTags};
 use crate::history::tag_versions;
-use crate::image::registry::{Build, Fact, FactQuery, Facts, LookupError, builds_apart, is_answered};
+use crate::image::registry::{Build, Fact, FactQuery, Facts, LookupError, builds_without_shared_commits, is_answered};
 use crate::image::version_tags::VersionTags;
-use crate::reference::tag::constancy;
+use crate::reference::tag::guess_mutability;
 use crate::reference::{Digest, ImageRef};
 
 impl Outdated {
@@ -33,11 +33,11 @@ impl Outdated {
     fn offer_build(&mut self, subject: Subject<'_>, digest: &Digest) {
         let Subject { service, image, world, facts, .. } = subject;
         let (tag, new) = (image.tag_or_latest(), image.pinned(digest));
-        let builds = builds_apart([image.text.as_str(), &new], facts);
+        let builds = builds_without_shared_commits([image.text.as_str(), &new], facts);
         self.moved = Some(true);
         self.set_build(builds.get(&image.text), tag);
         self.versions = tag_versions(world, facts, service, image, digest);
-        if self.versions.as_ref().is_none_or(|known| known.ends().is_none()) && facts.reads_dates(&image.host) {
+        if self.versions.as_ref().is_none_or(|known| known.ends().is_none()) && facts.has_free_lookups(&image.host) {
             // The images may state their own versions, and this registry does not count the requests as pulls.
             let builds =
                 image.digest.iter().chain([digest]).map(|digest| FactQuery::ImageInfo(image.by_digest(digest)));
@@ -61,7 +61,7 @@ impl Outdated {
             digest: Some(digest.clone()),
             ..Offer::new(Level::Digest, tag, image.without_digest().to_owned(), builds.get(&new))
         };
-        self.doubt_date(&mut offer, facts);
+        self.clear_inherited_date(&mut offer, facts);
         if size.is_none() {
             self.pass_over(&offer, Obstacle::Unfit, format!("{name} is an older version"));
         } else if self.clears(subject, &name, &offer, builds.get(&new)) {
@@ -74,7 +74,8 @@ impl Outdated {
     /// versions are known.
     pub(super) fn ask_for_versions(&mut self, image: &ImageRef, surveyed: &mut SurveyedTags, facts: &Facts) {
         let (from, to) = self.versions.as_ref().map_or((None, None), |known| (known.from.as_ref(), known.to.as_ref()));
-        let has_moved = self.moved == Some(true) && image.digest.is_some() && constancy(image.tag_or_latest()).floats();
+        let has_moved =
+            self.moved == Some(true) && image.digest.is_some() && guess_mutability(image.tag_or_latest()).floats();
         if !has_moved || (from.is_some() && to.is_some()) {
             return;
         }

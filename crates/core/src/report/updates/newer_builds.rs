@@ -25,7 +25,7 @@ impl Outdated {
 
         let read = commits.read(facts);
         let coverage = commits.coverage(facts);
-        if coverage.is_some() && reach == DateReach::Usual && facts.reads_dates(&image.host) {
+        if coverage.is_some() && reach == DateReach::Usual && facts.has_free_lookups(&image.host) {
             self.unread.insert(Unread::Dates);
         }
         let running = Build::of(&image.text, facts).filter(|build| build.time.is_some());

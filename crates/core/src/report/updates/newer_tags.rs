@@ -8,7 +8,7 @@ use serde::Serialize;
 
 use crate::reference::ImageRef;
 use crate::reference::product::release_lines::ReleaseLines;
-use crate::reference::release::{Place, Release, numbers_by, whole_tag};
+use crate::reference::release::{Place, Release, compile_tag_pattern, numbers_by};
 use crate::reference::tag::TagScheme;
 
 /// The size of an update, such as a patch or a new major version.
@@ -83,7 +83,7 @@ impl NewerTags {
     pub fn of(image: &ImageRef, tags: &[String], pattern: Option<&str>) -> Result<Self, String> {
         let tag = image.tag.as_deref().ok_or("the image has no tag")?;
         match pattern {
-            Some(pattern) => Self::by_pattern(tag, tags, &whole_tag(pattern)?),
+            Some(pattern) => Self::by_pattern(tag, tags, &compile_tag_pattern(pattern)?),
             None => Self::by_form(
                 image,
                 &Release::parse(tag).ok_or_else(|| "the tag has no version number".to_owned())?,

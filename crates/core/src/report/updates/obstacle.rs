@@ -59,7 +59,7 @@ impl Outdated {
 
     /// Clears the offer's build time if the image only inherited that time. Applies only if a label requires a minimum
     /// age.
-    pub(super) fn doubt_date(&mut self, offer: &mut Offer, facts: &Facts) {
+    pub(super) fn clear_inherited_date(&mut self, offer: &mut Offer, facts: &Facts) {
         let about = || facts.image_info(&ImageRef::parse(&offer.image).ok()?.by_digest(offer.digest.as_ref()?)).known();
         let Some(about) = self.rule.min_age.and_then(|_| about()) else { return };
         match has_inherited_date(about, facts) {

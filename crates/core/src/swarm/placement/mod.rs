@@ -28,7 +28,10 @@ pub(crate) fn satisfies(node: &Node, service: &Service) -> bool {
 
 /// Returns a service's constraints that no node satisfies. If a constraint is only misspelled, it comes with a spelling
 /// that some node does satisfy.
-pub(crate) fn impossible<'a>(service: &'a Service, nodes: &BTreeMap<NodeId, Node>) -> Vec<(&'a str, Option<String>)> {
+pub(crate) fn unsatisfiable_constraints<'a>(
+    service: &'a Service,
+    nodes: &BTreeMap<NodeId, Node>,
+) -> Vec<(&'a str, Option<String>)> {
     let fits_none = |constraint: &&String| !nodes.values().any(|node| constraint::holds(node, constraint));
     let spelled = |constraint: &'a String| (constraint.as_str(), constraint::spelling(constraint, nodes.values()));
     service.constraints.iter().filter(fits_none).map(spelled).collect()

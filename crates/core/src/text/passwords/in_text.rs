@@ -139,7 +139,7 @@ pub(crate) fn keys_in(text: &str) -> impl Iterator<Item = Range<usize>> {
 
 /// True if the value in `name: value` is the reason for an error or the name of a missing secret, and so should stay
 /// visible. `before` is the part of the line before `name`.
-fn is_point_of_error(before: &str, name: &str, value: &str) -> bool {
+fn is_error_detail(before: &str, name: &str, value: &str) -> bool {
     let (value, before) = (value.trim_end_matches(['.', ':']), before.to_lowercase());
     let is_exception = NOUNS.contains(&name)
         && value.bytes().all(|byte| byte.is_ascii_alphabetic())
@@ -165,7 +165,7 @@ pub(crate) fn passwords_in_line(line: &str) -> Vec<Range<usize>> {
         let (name, joint) = (found[1].to_lowercase(), &found[2]);
         let is_field = joint.contains(['=', '"', '\'']);
         let before = &line[..found.get(1).map_or(0, |name| name.start())];
-        if !is_field && is_point_of_error(before, &name, value.as_str()) {
+        if !is_field && is_error_detail(before, &name, value.as_str()) {
             continue;
         }
         let ends_there = !line[value.end()..].starts_with(' ');

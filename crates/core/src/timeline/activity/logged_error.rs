@@ -95,7 +95,7 @@ impl LoggedError {
     }
 
     /// Returns how long the error must be absent to count as stopped.
-    pub(crate) fn telling_pause(&self) -> Duration {
+    pub(crate) fn pause_until_stopped(&self) -> Duration {
         (2 * self.longest_gap).max(SHORTEST_PAUSE)
     }
 
@@ -110,7 +110,7 @@ impl LoggedError {
     }
 
     pub(crate) fn goes_on(&self) -> bool {
-        self.recurs() && self.quiet <= self.telling_pause()
+        self.recurs() && self.quiet <= self.pause_until_stopped()
     }
 
     /// True if the error consists of failed requests, and not only of failed health checks.
@@ -244,7 +244,7 @@ impl Activity {
         };
         let lead = self.covers.iter().rfind(|period| start_of_second(period.from) <= oldest);
         error.is_beginning = lead.is_some_and(|lead| {
-            oldest.since(lead.from) > error.telling_pause() || (self.has_start && Some(lead.from) == self.begin())
+            oldest.since(lead.from) > error.pause_until_stopped() || (self.has_start && Some(lead.from) == self.begin())
         });
         Some(error)
     }

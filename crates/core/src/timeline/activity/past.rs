@@ -45,7 +45,7 @@ impl Activity {
     pub(crate) fn compared_errors(&self, tasks: &[&Self], baseline: &Baseline, now: Time) -> Vec<LoggedError> {
         let mut errors = self.errors(now);
         for error in &mut errors {
-            let erring = Self::erring_since_rollout(tasks, error, baseline.deployed);
+            let erring = Self::failing_since_rollout(tasks, error, baseline.deployed);
             error.past = Some(erring.as_ref().unwrap_or(self).past(error, baseline));
             if error.weight == Weight::Undecided {
                 error.weight = self.weigh_small_share(error, now);
@@ -80,7 +80,7 @@ impl Activity {
 
     /// Adds up only the tasks that log `error`, provided that they all started with the rollout and that some other
     /// tasks do not log the error. Working sibling tasks say nothing about how the failing tasks started.
-    fn erring_since_rollout(tasks: &[&Self], error: &LoggedError, deployed: Time) -> Option<Self> {
+    fn failing_since_rollout(tasks: &[&Self], error: &LoggedError, deployed: Time) -> Option<Self> {
         let has_error = |task: &&Self| task.counts.keys().any(|event| error.sign.is(*event));
         let erring: Vec<&Self> = tasks.iter().copied().filter(has_error).collect();
         let are_of_rollout = erring.iter().all(|task| task.begin() <= Some(deployed.after(ROLLOUT)));

@@ -9,7 +9,7 @@ use crate::swarm::{
     HealthState, NodeState, RestartCondition, ServiceMode, Task, TaskState, UPDATE_POLICY, UpdateState,
 };
 use crate::time::{Time, span};
-use crate::timeline::incident::Incident;
+use crate::timeline::incident::SlotIncident;
 use crate::timeline::jobs::rests;
 use crate::timeline::limits::{RECENT, SETTLED, UNATTENDED, USUAL_START};
 use crate::timeline::{CrashSeries, Onset, Run, RunState, Timeline, Workload};
@@ -52,7 +52,7 @@ impl Timeline<'_> {
                 HealthState::Ok if self.is_too_early() => Recovery::Begun,
                 HealthState::Ok if recent.count() >= 2 && view.open().next().is_none() => Recovery::Complete,
                 HealthState::CrashLoop | HealthState::Failing if running >= desired => {
-                    if view.open().all(Incident::is_up_again) { Recovery::Begun } else { Recovery::None }
+                    if view.open().all(SlotIncident::is_up_again) { Recovery::Begun } else { Recovery::None }
                 }
                 _ => Recovery::None,
             },
@@ -62,7 +62,7 @@ impl Timeline<'_> {
 
 struct Assessment<'t> {
     timeline: &'t Timeline<'t>,
-    incidents: Vec<Incident<'t>>,
+    incidents: Vec<SlotIncident<'t>>,
     running: u64,
     desired: u64,
     stuck: Duration,
@@ -122,7 +122,7 @@ impl<'t> Assessment<'t> {
     }
 
     /// Iterates over the unresolved incidents, which have failures that no later task has outlived.
-    fn open(&self) -> impl Iterator<Item = &Incident<'t>> + Clone {
+    fn open(&self) -> impl Iterator<Item = &SlotIncident<'t>> + Clone {
         self.incidents.iter().filter(|incident| {
             !incident.failures.is_empty() && !incident.is_over() && self.timeline.is_in_use(incident.slot)
         })
@@ -179,7 +179,7 @@ impl<'t> Assessment<'t> {
 
     /// True if a slot has recently had more than one crash, and nothing prevents the slot's next task from starting.
     fn is_crashing(&self) -> bool {
-        let repeats = |incident: &Incident<'_>| {
+        let repeats = |incident: &SlotIncident<'_>| {
             incident.crashes().count() >= 2
                 && self.timeline.setting.is_within(RECENT, incident.failures[0].task.since)
                 && !waits::is_held_up(self.timeline, incident.slot[0].task)
@@ -313,7 +313,7 @@ impl<'t> Assessment<'t> {
         // A replacement that finds no node does not explain why the other tasks fail.
         match errors.max_by_key(|run| (fails && ended_alone(run), run.task.since.max(run.task.created))) {
             Some(run) if self.stays_down(run) => {
-                let sign = self.timeline.server_sign(run).unwrap_or_default();
+                let sign = self.timeline.long_running_reason(run).unwrap_or_default();
                 let condition = &service.restart;
                 let text = format!("exited with code 0, and is not restarted (restart condition {condition}); {sign}");
                 Some(TaskError::of(run.task, text))

@@ -74,7 +74,7 @@ impl<'a> Exposure<'a> {
     }
 
     /// True if [`Self::data_loss`] may depend on the image's configuration, so that the image is worth looking up.
-    pub(crate) fn is_data_loss_up_to_image(self) -> bool {
+    pub(crate) fn data_loss_depends_on_image(self) -> bool {
         match self.data_keeper() {
             Some(DataKeeper::Database(_)) => data_directory::data_mounts(self.service).next().is_some(),
             Some(DataKeeper::OtherProgram) => true,

@@ -9,7 +9,7 @@ use pinnace_core::swarm::{REPLICAS, ServiceMode};
 use pinnace_core::text::sanitize::clean;
 use serde_json::Value;
 
-use super::stack_client::MADE_UP;
+use super::stack_client::PLACEHOLDER_ID_PREFIX;
 use crate::docker::DockerError;
 use crate::docker::client::{Docker, encoded};
 use crate::docker::service_update::{ServiceRevision, UpdateCredentials};
@@ -45,7 +45,7 @@ impl Docker {
         {
             for entry in objects(spec, path) {
                 let id = entry[member].as_str().unwrap_or_default();
-                let name = if kind == Resource::Network { Some(id) } else { id.strip_prefix(MADE_UP) };
+                let name = if kind == Resource::Network { Some(id) } else { id.strip_prefix(PLACEHOLDER_ID_PREFIX) };
                 if let Some(name) = name
                     && let Some(found) = self.resource(kind, name).await?
                 {
@@ -54,7 +54,7 @@ impl Docker {
             }
         }
         for credentials in objects(spec, CREDENTIALS) {
-            let name = credentials["Config"].as_str().and_then(|id| id.strip_prefix(MADE_UP));
+            let name = credentials["Config"].as_str().and_then(|id| id.strip_prefix(PLACEHOLDER_ID_PREFIX));
             if let Some(name) = name
                 && let Some(found) = self.resource(Resource::Config, name).await?
             {

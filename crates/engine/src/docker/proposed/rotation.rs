@@ -11,7 +11,7 @@ use pinnace_core::plan::{Resource, Rotation};
 use pinnace_core::swarm::STACK;
 use serde_json::Value;
 
-use super::stack_client::MADE_UP;
+use super::stack_client::PLACEHOLDER_ID_PREFIX;
 use super::{Rotate, StackCommand, StackWrites};
 use crate::docker::client::filters;
 use crate::docker::spec_parts::{CONFIGS, SECRETS, set};
@@ -52,7 +52,7 @@ fn redirect(spec: &mut Value, kind: Resource, base: &str, name: &str) {
     } else {
         (SECRETS, "SecretID", "SecretName")
     };
-    let id = Value::from(format!("{MADE_UP}{name}"));
+    let id = Value::from(format!("{PLACEHOLDER_ID_PREFIX}{name}"));
     let mut replaced = Vec::new();
     for entry in objects(spec, path).into_iter().filter(|entry| entry[name_member] == base) {
         entry[name_member] = name.into();

@@ -37,10 +37,10 @@ const LARGEST: usize = 4 << 20;
 const LONGEST_FOLDER: usize = 70;
 /// The prefix of a placeholder id for an object that does not exist yet. The object's name follows, as in
 /// `new:app_key`.
-pub(super) const MADE_UP: &str = "new:";
+pub(super) const PLACEHOLDER_ID_PREFIX: &str = "new:";
 /// Fragments of the Docker CLI's warnings that pinnace hides, because they do not apply or the plan reports the same
 /// problem.
-const OWN_TO_SAY: [&str; 5] = [
+const HIDDEN_WARNINGS: [&str; 5] = [
     "--detach=false",
     "on a registry to record",
     "Each node will access",
@@ -169,8 +169,9 @@ impl Docker {
         })?;
         let mut writes: StackWrites = std::mem::take(&mut lock(&writes));
         let said = without_values(&String::from_utf8_lossy(&ended.stderr));
-        let lines =
-            said.lines().filter(|line| !line.trim().is_empty() && !OWN_TO_SAY.iter().any(|part| line.contains(part)));
+        let lines = said
+            .lines()
+            .filter(|line| !line.trim().is_empty() && !HIDDEN_WARNINGS.iter().any(|part| line.contains(part)));
         writes.warnings = lines.map(clean).collect();
         match writes.fault.take() {
             // The Docker CLI continues after some failed reads, so the captured writes could be incomplete.
@@ -232,7 +233,7 @@ impl Docker {
             let spec: Value =
                 serde_json::from_slice(&read_body(WHAT, "docker", body, LARGEST).await?).unwrap_or_default();
             let name = spec["Name"].as_str().unwrap_or_default().to_owned();
-            let made = json!({ "ID": format!("{MADE_UP}{name}") });
+            let made = json!({ "ID": format!("{PLACEHOLDER_ID_PREFIX}{name}") });
             let mut writes = lock(writes);
             match (head.method.as_str(), &path[..], resource) {
                 ("DELETE", ["services", id], _) => writes.removed.push((*id).into()),
@@ -279,7 +280,7 @@ impl Docker {
             let mut listed = listed.unwrap_or_default();
             for (_, name) in lock(writes).resources.keys().filter(|(own, _)| *own == kind) {
                 if listed.iter().all(|object| object["Spec"]["Name"] != **name) {
-                    listed.push(json!({ "ID": format!("{MADE_UP}{name}"), "Spec": { "Name": name } }));
+                    listed.push(json!({ "ID": format!("{PLACEHOLDER_ID_PREFIX}{name}"), "Spec": { "Name": name } }));
                 }
             }
             return Ok(reply(StatusCode::OK, &listed.into()));

@@ -10,7 +10,7 @@ use pinnace_core::swarm::GroupKey;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value, json};
 
-use super::switch::Switch;
+use super::switch::KeyService;
 use super::{ATTEMPTS, number_of, prefix_of};
 use crate::docker::{Docker, DockerError};
 
@@ -30,7 +30,7 @@ pub(super) struct Ledger {
     extra: Map<String, Value>,
 }
 
-impl Switch {
+impl KeyService {
     pub(super) fn ledger(&self, group: &GroupKey) -> Ledger {
         let stored = self.labels().get(&label_of(group)).and_then(|text| serde_json::from_str(text).ok());
         stored.unwrap_or_else(|| Ledger { group: group.clone(), last: 0, crashed: BTreeSet::new(), extra: Map::new() })
@@ -51,7 +51,7 @@ fn label_of(group: &GroupKey) -> String {
 }
 
 impl Docker {
-    pub(super) async fn write_ledger(&self, switch: &Switch, ledger: &Ledger) -> Result<(), DockerError> {
+    pub(super) async fn write_ledger(&self, switch: &KeyService, ledger: &Ledger) -> Result<(), DockerError> {
         if *ledger == switch.ledger(&ledger.group) {
             return Ok(());
         }

@@ -35,7 +35,7 @@ pub use seal::{ReleaseKey, ReleasePlace};
 use serde_json::Value;
 pub use store::{KeptRelease, NotKept};
 pub use switch::KEY_SERVICE;
-use switch::Switch;
+use switch::KeyService;
 pub(super) use switch::{holds_key, is_key_service};
 
 use super::{ConfigObject, Docker, DockerError, ServiceRevision};
@@ -111,7 +111,7 @@ impl StoredReleases {
 /// What is needed to decrypt releases: the swarm's id, and the key service if it exists.
 struct Access {
     swarm: String,
-    switch: Option<Switch>,
+    switch: Option<KeyService>,
 }
 
 impl Access {

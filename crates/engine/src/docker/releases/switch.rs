@@ -21,14 +21,14 @@ const KEEP: &str = "pinnace.releases.keep";
 const DROPPED: &str = "pinnace.releases.dropped.";
 const KEPT_BY_DEFAULT: usize = 10;
 
-pub(super) struct Switch {
+pub(super) struct KeyService {
     pub key: ReleaseKey,
     /// How many releases to keep for each group.
     pub keep: usize,
     revision: ServiceRevision,
 }
 
-impl Switch {
+impl KeyService {
     fn of(revision: ServiceRevision) -> Option<Self> {
         let service = &revision.service;
         let key = ReleaseKey::parse(service.label(KEY)?)?;
@@ -60,12 +60,17 @@ impl Docker {
         Ok(self.service_named(KEY_SERVICE).await?.filter(|found| is_key_service(&found.service)))
     }
 
-    pub(super) async fn release_switch(&self) -> Result<Option<Switch>, DockerError> {
-        Ok(self.key_service().await?.and_then(Switch::of))
+    pub(super) async fn release_switch(&self) -> Result<Option<KeyService>, DockerError> {
+        Ok(self.key_service().await?.and_then(KeyService::of))
     }
 
     /// Sets a label on the key service. Fails if the service has changed since `switch` was read.
-    pub(super) async fn set_key_label(&self, switch: &Switch, label: &str, value: String) -> Result<(), DockerError> {
+    pub(super) async fn set_key_label(
+        &self,
+        switch: &KeyService,
+        label: &str,
+        value: String,
+    ) -> Result<(), DockerError> {
         let mut spec = switch.revision.spec.clone();
         spec["Labels"][label] = value.into();
         let what = format!("updating service {KEY_SERVICE}");

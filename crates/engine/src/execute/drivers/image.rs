@@ -28,9 +28,9 @@ use super::spec_edit::{self, SpecEditor};
 use crate::cluster::Cluster;
 use crate::docker::{Docker, PacedUpdate, ServiceRevision, SourceSpec, UpdateCredentials};
 use crate::execute::edited_object::Preparation;
-use crate::execute::edited_object::Revision as _;
-use crate::execute::edited_object::patiently;
-use crate::execute::gates::{Gates, Proof, Sight};
+use crate::execute::edited_object::VersionedSpec as _;
+use crate::execute::edited_object::read_before_step;
+use crate::execute::gates::{GateReading, Gates, Proof};
 use crate::execute::lease::LeaseLost;
 use crate::execute::pull_failures::look_up;
 use crate::execute::run::{ChangeRun, Turn};
@@ -110,7 +110,7 @@ impl SpecEditor for ImageStep {
         let needed = self.parts.as_ref().and_then(|parts| parts.needed(turn.direction));
         let source = match needed {
             _ if let Some(rewrite) = &self.rewrite => {
-                let found = patiently("the service's tasks", || {
+                let found = read_before_step("the service's tasks", || {
                     run.cluster.docker.rewrite_source(now, rewrite, turn.direction)
                 })
                 .await?;
@@ -126,7 +126,7 @@ impl SpecEditor for ImageStep {
         if turn.direction == Direction::Forward
             && !moves
             && self.rewrite.is_none()
-            && let Some(problem) = nowhere(&run.cluster.docker, &now.service).await
+            && let Some(problem) = placement_problem(&run.cluster.docker, &now.service).await
         {
             return Err(problem);
         }
@@ -190,7 +190,7 @@ impl SpecEditor for ImageStep {
             && look.failure().is_none()
         {
             memory.repair = repair;
-            watch.outlive(run, repair);
+            watch.extend_settle_time(run, repair);
         }
         let verdict = match step.canary() {
             Some(canary) if direction == Direction::Forward && !run.progress.hold(at).is_released() => {
@@ -198,9 +198,9 @@ impl SpecEditor for ImageStep {
             }
             _ => excused.map_or_else(|| assess_image(&look), |crash| assess_recovery(&look, &crash, watch.settle)),
         };
-        let mut sight = Sight { revision: &seen.revision, look, verdict, proof: Proof::default() };
+        let mut sight = GateReading { revision: &seen.revision, look, verdict, proof: Proof::default() };
         let ruled = memory.gates.after(run, watch, &mut sight).await;
-        let Sight { verdict, proof, .. } = sight;
+        let GateReading { verdict, proof, .. } = sight;
         service::show(run, watch, &look, &verdict, |task| look.is_fresh(task) && (look.is_new(task) || !task.failed()));
         if let Err(end) = ruled {
             return end;
@@ -264,11 +264,11 @@ async fn find_copy(
     let hint = "deploy that revision again, or correct an environment variable with "
         + Command::Set(now.service.name.clone(), vec![Flag::EnvAdd]);
     let gone = || Problem::new("not started: Docker no longer has a copy of the revision", hint);
-    patiently("the service's tasks", || docker.find_copy(now, copy, image)).await?.ok_or_else(gone)
+    read_before_step("the service's tasks", || docker.find_copy(now, copy, image)).await?.ok_or_else(gone)
 }
 
 /// Returns a problem if no node can run a new task of the service. An update would then only stop the old task.
-async fn nowhere(docker: &Docker, service: &Service) -> Option<Problem> {
+async fn placement_problem(docker: &Docker, service: &Service) -> Option<Problem> {
     let nodes = nodes_by_id(docker.nodes().await.ok()?);
     let said = planned_update::unplaceable(service, Some(service), &nodes)
         .or_else(|| planned_update::nodes(service, &candidates(service, nodes.values())))?;

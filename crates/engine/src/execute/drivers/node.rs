@@ -14,7 +14,7 @@ use pinnace_core::text::problem::Problem;
 use super::spec_edit::SpecEditor;
 use crate::docker::{Docker, DockerError, NodeRevision, SpecEditState, TaskFilter};
 use crate::execute::edited_object::Preparation;
-use crate::execute::edited_object::Revision;
+use crate::execute::edited_object::VersionedSpec;
 use crate::execute::lease::LeaseLost;
 use crate::execute::run::{ChangeRun, Turn};
 use crate::execute::watch::{Watch, WatchEnd};
@@ -30,7 +30,7 @@ const EARLY: u32 = 4;
 type Names = BTreeMap<ServiceId, String>;
 
 #[async_trait]
-impl Revision for NodeRevision {
+impl VersionedSpec for NodeRevision {
     type Id = NodeId;
     const NOUN: &str = "node";
     const OVERTAKEN_HINT: &str = "find out who changed the node, then plan again";

@@ -17,9 +17,9 @@ use super::spec_edit::{PORT_TRIES, not_posted};
 use super::{Begun, Driver, image};
 use crate::docker::ServiceRevision;
 use crate::execute::edited_object::RETRY;
-use crate::execute::edited_object::Revision as _;
 use crate::execute::edited_object::TRIES;
-use crate::execute::gates::{Gates, Proof, Sight};
+use crate::execute::edited_object::VersionedSpec as _;
+use crate::execute::gates::{GateReading, Gates, Proof};
 use crate::execute::lease::LeaseLost;
 use crate::execute::run::{ChangeRun, Turn};
 use crate::execute::watch::{Observer, Posted, Watch, WatchEnd};
@@ -30,13 +30,15 @@ impl Driver for ObjectStep {
         if let Some(end) = write(self, run, turn).await? {
             return not_posted(run, turn, end).await.map(|()| None);
         }
-        let starts_tasks = turn.step.creates_service() || turn.step.mends_by_login() || turn.step.effect.restarts > 0;
+        let starts_tasks =
+            turn.step.creates_service() || turn.step.fixes_missing_credentials() || turn.step.effect.restarts > 0;
         // A paused update may have replaced all tasks already. It is finished only if those tasks stay up.
         if !starts_tasks && !turn.step.only_watches() && !turn.step.finishes_update() {
             return run.mark(turn.at, StepState::Done, None).await.map(|()| None);
         }
         let docker = run.cluster.docker.clone();
-        let Some(ServiceRevision { service, .. }) = run.insist(|| docker.service_named(&turn.step.name)).await? else {
+        let Some(ServiceRevision { service, .. }) = run.retry_read(|| docker.service_named(&turn.step.name)).await?
+        else {
             return not_posted(run, turn, WatchEnd::Superseded(ServiceRevision::removed())).await.map(|()| None);
         };
         let mut watch = Watch::begin(run, turn);
@@ -55,7 +57,7 @@ async fn write(step: &ObjectStep, run: &mut ChangeRun, turn: Turn<'_>) -> Result
     let (docker, name) = (run.cluster.docker.clone(), &turn.step.name);
     for attempt in 0..TRIES {
         let is_announced = run.state_of(turn.at) == StepState::Updating;
-        if run.insist(|| docker.shows(name, step)).await? {
+        if run.retry_read(|| docker.shows(name, step)).await? {
             let is_foreign =
                 !is_announced && !matches!(step, ObjectStep::RemoveService { .. } | ObjectStep::Finish { .. });
             let hint = "change the name in the stack file; a network, secret or config can also be `external`";
@@ -132,9 +134,9 @@ impl Observer for UneditedService {
                 assess_unchanged(&look, step, began, run.options.settle, run.options.stuck)
             }
         };
-        let mut sight = Sight { revision: &seen.revision, look, verdict, proof: Proof::default() };
+        let mut sight = GateReading { revision: &seen.revision, look, verdict, proof: Proof::default() };
         let ruled = self.gates.after(run, watch, &mut sight).await;
-        let Sight { verdict, proof, .. } = sight;
+        let GateReading { verdict, proof, .. } = sight;
         service::show(run, watch, &look, &verdict, |_| true);
         if let Err(end) = ruled {
             return end;

@@ -17,7 +17,7 @@ use super::service::{self, Aim, Reading, ServiceMemory};
 use super::spec_edit::SpecEditor;
 use crate::docker::{ServiceRevision, UpdateCredentials};
 use crate::execute::edited_object::Preparation;
-use crate::execute::gates::{Gates, Proof, Sight};
+use crate::execute::gates::{GateReading, Gates, Proof};
 use crate::execute::lease::LeaseLost;
 use crate::execute::run::{ChangeRun, Turn};
 use crate::execute::watch::{Watch, WatchEnd};
@@ -64,7 +64,7 @@ impl SpecEditor for ScaleStep {
             return Ok(Some(Problem::new(why, "plan again, and look at what changed")));
         }
         let docker = run.cluster.docker.clone();
-        let tasks = run.insist(|| docker.tasks_of(&service.id)).await?;
+        let tasks = run.retry_read(|| docker.tasks_of(&service.id)).await?;
         let to = self.replicas(turn.direction).to;
         let mut finding = replicas::rollout(service, &tasks, to, docker.clock().now());
         let was_warned = run
@@ -106,8 +106,12 @@ impl SpecEditor for ScaleStep {
         let aim = Aim { image: seen.revision.service.image(), scaling: Some(scaling), since };
         memory.service.excuse_crashes(run, watch, &seen, aim).await;
         let look = memory.service.take_in(watch, &seen, aim);
-        let mut sight =
-            Sight { revision: &seen.revision, look, verdict: assess_scale(&look, scaling), proof: Proof::default() };
+        let mut sight = GateReading {
+            revision: &seen.revision,
+            look,
+            verdict: assess_scale(&look, scaling),
+            proof: Proof::default(),
+        };
         let ruled = memory.gates.after(run, watch, &mut sight).await;
         let verdict = sight.verdict;
         service::show(run, watch, &look, &verdict, |task| {

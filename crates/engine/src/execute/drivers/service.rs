@@ -12,7 +12,9 @@ use std::time::Duration;
 
 use pinnace_core::change::{ChangeEventKind, OperatorCommand, TaskLine, Wait};
 use pinnace_core::plan::{Direction, ImageStep, Replaced};
-use pinnace_core::rollout::{AssignedNode, Convergence, EditedFieldsState, ReplicaChange, ServiceObservation, meddled};
+use pinnace_core::rollout::{
+    AssignedNode, Convergence, EditedFieldsState, ReplicaChange, ServiceObservation, describe_other_edits,
+};
 use pinnace_core::swarm::id::{NodeId, ServiceId};
 use pinnace_core::swarm::reason::Reason;
 use pinnace_core::swarm::{FailureAction, Node, Task, TaskState, TemplateParts, nodes_by_id};
@@ -24,8 +26,8 @@ use pinnace_core::timeline::{Setting, Surplus};
 use crate::cluster::Cluster;
 use crate::docker::{Docker, ServiceRevision, UpdateCredentials};
 use crate::execute::edited_object::Preparation;
-use crate::execute::edited_object::Revision;
-use crate::execute::edited_object::patiently;
+use crate::execute::edited_object::VersionedSpec;
+use crate::execute::edited_object::read_before_step;
 use crate::execute::pull_failures::explain_pull;
 use crate::execute::run::{ChangeRun, Told, Turn};
 use crate::execute::watch::{Watch, WatchEnd};
@@ -35,7 +37,7 @@ const CONTINUED: u32 = 3;
 
 /// Prepares a POST by listing the service's current tasks, so that new tasks can later be told from old ones.
 pub(crate) async fn prepare(docker: &Docker, id: &ServiceId, auth: UpdateCredentials) -> Result<Preparation, Problem> {
-    let tasks = patiently("the service's tasks", || docker.tasks_of(id)).await?;
+    let tasks = read_before_step("the service's tasks", || docker.tasks_of(id)).await?;
     Ok(Preparation::new(auth, tasks.into_iter().map(|task| task.id).collect()))
 }
 
@@ -142,7 +144,7 @@ impl Reading {
         let service = &self.revision.service;
         let engine_goes_back = service.policy.on_failure == FailureAction::Rollback && direction == Direction::Forward;
         if run.told.insert(Told::OtherEdits { step: at }) {
-            watch.note(run, meddled(service, engine_goes_back));
+            watch.note(run, describe_other_edits(service, engine_goes_back));
         }
     }
 }

@@ -12,7 +12,7 @@ use pinnace_core::time::Time;
 use super::{Begun, Driver};
 use crate::execute::run::{ChangeRun, Turn};
 use crate::execute::watch::{Observer, Posted, Watch, WatchEnd};
-use crate::sites::{SiteCheck, SiteStanding};
+use crate::sites::{SiteCheck, SiteCheckState};
 
 pub(super) struct SiteDriver;
 
@@ -74,23 +74,23 @@ impl Observer for SiteCheck {
             wait
         };
         let end = match self.look(&run.cluster.docker, run.options.stuck, run.options.deadline).await {
-            SiteStanding::Confirms(text) => {
+            SiteCheckState::Confirms(text) => {
                 show(run, text);
                 return None;
             }
-            SiteStanding::Passed(text) => {
+            SiteCheckState::Passed(text) => {
                 run.emit(ChangeEventKind::Checked { unit: watch.turn.at, text });
                 return Some(WatchEnd::Converged);
             }
-            SiteStanding::Unverified(text) => {
+            SiteCheckState::Unverified(text) => {
                 leave_unverified(run, watch.turn, text);
                 return Some(WatchEnd::Converged);
             }
-            SiteStanding::Waits(text) => {
+            SiteCheckState::Waits(text) => {
                 let wait = show(run, text);
                 run.time_out(watch.turn, Some(&wait))?
             }
-            SiteStanding::Failed(problem) => WatchEnd::Failed(problem),
+            SiteCheckState::Failed(problem) => WatchEnd::Failed(problem),
         };
         // Read the logs first, because the rollback is about to stop the tasks that may explain the failure.
         Box::pin(run.watch_services(Patience::None)).await;

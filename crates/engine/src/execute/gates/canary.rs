@@ -14,10 +14,10 @@ use pinnace_core::rollout::{Convergence, EditedFieldsState};
 use pinnace_core::swarm::{Service, TaskState, describe_spread};
 use pinnace_core::text::problem::Problem;
 
-use super::{AGAIN, Gate, Ruled, Ruling, Sight};
+use super::{AGAIN, Gate, GateReading, Ruled, Ruling};
 use crate::docker::{ServiceRevision, UpdateCredentials};
 use crate::execute::edited_object;
-use crate::execute::edited_object::Revision as _;
+use crate::execute::edited_object::VersionedSpec as _;
 use crate::execute::lease::LeaseLost;
 use crate::execute::run::{ChangeRun, Turn};
 use crate::execute::watch::Watch;
@@ -36,7 +36,7 @@ pub(super) struct CanaryGate {
 
 #[async_trait]
 impl Gate for CanaryGate {
-    async fn after(&mut self, run: &mut ChangeRun, watch: &mut Watch<'_>, sight: &mut Sight<'_>) -> Ruled {
+    async fn after(&mut self, run: &mut ChangeRun, watch: &mut Watch<'_>, sight: &mut GateReading<'_>) -> Ruled {
         let service = sight.look.service;
         match run.progress.hold(watch.turn.at) {
             _ if watch.turn.direction == Direction::Back => Ok(Ruling::Pass),
@@ -81,9 +81,9 @@ impl CanaryGate {
         &mut self,
         run: &mut ChangeRun,
         watch: &mut Watch<'_>,
-        sight: &Sight<'_>,
+        sight: &GateReading<'_>,
     ) -> Result<Ruling, LeaseLost> {
-        let Sight { look, verdict, proof, .. } = sight;
+        let GateReading { look, verdict, proof, .. } = sight;
         let unit = watch.turn.at;
         let new = look
             .tasks

@@ -20,9 +20,11 @@ impl Gate for EarlierRunGate {
             return Ok(Ruling::Pass);
         };
         let docker = run.cluster.docker.clone();
-        let Some(now) = run.insist(|| docker.service_named(&turn.step.name)).await? else { return Ok(Ruling::Pass) };
-        let tasks = run.insist(|| docker.tasks_of(id)).await?;
-        let nodes = nodes_by_id(run.insist(|| docker.nodes()).await?);
+        let Some(now) = run.retry_read(|| docker.service_named(&turn.step.name)).await? else {
+            return Ok(Ruling::Pass);
+        };
+        let tasks = run.retry_read(|| docker.tasks_of(id)).await?;
+        let nodes = nodes_by_id(run.retry_read(|| docker.nodes()).await?);
         let setting = Setting { planned: Some(Workload::Job), ..Setting::at(docker.clock().now(), &nodes) };
         let is_running = Timeline::new(&now.service, &tasks, setting).job_state() == JobState::Running;
         Ok(if is_running { Ruling::Wait(GateWait::EarlierRun) } else { Ruling::Pass })

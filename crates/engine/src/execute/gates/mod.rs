@@ -88,7 +88,7 @@ trait Gate: Send + Sync {
     }
 
     /// Called at each reading of the step's service, whatever the verdict so far. Never called for a step on a node.
-    async fn after(&mut self, _: &mut ChangeRun, _: &mut Watch<'_>, _: &mut Sight<'_>) -> Ruled {
+    async fn after(&mut self, _: &mut ChangeRun, _: &mut Watch<'_>, _: &mut GateReading<'_>) -> Ruled {
         Ok(Ruling::Pass)
     }
 
@@ -115,7 +115,7 @@ fn gate(planned: &PlannedGate) -> Box<dyn Gate> {
 }
 
 /// One reading of a step's service, which each gate can inspect and add to in turn.
-pub(super) struct Sight<'a> {
+pub(super) struct GateReading<'a> {
     pub revision: &'a ServiceRevision,
     pub look: ServiceObservation<'a>,
     /// The verdict on the service's tasks, unless an earlier gate has replaced it with its own wait.
@@ -186,7 +186,7 @@ impl Gates {
         &mut self,
         run: &mut ChangeRun,
         watch: &mut Watch<'_>,
-        sight: &mut Sight<'_>,
+        sight: &mut GateReading<'_>,
     ) -> Result<(), Option<WatchEnd>> {
         for gate in &mut self.0 {
             match gate.after(run, watch, sight).await {

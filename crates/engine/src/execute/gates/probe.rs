@@ -12,7 +12,7 @@ use pinnace_core::text::command::Command;
 use pinnace_core::text::problem::Problem;
 use pinnace_core::timeline::limits::SLACK;
 
-use super::{Gate, Ruled, Ruling, Sight};
+use super::{Gate, GateReading, Ruled, Ruling};
 use crate::docker::Job;
 use crate::execute::lease::LeaseLost;
 use crate::execute::run::ChangeRun;
@@ -54,7 +54,7 @@ struct Round {
 
 #[async_trait]
 impl Gate for ProbeGate {
-    async fn after(&mut self, run: &mut ChangeRun, watch: &mut Watch<'_>, sight: &mut Sight<'_>) -> Ruled {
+    async fn after(&mut self, run: &mut ChangeRun, watch: &mut Watch<'_>, sight: &mut GateReading<'_>) -> Ruled {
         let hold = run.progress.hold(watch.turn.at);
         let is_monitored = sight.verdict == Convergence::Pending(Wait::MonitorPeriod);
         let is_up = (is_monitored || sight.verdict == Convergence::Converged) && !watch.up.value.is_empty();

@@ -18,7 +18,7 @@ use pinnace_core::time::span;
 
 use super::Gate;
 use crate::docker::TaskFilter;
-use crate::execute::edited_object::patiently;
+use crate::execute::edited_object::read_before_step;
 use crate::execute::lease::LeaseLost;
 use crate::execute::pull_failures::explain_pull;
 use crate::execute::run::{ChangeRun, Turn};
@@ -62,7 +62,7 @@ impl Gate for PullGate {
             return Ok(true);
         }
         let began = run.now();
-        let outcome = match patiently("the nodes", || run.cluster.docker.nodes()).await {
+        let outcome = match read_before_step("the nodes", || run.cluster.docker.nodes()).await {
             Ok(nodes) => follow(run, by_node(&steps, &nodes)).await?,
             Err(problem) => PullEnd::Failed { at: turn.at, problem },
         };

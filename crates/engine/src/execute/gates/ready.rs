@@ -16,7 +16,7 @@ use pinnace_core::text::problem::Problem;
 use pinnace_core::time::span;
 
 use super::peers::{FIRST_PATIENCE, Peers, asking_in_rollback, fail_later};
-use super::{AGAIN, Gate, Ruled, Ruling, Sight};
+use super::{AGAIN, Gate, GateReading, Ruled, Ruling};
 use crate::docker::Job;
 use crate::execute::lease::LeaseLost;
 use crate::execute::run::{ChangeRun, Turn};
@@ -60,7 +60,7 @@ impl Gate for ReadyGate {
 
     /// Runs the readiness command until the step has settled. A failing command makes the step wait, which restarts the
     /// settle time.
-    async fn after(&mut self, run: &mut ChangeRun, watch: &mut Watch<'_>, sight: &mut Sight<'_>) -> Ruled {
+    async fn after(&mut self, run: &mut ChangeRun, watch: &mut Watch<'_>, sight: &mut GateReading<'_>) -> Ruled {
         let turn = watch.turn;
         if turn.step.image().is_none()
             || sight.verdict != Convergence::Converged

@@ -14,7 +14,7 @@ use pinnace_core::text::problem::Problem;
 use pinnace_core::time::span;
 
 use super::peers::{fail_later, goes_back};
-use super::{AGAIN, Gate, Ruled, Ruling, Sight};
+use super::{AGAIN, Gate, GateReading, Ruled, Ruling};
 use crate::databases::ControlPlane;
 use crate::execute::run::{ChangeRun, Turn};
 use crate::execute::watch::Watch;
@@ -111,7 +111,7 @@ impl Gate for ReplicationGate {
         Ok(if is_to_blame { Ruling::Yield } else { Ruling::Fail(problem.causing("not started")) })
     }
 
-    async fn after(&mut self, run: &mut ChangeRun, watch: &mut Watch<'_>, sight: &mut Sight<'_>) -> Ruled {
+    async fn after(&mut self, run: &mut ChangeRun, watch: &mut Watch<'_>, sight: &mut GateReading<'_>) -> Ruled {
         if watch.turn.direction == Direction::Back || self.is_over || !matches!(sight.verdict, Convergence::Converged) {
             self.whole_since = None;
             return Ok(Ruling::Pass);

@@ -10,7 +10,7 @@ use pinnace_core::rollout::Convergence;
 use pinnace_core::swarm::{TaskPair, shared_database};
 use pinnace_core::text::problem::Problem;
 
-use super::{Gate, Ruled, Ruling, Sight};
+use super::{Gate, GateReading, Ruled, Ruling};
 use crate::docker::ServiceRevision;
 use crate::execute::edited_object;
 use crate::execute::run::{ChangeRun, Turn};
@@ -32,7 +32,7 @@ impl Gate for TwoServersGate {
             return Ok(Ruling::Pass);
         }
         let docker = run.cluster.docker.clone();
-        let tasks = run.insist(|| docker.tasks_of(&step.service)).await?;
+        let tasks = run.retry_read(|| docker.tasks_of(&step.service)).await?;
         let Some(old) = tasks.iter().find(|task| !task.state.is_over()) else { return Ok(Ruling::Pass) };
         let id = old.node.as_deref().unwrap_or("no node");
         let node = docker.nodes().await.into_iter().flatten().find(|node| node.id == id);
@@ -46,7 +46,7 @@ impl Gate for TwoServersGate {
 
     /// Warns if an update started the new database server while the old one still ran, and keeps the step from
     /// finishing while both run.
-    async fn after(&mut self, run: &mut ChangeRun, watch: &mut Watch<'_>, sight: &mut Sight<'_>) -> Ruled {
+    async fn after(&mut self, run: &mut ChangeRun, watch: &mut Watch<'_>, sight: &mut GateReading<'_>) -> Ruled {
         let (None, Some(host)) = (sight.look.scaling, sight.look.second_server()) else { return Ok(Ruling::Pass) };
         if !std::mem::replace(&mut self.has_told, true) {
             watch.note(run, format!("the new server started while the old one still ran on {host}: check the data"));

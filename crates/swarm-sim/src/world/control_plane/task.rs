@@ -102,7 +102,7 @@ impl World {
         let Some(database) = self.database(id) else { return };
         database.tasks.push(task);
         (database.spec, database.state) = (spec, "modifying");
-        self.plant(SECOND, Timer::DatabaseTask(id.to_owned()));
+        self.set_timer(SECOND, Timer::DatabaseTask(id.to_owned()));
     }
 
     /// Records a completed scheduled backup of one db node. A backup appears in the list of tasks, and can run in any
@@ -249,7 +249,7 @@ impl World {
         while task.status == "running" && self.advance_task(id, &mut task) {}
         let is_open = matches!(task.status, "running" | "canceling");
         if is_open {
-            self.plant(SECOND, Timer::DatabaseTask(id.to_owned()));
+            self.set_timer(SECOND, Timer::DatabaseTask(id.to_owned()));
         }
         let Some(database) = self.database(id) else { return };
         database.state = match task.status {

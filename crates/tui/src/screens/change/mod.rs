@@ -255,7 +255,7 @@ impl ShownChange<'_> {
 
     /// True if the stop key is useful: a stop would prevent further work, or a stop was already requested and the key
     /// now detaches.
-    fn has_brake(&self) -> bool {
+    fn is_stop_useful(&self) -> bool {
         let is_left = |(at, _): (usize, &Step)| {
             self.progress.steps.get(at).is_some_and(|step| step.state == StepState::Untouched)
         };
@@ -461,7 +461,7 @@ impl Screen for ChangeScreenState {
             .is_some_and(|seen| seen.has_ended() && seen.plan.is_some_and(|plan| has_nothing_to_undo(&[plan])));
         let keys = [
             (Action::Redeploy, self.uneven(model).is_some()),
-            (Action::Stop, shown(model, self).is_some_and(|seen| seen.has_brake())),
+            (Action::Stop, shown(model, self).is_some_and(|seen| seen.is_stop_useful())),
             (Action::ContinuePastFailure, self.offers(model, OperatorCommand::Continue)),
             (Action::Rollback, self.offers(model, OperatorCommand::RollBack) && !is_over_with_nothing_to_undo),
             (Action::ResumeKeep, self.offers(model, OperatorCommand::KeepAsIs)),
@@ -481,7 +481,7 @@ impl Screen for ChangeScreenState {
                 "(detach now)"
             }
             Action::Rollback if self.finished_refresh(&seen).is_some() => "all updates",
-            Action::Rollback if seen.progress.carries_beside_hold() && seen.progress.held().is_some() => "all",
+            Action::Rollback if seen.progress.has_applied_more_than_canary() && seen.progress.held().is_some() => "all",
             Action::Rollback if seen.progress.held().is_some() => "the canary",
             Action::Rollback if seen.returns() => "(undo it)",
             _ => return None,

@@ -8,7 +8,7 @@ use pinnace_core::history::{
 };
 use pinnace_core::image::registry::tags::{DateReach, ImageRunState, matching, taken};
 use pinnace_core::image::registry::typed_tag::similar_tag;
-use pinnace_core::image::registry::{Build, Fact, FactQuery, Facts, builds_apart};
+use pinnace_core::image::registry::{Build, Fact, FactQuery, Facts, builds_without_shared_commits};
 use pinnace_core::pinning::short_forms::{self, Completed, UnlistedWord, images_of};
 use pinnace_core::pins::{MANIFEST, PinDoc};
 use pinnace_core::reference::{Digest, ImageRef, same, without_digest};
@@ -124,7 +124,8 @@ impl Choices {
         let Some(service) = world.services.get(service) else { return Vec::new() };
         let mut all = newest_first(revision_list(world, service, facts, model.now));
         all.retain(|revision| revision.source != CandidateSource::Registry);
-        self.builds = builds_apart(all.iter().map(|revision| revision.editable_fields.image.as_str()), facts);
+        self.builds =
+            builds_without_shared_commits(all.iter().map(|revision| revision.editable_fields.image.as_str()), facts);
         all
     }
 

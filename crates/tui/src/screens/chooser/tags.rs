@@ -5,7 +5,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use pinnace_core::diagnosis::cause::way_before_last_deploy;
+use pinnace_core::diagnosis::cause::console_rollback_target;
 use pinnace_core::history::rebuilt::local_name;
 use pinnace_core::history::returned::{RollbackDecision, rolled_back_images};
 use pinnace_core::history::{self, FailedBuilds, RollbackTarget, TargetSearch, evidence, failed_here};
@@ -121,7 +121,7 @@ impl<'a> CoveredServices<'a> {
     /// Returns the default rollback target, or `None` if there is none or the pin covers several services.
     pub(super) fn rollback_target(&self, cluster: &ClusterState) -> Option<Box<RollbackTarget>> {
         let [service] = self.services[..] else { return None };
-        match way_before_last_deploy(&cluster.world, &cluster.facts, service) {
+        match console_rollback_target(&cluster.world, &cluster.facts, service) {
             TargetSearch::Found(target) => Some(target),
             _ => None,
         }
@@ -229,7 +229,7 @@ impl<'a> CoveredServices<'a> {
         let known = list.all.iter().filter(|image| image.here.is_some() || is_local);
         list.date_queries = Build::queries(known.map(|image| image.text.as_str()), facts);
         list.date_queries.extend(commits.queries(reach, facts));
-        list.reads_dates = ImageRef::parse(repository).is_ok_and(|image| facts.reads_dates(&image.host));
+        list.reads_dates = ImageRef::parse(repository).is_ok_and(|image| facts.has_free_lookups(&image.host));
         list.coverage = commits.coverage(facts);
         list
     }

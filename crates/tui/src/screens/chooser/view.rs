@@ -133,7 +133,7 @@ fn row(model: &Model, screen: &ChooserState, choice: &Choice) -> Row {
         styled(StyleRole::Text, name(&screen.choices, choice, image.as_ref())),
         styled(StyleRole::Dim, built.map(|at| age(model.now.since(at))).unwrap_or_default()),
         styled(StyleRole::Dim, commit.unwrap_or_default()),
-        dotted(here(model, &screen.choices, choice)),
+        dotted(status_cell(model, &screen.choices, choice)),
         dotted(notes),
     ])
 }
@@ -155,7 +155,7 @@ fn name(choices: &Choices, choice: &Choice, image: Option<&ImageRef>) -> String 
 
 /// Returns the status column of a row: whether the image worked or failed in these services, and whether the version
 /// manifest proposes it.
-fn here(model: &Model, choices: &Choices, choice: &Choice) -> Vec<(StyleRole, String)> {
+fn status_cell(model: &Model, choices: &Choices, choice: &Choice) -> Vec<(StyleRole, String)> {
     let tags = &choices.tags;
     let target = choices.target.as_ref().filter(|_| choices.is_target(choice));
     let has_likely_run =

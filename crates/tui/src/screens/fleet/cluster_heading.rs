@@ -50,7 +50,9 @@ fn condition(row: &ClusterRow, model: &Model, fleet: &FleetState, one: &ClusterS
             let key = key.map(|key| format!("; press {key} to connect")).unwrap_or_default();
             Some((StyleRole::Dim, format!("not connected{key}")))
         }
-        _ if !one.world.is_painted() => Some((StyleRole::Unknown, "reading nodes and services …".to_owned())),
+        _ if !one.world.has_nodes_and_services() => {
+            Some((StyleRole::Unknown, "reading nodes and services …".to_owned()))
+        }
         _ if !fleet.filter.is_empty() => return matches(row, model, fleet).into_iter().chain(problem).collect(),
         ConnectionState::Live | ConnectionState::Connecting if fleet.is_flat(model) && one.needing_attention() > 0 => {
             return others(&one.world).into_iter().chain(problem).collect();

@@ -285,7 +285,7 @@ pub(crate) fn refresh(model: &mut Model, fleet: &mut FleetState) {
         fleet.cursor = fleet.list.rows.get(at).or(fleet.list.rows.last()).map(FleetRow::id);
     }
     arrange(model, fleet, clusters);
-    if is_gone && fleet.is_flat(model) && model.is_at_home() {
+    if is_gone && fleet.is_flat(model) && model.is_on_main_screen() {
         if is_deleted {
             // The next row may be in another cluster, and the next key press may still be meant for the deleted
             // service.
@@ -387,7 +387,7 @@ fn arrange(model: &mut Model, fleet: &mut FleetState, mut clusters: Vec<ClusterI
     clusters.sort_by_key(|cluster| !heading(cluster).is_some_and(|row| row.needs_attention));
     fleet.parts = parts(model, fleet, &clusters);
     fleet.listed = clusters;
-    if fleet.cursor.is_none() && model.is_at_home() {
+    if fleet.cursor.is_none() && model.is_on_main_screen() {
         let first = first_choice(&rows(model, fleet).map(|(_, row)| row), &fleet.filter);
         let cluster = rows(model, fleet).nth(first).map(|(cluster, _)| cluster);
         activate(model, fleet, cluster.unwrap_or(model.active));
@@ -504,7 +504,7 @@ fn is_unknown(one: &ClusterState) -> bool {
     match one.world.link {
         ConnectionState::Lost { .. } => true,
         ConnectionState::Closed => false,
-        ConnectionState::Connecting | ConnectionState::Live => !one.world.is_painted(),
+        ConnectionState::Connecting | ConnectionState::Live => !one.world.has_nodes_and_services(),
     }
 }
 

@@ -18,7 +18,7 @@ use crate::screens::fleet::{FleetState, FocusedPane, set_filter};
 use crate::widgets::counts::ClusterSign;
 
 /// Returns one flag per cluster, in display order, which is true if the cluster or its connection has a problem.
-pub(super) fn troubled(model: &Model) -> Vec<bool> {
+pub(super) fn problem_flags(model: &Model) -> Vec<bool> {
     model.clusters.iter().map(|(_, one)| ClusterSign::of(one).condition <= Condition::AtRisk).collect()
 }
 
@@ -28,7 +28,7 @@ pub(super) fn run_on_clusters(model: &mut Model, fleet: &mut FleetState, action:
     if let Some(id) = moved(action, at, len, len).and_then(|at| model.clusters.at(at)) {
         fleet.cluster = id;
     } else if matches!(action, Action::NextTrouble | Action::PreviousTrouble) {
-        let next = next_marked(&troubled(model), at, action == Action::NextTrouble);
+        let next = next_marked(&problem_flags(model), at, action == Action::NextTrouble);
         fleet.cluster = next.and_then(|at| model.clusters.at(at)).unwrap_or(fleet.cluster);
     } else if matches!(action, Action::Open | Action::Right) {
         switch(model, fleet);

@@ -79,7 +79,7 @@ fn shown<'a>(areas: &Panes, model: &'a Model, fleet: &'a FleetState) -> [ShownLi
     let node = |node| (Item::Node(node), !is_well(model.world(), node));
     let clusters: Vec<_> = model.clusters.iter().map(cluster).collect();
     let nodes: Vec<_> = nodes(model, fleet).into_iter().map(node).collect();
-    let cursor = |pane, at| (model.is_at_home() && fleet.pane == pane).then_some(at);
+    let cursor = |pane, at| (model.is_on_main_screen() && fleet.pane == pane).then_some(at);
     [
         ShownList::new(areas.table, &clusters, cursor(FocusedPane::Clusters, model.clusters.place(fleet.cluster))),
         ShownList::new(areas.pane, &nodes, cursor(FocusedPane::Nodes, fleet.node)),
@@ -92,7 +92,7 @@ pub(crate) fn view(frame: &mut Frame<'_>, area: Rect, model: &Model, fleet: &Fle
     }
     let areas = areas(area, model);
     let lists = shown(&areas, model, fleet);
-    let is_offered = model.is_at_home() && fleet.pane == FocusedPane::Services;
+    let is_offered = model.is_on_main_screen() && fleet.pane == FocusedPane::Services;
     let key = model.config.keymap.keys_for(KeyContext::Fleet, Action::NextPane).filter(|_| is_offered);
     let note = node_note(model, fleet).or(key.map(|key| (StyleRole::Dim, key.to_string())));
     frame::borders(frame, model, &areas, &Title::new("Clusters"), &Title::new("Nodes").with_note(dotted(note)));

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use pinnace_core::diagnosis::cause::way_before_last_deploy;
+use pinnace_core::diagnosis::cause::console_rollback_target;
 use pinnace_core::finding::Severity;
 use pinnace_core::history::TargetSearch;
 use pinnace_core::image::registry::FactQuery;
@@ -46,7 +46,7 @@ pub(crate) fn changes_services(action: Action) -> bool {
 /// True if actions apply to the marked services rather than to the row under the cursor. Marks of deleted services
 /// count too.
 pub(crate) fn has_marks(model: &Model, fleet: &FleetState) -> bool {
-    let is_on_rows = model.is_at_home() && fleet.pane == FocusedPane::Services;
+    let is_on_rows = model.is_on_main_screen() && fleet.pane == FocusedPane::Services;
     is_on_rows && marks::marked_services(model, fleet) > 0
 }
 
@@ -107,7 +107,7 @@ pub(crate) fn target_queries(model: &Model, fleet: &FleetState, cluster: Cluster
     let one = &model.clusters[cluster];
     let groups = marks::by_group(model, fleet).into_iter().filter(|((of, _), _)| *of == cluster);
     let searches = groups.flat_map(|(_, services)| {
-        services.into_values().map(move |service| way_before_last_deploy(&one.world, &one.facts, service))
+        services.into_values().map(move |service| console_rollback_target(&one.world, &one.facts, service))
     });
     searches
         .filter_map(|search| if let TargetSearch::Needs(wants) = search { Some(wants) } else { None })
@@ -122,7 +122,7 @@ fn roll_back(model: &mut Model, fleet: &FleetState) -> Vec<(ClusterId, Goal)> {
     for ((cluster, _), services) in marks::by_group(model, fleet) {
         let one = &model.clusters[cluster];
         for service in services.into_values() {
-            match way_before_last_deploy(&one.world, &one.facts, service) {
+            match console_rollback_target(&one.world, &one.facts, service) {
                 TargetSearch::Found(_) | TargetSearch::Needs(_) => continue,
                 TargetSearch::NoneKnown => unknown.push(clean(&service.name)),
                 TargetSearch::AlreadyRolledBack(_) => rolled_back.push(clean(&service.name)),

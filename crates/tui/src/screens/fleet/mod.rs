@@ -560,7 +560,7 @@ fn next_pane(model: &Model, fleet: &mut FleetState, forward: bool) {
     // The nodes are needed more often than the clusters.
     let mut panes = vec![FocusedPane::Services];
     // Before the first data arrives, an empty node list only means that the nodes are not known yet.
-    if !model.world().nodes.is_empty() || !model.world().is_painted() {
+    if !model.world().nodes.is_empty() || !model.world().has_nodes_and_services() {
         panes.push(FocusedPane::Nodes);
     }
     if model.clusters.count() > 1 {

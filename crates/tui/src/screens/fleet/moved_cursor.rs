@@ -21,7 +21,7 @@ const UNSEEN: Duration = Duration::from_secs(1);
 /// the first key press after the disappearance is checked.
 pub(crate) fn is_for_gone_row(model: &mut Model, fleet: &mut FleetState, action: Action) -> bool {
     let Some(gone) = fleet.gone.take() else { return false };
-    let is_on_rows = model.is_at_home() && model.focus.dialog.is_none() && fleet.pane == FocusedPane::Services;
+    let is_on_rows = model.is_on_main_screen() && model.focus.dialog.is_none() && fleet.pane == FocusedPane::Services;
     let acts_on_row = match action {
         Action::Mark => true,
         Action::Pins => !has_marks(model, fleet),

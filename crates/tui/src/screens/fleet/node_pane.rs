@@ -13,7 +13,7 @@ use crate::screens::fleet::{FleetState, FocusedPane, nodes, set_filter};
 use crate::widgets::pane::LabelledText;
 
 /// Returns one flag per node, in display order, which is true if the node has a problem or accepts no tasks.
-pub(super) fn troubled(model: &Model, fleet: &FleetState) -> Vec<bool> {
+pub(super) fn problem_flags(model: &Model, fleet: &FleetState) -> Vec<bool> {
     nodes(model, fleet).into_iter().map(|node| !is_well(model.world(), node)).collect()
 }
 
@@ -23,7 +23,7 @@ pub(super) fn run_on_nodes(model: &mut Model, fleet: &mut FleetState, action: Ac
     let len = nodes.len();
     let next = match action {
         Action::NextTrouble | Action::PreviousTrouble => {
-            next_marked(&troubled(model, fleet), fleet.node, action == Action::NextTrouble)
+            next_marked(&problem_flags(model, fleet), fleet.node, action == Action::NextTrouble)
         }
         _ => moved(action, fleet.node, len, len),
     };
@@ -41,7 +41,7 @@ pub(super) fn run_on_nodes(model: &mut Model, fleet: &mut FleetState, action: Ac
 /// Filters the services by the node under the cursor. Returns false, and does nothing, unless the node list has the
 /// focus.
 pub(super) fn filter_by_node(model: &mut Model, fleet: &mut FleetState) -> bool {
-    let is_focused = model.is_at_home() && fleet.pane == FocusedPane::Nodes;
+    let is_focused = model.is_on_main_screen() && fleet.pane == FocusedPane::Nodes;
     let host = nodes(model, fleet).get(fleet.node).filter(|_| is_focused).map(|node| node.hostname.clone());
     if let Some(host) = &host {
         fleet.pane = FocusedPane::Services;
@@ -57,7 +57,7 @@ pub(super) fn filter_by_node(model: &mut Model, fleet: &mut FleetState) -> bool 
 pub(crate) fn follow_spread(model: &Model, fleet: &mut FleetState) {
     const LARGE: usize = 300;
     let is_recent = |(cluster, at): (_, _)| cluster == model.active && model.now.since(at).as_secs() < 1;
-    if !model.is_at_home() || (fleet.pane != FocusedPane::Nodes && model.world().services.len() > LARGE) {
+    if !model.is_on_main_screen() || (fleet.pane != FocusedPane::Nodes && model.world().services.len() > LARGE) {
         (fleet.uneven, fleet.spread_seen) = (None, None);
     } else if !fleet.spread_seen.is_some_and(is_recent) {
         (fleet.uneven, fleet.spread_seen) = (UnevenSpread::of(model.world()), Some((model.active, model.now)));
@@ -79,7 +79,7 @@ pub(super) fn spread_note(model: &Model, fleet: &FleetState) -> Option<LabelledT
 pub(crate) fn follow_cursor(model: &Model, fleet: &mut FleetState, knowledge: bool) {
     let known = fleet.node_details.take();
     let is_shown =
-        model.is_at_home() && fleet.pane == FocusedPane::Nodes && (!model.is_pane_hidden || model.has_lists());
+        model.is_on_main_screen() && fleet.pane == FocusedPane::Nodes && (!model.is_pane_hidden || model.has_lists());
     let here = if is_shown { nodes(model, fleet).get(fleet.node).copied() } else { None };
     fleet.node_details = here.map(|node| {
         let known = known.filter(|known| known.node == node.id);

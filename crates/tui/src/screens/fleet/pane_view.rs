@@ -132,7 +132,7 @@ fn cluster(model: &Model, id: ClusterId) -> Pane<'_> {
     }
     if matches!(world.link, ConnectionState::Lost { .. }) {
         facts.push(LabelledText::new("", StyleRole::Dim, "pinnace retries automatically, at least every 10 seconds."));
-    } else if world.is_painted() {
+    } else if world.has_nodes_and_services() {
         let counts = counts(model, id);
         facts.push(LabelledText::new("services", counts.role, counts.text()));
     }

@@ -74,7 +74,7 @@ fn stops(model: &Model, fleet: &FleetState) -> Vec<TroubleStop> {
     for (cluster, _) in lists(model, fleet) {
         let world = &model.clusters[cluster].world;
         let last = |is_it: &dyn Fn(&FleetRow) -> bool| rows.iter().rposition(|(of, row)| *of == cluster && is_it(row));
-        for id in amiss(model, fleet, cluster) {
+        for id in services_to_review(model, fleet, cluster) {
             if stops.iter().any(|stop| stop.cluster == cluster && stop.id == id) {
                 continue;
             }
@@ -89,7 +89,7 @@ fn stops(model: &Model, fleet: &FleetState) -> Vec<TroubleStop> {
 
 /// Returns the row ids of a cluster's services that have a concern, have drifted, or run a version that was rolled back
 /// earlier. Hidden services are included if they match the filter.
-fn amiss(model: &Model, fleet: &FleetState, cluster: ClusterId) -> impl Iterator<Item = FleetRowId> {
+fn services_to_review(model: &Model, fleet: &FleetState, cluster: ClusterId) -> impl Iterator<Item = FleetRowId> {
     let world = &model.clusters[cluster].world;
     let one = &model.clusters[cluster];
     let drifted = one.drifted.keys().chain(one.returned.ids().filter(|id| !one.drifted.contains_key(*id)));
@@ -101,10 +101,10 @@ fn amiss(model: &Model, fleet: &FleetState, cluster: ClusterId) -> impl Iterator
 /// True if any item in the focused list needs attention.
 pub(crate) fn has_trouble(model: &Model, fleet: &FleetState) -> bool {
     match fleet.pane {
-        FocusedPane::Clusters => return cluster_pane::troubled(model).contains(&true),
-        FocusedPane::Nodes => return node_pane::troubled(model, fleet).contains(&true),
+        FocusedPane::Clusters => return cluster_pane::problem_flags(model).contains(&true),
+        FocusedPane::Nodes => return node_pane::problem_flags(model, fleet).contains(&true),
         FocusedPane::Services => {}
     }
     rows(model, fleet).any(|(_, row)| row.is_trouble() || row.hides_trouble())
-        || lists(model, fleet).any(|(cluster, _)| amiss(model, fleet, cluster).next().is_some())
+        || lists(model, fleet).any(|(cluster, _)| services_to_review(model, fleet, cluster).next().is_some())
 }

@@ -94,10 +94,10 @@ fn why_empty(model: &Model) -> Table {
     let world = model.world();
     let key = |action| model.key(KeyContext::Fleet, action);
     let text = match &world.link {
-        ConnectionState::Lost { .. } if !world.is_painted() => {
+        ConnectionState::Lost { .. } if !world.has_nodes_and_services() => {
             return Table::empty(StyleRole::Failing, "This swarm has not answered yet.");
         }
-        _ if !world.is_painted() => "reading nodes and services …".to_owned(),
+        _ if !world.has_nodes_and_services() => "reading nodes and services …".to_owned(),
         _ if world.services.is_empty() => {
             model.invocation(model.active).sentence(&format!("No services yet. Deploy a stack: {}", Command::Deploy))
         }

@@ -40,7 +40,7 @@ fn slot<'a>(world: &'a World, of: &'a Task) -> impl Iterator<Item = &'a Task> {
 
 /// Returns the task whose log best explains the `chosen` task. If `chosen` has only just replaced a failed task,
 /// returns the failed task, whose log has the cause. Otherwise returns `chosen`.
-pub(crate) fn telling<'a>(world: &'a World, chosen: &'a Task, now: Time) -> &'a Task {
+pub(crate) fn most_informative_task<'a>(world: &'a World, chosen: &'a Task, now: Time) -> &'a Task {
     let has_run = chosen.state == TaskState::Running && chosen.since.is_some_and(|since| now.since(since) >= SETTLED);
     if chosen.state.is_over() || has_run {
         return chosen;

@@ -167,7 +167,7 @@ impl LogsState {
         let chosen = task.map(|id| {
             let tasks = subject.services.iter().flat_map(|service| world.tasks(service));
             let chosen = tasks.into_iter().find(|task| task.id == id);
-            chosen.map_or(id, |chosen| lives::telling(world, chosen, model.now).id.clone())
+            chosen.map_or(id, |chosen| lives::most_informative_task(world, chosen, model.now).id.clone())
         });
         lines.set_task(chosen);
         let unreadable = unreadable(world, &subject);

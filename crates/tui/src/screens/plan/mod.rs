@@ -280,7 +280,7 @@ impl PlanState {
 
     /// Returns the code of the next error that the override key would allow: the error under the cursor, or else the
     /// first overridable error.
-    pub(crate) fn next_guess(&self) -> Option<&str> {
+    pub(crate) fn next_overridable_error(&self) -> Option<&str> {
         let mut all = self.chosen_finding().into_iter().chain(self.each().flat_map(|plan| &plan.shown.plan.findings));
         all.find(|finding| finding.guess == Some(Guess::Blocks)).map(|finding| finding.code.as_str())
     }
@@ -338,7 +338,7 @@ const CONFIRMED: Duration = Duration::from_secs(5);
 /// Drops the facts about a goal's images, secrets and configs that may be out of date, so that they are looked up again.
 pub(crate) fn forget_old(goal: &Goal, one: &mut ClusterState, now: Time) {
     if matches!(goal, Goal::Back { .. }) {
-        one.facts.forget_secrets();
+        one.facts.expire_for_next_plan();
     }
     one.facts.forget_databases(goal.group());
     let draft = plan(goal, &PlanOptions::offered_for(goal), &one.world, &one.facts, now);

@@ -102,7 +102,7 @@ pub(super) fn choose(model: &mut Model, plan: &mut PlanState, action: Action) {
     let order = if action == Action::StopFirst { UpdateOrderOption::StopFirst } else { UpdateOrderOption::StartFirst };
     let replacing = if plan.options.replacing == order { UpdateOrderOption::AsItIs } else { order };
     let (pulls, canary) = (plan.pulls_first(), plan.options.care.canary.xor(Some(1)));
-    let guess = plan.next_guess().map(str::to_owned);
+    let guess = plan.next_overridable_error().map(str::to_owned);
     let RollbackOptions { whole_deploy, all_at_once, .. } = plan.options.rollback;
     let is_same = matches!(plan.goal, Goal::Redeploy { by: RedeployImage::Same, .. });
     plan.each_mut(|plan| {

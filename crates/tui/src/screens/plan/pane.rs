@@ -150,7 +150,7 @@ fn decisions(screen: &PlanState) -> StyledText {
 fn add_risks(pane: &mut Pane<'_>, model: &Model, screen: &PlanState) {
     let mut risks = Vec::new();
     for state in screen.each() {
-        let plan = state.in_its_turn();
+        let plan = state.as_if_unblocked();
         let steps: Vec<&Step> = plan.active().map(|(_, step)| step).collect();
         // In a plan with several steps, the notes already name their services.
         let subject = match steps[..] {
@@ -175,7 +175,7 @@ fn add_risks(pane: &mut Pane<'_>, model: &Model, screen: &PlanState) {
 
 /// Adds the details of a step that its table row does not show. An unfolded step lists all its reasons and effects.
 fn add_step(pane: &mut Pane<'_>, model: &Model, screen: &PlanState, step: &Step, is_origin_shown: bool) {
-    let plan = screen.in_its_turn();
+    let plan = screen.as_if_unblocked();
     let document = plan.document(Detail::Brief, Naming::Short);
     let Some(at) = screen.shown.plan.steps.iter().position(|own| std::ptr::eq(own, step)) else { return };
     let entry = &document.steps[at];
@@ -211,7 +211,7 @@ fn add_step(pane: &mut Pane<'_>, model: &Model, screen: &PlanState, step: &Step,
         let is_repeated = facts.iter().rfind(|fact| !fact.label.is_empty()).is_some_and(|fact| fact.label == label);
         facts.push(LabelledText::new(if is_repeated { "" } else { label }, role, clean(&note.text)));
     }
-    if let Some(lands) = step.notable_lands().filter(|_| is_unfolded && entry.step.action.is_active()) {
+    if let Some(lands) = step.notable_candidate_nodes().filter(|_| is_unfolded && entry.step.action.is_active()) {
         facts.push(LabelledText::new("nodes", StyleRole::Dim, clean(&describe(lands, model.now))));
     }
     if let Some(ImageStep { from, to, .. }) = step.image() {

@@ -85,7 +85,7 @@ fn check_via(model: &Model, screen: &PlanState) -> Result<(), Unavailable> {
     let is_known = || model.clusters[screen.cluster].world.has_control_plane(group) || screen.is_delegated();
     if !matches!(screen.goal, Goal::Pins { .. } | Goal::Refresh { .. }) {
         Err(Unavailable::Obstacle("only available for a pin change or a refresh".to_owned()))
-    } else if let Some(why) = closed_way(screen) {
+    } else if let Some(why) = why_route_is_fixed(screen) {
         Err(Unavailable::Obstacle(why))
     } else if group.kind == GroupKind::Database && is_known() {
         Ok(())
@@ -96,7 +96,7 @@ fn check_via(model: &Model, screen: &PlanState) -> Result<(), Unavailable> {
 
 /// Returns why the plan cannot switch between a direct update and the control plane, or `None` if it can. The answer
 /// comes from the hint of the `UpdateWay` finding.
-fn closed_way(screen: &PlanState) -> Option<String> {
+fn why_route_is_fixed(screen: &PlanState) -> Option<String> {
     let hint = &screen.shown.plan.findings.iter().find(|finding| finding.is(Code::UpdateWay))?.hint;
     if screen.is_delegated() {
         hint.is_empty().then(|| "a direct update would not work".to_owned())
@@ -169,7 +169,8 @@ pub(crate) fn check_action(model: &Model, screen: &PlanState, action: Action) ->
         // Step mode also pauses between groups.
         Action::StepMode if screen.each().count() > 1 => Ok(()),
         Action::Canary | Action::PullFirst | Action::StepMode | Action::Credentials | Action::StartFirst => {
-            let reasons: Option<Vec<_>> = screen.each().map(|plan| is_useless(model, plan, action)).collect();
+            let reasons: Option<Vec<_>> =
+                screen.each().map(|plan| why_option_has_no_effect(model, plan, action)).collect();
             reasons.into_iter().flatten().next().map_or(Ok(()), |why| Err(Unavailable::Obstacle(why)))
         }
         Action::MoveUnitDown | Action::MoveUnitUp => check_move(screen, action),
@@ -179,7 +180,7 @@ pub(crate) fn check_action(model: &Model, screen: &PlanState, action: Action) ->
 
 /// Returns why an option would have no effect on the plan, or `None` if the option is useful. An option that is on can
 /// always be turned off.
-fn is_useless(model: &Model, screen: &PlanState, action: Action) -> Option<String> {
+fn why_option_has_no_effect(model: &Model, screen: &PlanState, action: Action) -> Option<String> {
     let (one, plan, options) = (&model.clusters[screen.cluster], &screen.shown.plan, &screen.options);
     let mut steps =
         plan.image_updates().filter_map(|placed| Some((placed, one.world.services.get(&placed.image.service)?)));

@@ -30,7 +30,7 @@ impl<'a> PlanPage<'a> {
             if screen.has_others() {
                 steps.add_group(model, plan.cluster, &plan.shown.plan.group, title::of_group(model, plan));
             }
-            let shown = plan.in_its_turn();
+            let shown = plan.as_if_unblocked();
             steps.add_plan(model, &shown, |_, step| StepStatus::planned(&shown, step));
         }
         let pane = PlanPane::new(model, screen, steps.shows_origins(model));

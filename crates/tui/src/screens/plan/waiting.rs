@@ -34,7 +34,7 @@ impl PlanState {
 
     /// Returns the plan as it will be once the unfinished change has ended, so that its gates and notes can be reviewed
     /// meanwhile.
-    pub(super) fn in_its_turn(&self) -> Cow<'_, Plan> {
+    pub(super) fn as_if_unblocked(&self) -> Cow<'_, Plan> {
         let mut plan = Cow::Borrowed(&self.shown.plan);
         if self.only_waits() {
             for step in plan.to_mut().steps.iter_mut().filter(|step| step.action == StepAction::Blocked) {
@@ -57,7 +57,7 @@ impl PlanState {
     /// Returns the running change that blocks this plan, if the operator can end that change's watch early.
     pub(super) fn watched_change<'a>(&self, model: &'a Model) -> Result<&'a ChangeId, Unavailable> {
         let mut local = model.clusters[self.cluster].local_changes.iter();
-        let local = local.rfind(|local| local.plan.group == *self.goal.group() && local.is_at_work());
+        let local = local.rfind(|local| local.plan.group == *self.goal.group() && local.is_in_progress());
         let why = match local {
             _ if !self.shown.plan.waits_for_change() => "this plan is not waiting for another change",
             _ if self.has_others() => "only available in a plan for a single stack, database or service",
@@ -73,7 +73,7 @@ impl PlanState {
 
     pub(super) fn end_watch(&mut self, model: &Model, effects: &mut Vec<Effect>) {
         let Ok(change) = self.watched_change(model).cloned() else { return };
-        self.follows = Some(EndedWatch { change: change.clone(), seen: Box::new(self.in_its_turn().into_owned()) });
+        self.follows = Some(EndedWatch { change: change.clone(), seen: Box::new(self.as_if_unblocked().into_owned()) });
         effects.push(Effect::OperatorCommand { cluster: self.cluster, change, order: OperatorCommand::EndWatch });
     }
 

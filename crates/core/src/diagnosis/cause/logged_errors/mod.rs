@@ -141,7 +141,7 @@ fn is_about_route(world: &World, service: &Service, error: &LoggedError) -> bool
 /// same paths are requested again.
 fn ended_in_rollout(world: &World, service: &Service, error: &LoggedError) -> bool {
     let has_paused =
-        world.running_log(&service.id).is_some_and(|log| log.read.since(error.last) > error.telling_pause());
+        world.running_log(&service.id).is_some_and(|log| log.read.since(error.last) > error.pause_until_stopped());
     let group = GroupKey::of(service);
     let mut rollouts = world.members(&group).take(NEIGHBOURS).filter_map(|member| member.update.as_ref());
     has_paused && rollouts.any(|rollout| rollout.started <= Some(error.last) && Some(error.last) <= rollout.completed)

@@ -49,7 +49,7 @@ impl RegistryWatch {
 
     /// Returns the registry hosts to watch if they have changed since the last call, and otherwise `None`.
     pub fn new_hosts(&mut self, world: &World) -> Option<BTreeSet<String>> {
-        if !world.is_painted() || std::mem::replace(&mut self.is_current, true) {
+        if !world.has_nodes_and_services() || std::mem::replace(&mut self.is_current, true) {
             return None;
         }
         let images: BTreeSet<&str> = world.services.values().map(Service::image).collect();

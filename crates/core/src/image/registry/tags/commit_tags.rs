@@ -105,7 +105,7 @@ impl CommitTags {
     /// count as finished, because their build time will never arrive.
     pub fn coverage(&self, facts: &Facts) -> Option<Coverage> {
         let (read, listed) = (self.read(facts).len(), self.references.len());
-        let is_damaged = |text: &&String| facts.date(text).failed().is_some_and(|why| !why.may_pass());
+        let is_damaged = |text: &&String| facts.date(text).failed().is_some_and(|why| !why.may_succeed_later());
         (read < listed && read + self.references.iter().filter(is_damaged).count() < listed)
             .then_some(Coverage { read, listed })
     }

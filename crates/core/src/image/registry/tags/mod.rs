@@ -27,8 +27,8 @@ pub use typing::{matching, taken};
 
 use crate::image::registry::{Build, Facts, POSTGRES, Stability, VersionEntry, VersionManifest};
 use crate::reference::commit::{CommitForm, commit_in};
-use crate::reference::release::{Place, Release, Shape, numbers_by, whole_tag};
-use crate::reference::tag::{PgEdgeTag, TagMutability, TagScheme, Version, constancy, family, leading};
+use crate::reference::release::{Place, Release, Shape, compile_tag_pattern, numbers_by};
+use crate::reference::tag::{PgEdgeTag, TagMutability, TagScheme, Version, family, guess_mutability, leading};
 use crate::reference::{Digest, ImageRef, is_tag};
 
 use crate::time::Time;
@@ -99,7 +99,7 @@ impl TagCandidate {
             also: Vec::new(),
             digest: None,
             build: None,
-            constancy: constancy(tag),
+            constancy: guess_mutability(tag),
             moved_tag: None,
             proposed: None,
             here: None,
@@ -173,7 +173,7 @@ pub fn candidates(source: &CandidateInput<'_>) -> Vec<TagCandidate> {
     let had = source.runs.iter().chain(source.ran).chain(source.failed).filter_map(|image| image.tag.as_deref());
     let read = source.facts.dated_in(source.repository).into_iter().map(|text| &text[source.repository.len() + 1..]);
     let known_tags: BTreeSet<&str> = had.chain(read).collect();
-    let pattern = source.facts.tag_pattern(&repository).and_then(|pattern| whole_tag(pattern).ok());
+    let pattern = source.facts.tag_pattern(&repository).and_then(|pattern| compile_tag_pattern(pattern).ok());
     let running = source.runs.first().and_then(|image| image.tag.as_deref());
     let form = running.and_then(|tag| CommitForm::of(tag, source.names.unwrap_or_default()));
     for (at, name) in names.clone().filter(|name| !proposed.contains_key(*name)).enumerate() {

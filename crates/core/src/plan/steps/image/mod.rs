@@ -360,12 +360,12 @@ impl Step {
     }
 
     /// Returns a number that is equal for steps which are posted and watched together; `None` if the step runs alone.
-    pub(crate) fn company(&self) -> Option<u32> {
+    pub(crate) fn parallel_group(&self) -> Option<u32> {
         self.wave.or_else(|| self.image()?.pace?.together.then_some(0))
     }
 
     pub(crate) fn goes_together(&self) -> bool {
-        self.company().is_some()
+        self.parallel_group().is_some()
     }
 
     /// True unless the step is a deploy or hotfix that starts no task, such as a change of a label or policy.

@@ -119,7 +119,7 @@ impl TaskForecast {
     }
 
     /// True if the step is not done until this task, or its replacement, runs on its new node.
-    pub fn has_to_move(&self) -> bool {
+    pub(crate) fn has_to_move(&self) -> bool {
         matches!(self.fate, TaskFate::Moves | TaskFate::MayStrand | TaskFate::Starts) && !self.was_failing
     }
 }

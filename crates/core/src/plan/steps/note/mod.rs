@@ -121,8 +121,8 @@ pub(crate) enum Note {
     TagMoved(String),
     BuildMoved {
         tag: String,
-        from: BuildFace,
-        to: BuildFace,
+        from: BuildSummary,
+        to: BuildSummary,
     },
     /// The target is an older build than the running one. `by` is the difference in age.
     OlderBuild {
@@ -276,7 +276,7 @@ pub(crate) enum Note {
 
 /// The commit and age by which users can tell two builds of one tag apart.
 #[derive(Clone, Debug)]
-pub(crate) struct BuildFace {
+pub(crate) struct BuildSummary {
     pub commit: Option<String>,
     pub age: Option<Duration>,
 }

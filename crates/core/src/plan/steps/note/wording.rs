@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use super::{
-    AllAtOnceCost, BuildFace, CredentialChoice, EarlyEnd, EndedSlots, FailurePolicy, Note, OrderEffect,
+    AllAtOnceCost, BuildSummary, CredentialChoice, EarlyEnd, EndedSlots, FailurePolicy, Note, OrderEffect,
     RedeployedBuild, StartCount, TargetDoubt,
 };
 use crate::plan::kept_build::KEPT_BUILDS;
@@ -304,7 +304,7 @@ fn counted(count: u64, one: &str, several: &str) -> String {
     format!("{count} {}", if count == 1 { one } else { several })
 }
 
-fn face(build: &BuildFace) -> String {
+fn face(build: &BuildSummary) -> String {
     match (&build.commit, build.age.map(age)) {
         (Some(commit), Some(age)) => format!("commit {commit} (built {age} ago)"),
         (Some(commit), None) => format!("commit {commit}"),

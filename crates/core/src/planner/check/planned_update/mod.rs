@@ -10,10 +10,11 @@ use std::collections::BTreeMap;
 use crate::finding::{Code, Finding, FindingWithoutSubject, Severity};
 use crate::planner::check::{ReplacementOrder, room};
 use crate::reference::is_equivalent;
-use crate::swarm::rollout_end::is_left_over;
+use crate::swarm::rollout_end::is_rollout_finished;
 use crate::swarm::{
     Availability, COMPONENT, EditableFields, FailureAction, GroupKey, GroupKind, Node, NodeId, NodeLoads, NodeState,
-    RestartCondition, STACK_IMAGE, Service, ServiceMode, Task, UpdateState, candidates, demanded_label, impossible,
+    RestartCondition, STACK_IMAGE, Service, ServiceMode, Task, UpdateState, candidates, demanded_label,
+    unsatisfiable_constraints,
 };
 use crate::text::command::Command;
 use crate::text::command::Flag;
@@ -76,7 +77,7 @@ pub fn unplaceable(
     if nodes.is_empty() || !candidates(service, nodes.values()).is_empty() {
         return None;
     }
-    let impossible = impossible(service, nodes);
+    let impossible = unsatisfiable_constraints(service, nodes);
     let named = match impossible.iter().map(|(constraint, _)| *constraint).collect::<Vec<_>>() {
         // Each constraint matches some node, but no node matches all of them.
         all if all.is_empty() => service.constraints.join(" and "),
@@ -151,7 +152,7 @@ pub fn nodes(service: &Service, candidates: &[&Node]) -> Option<FindingWithoutSu
 pub(crate) fn rollout(service: &Service, tasks: &[Task], back: bool, now: Time) -> Option<FindingWithoutSubject> {
     let (what, hint) = match service.update.as_ref()?.state {
         _ if Timeline::of_tasks(service, tasks).is_paused_by_its_end() => return None,
-        UpdateState::Updating if is_left_over(service, tasks, now) => return None,
+        UpdateState::Updating if is_rollout_finished(service, tasks, now) => return None,
         UpdateState::Updating | UpdateState::RollbackStarted if back => ("is running", ""),
         UpdateState::Updating | UpdateState::RollbackStarted => {
             ("is running", "wait for the rollout to end, or continue: every task that differs is then replaced")

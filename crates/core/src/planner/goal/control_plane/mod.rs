@@ -140,7 +140,7 @@ fn delegate(
         obstacles::check_failing(input, &targets, &requests)?;
         obstacles::check_versions(managed, &last)?;
         obstacles::note_retry(input, draft, managed);
-        request.upgrade = obstacles::completes(input, draft, managed, &targets)?;
+        request.upgrade = obstacles::check_spec_is_complete(input, draft, managed, &targets)?;
         if request.upgrade.is_some() {
             let mut after = managed.layout.clone();
             after.postgres_version = last.postgres_version;

@@ -92,7 +92,7 @@ pub(super) fn needed_pin(input: &Inputs<'_>, targets: &Targets) -> Option<Findin
 ///
 /// Returns `None` if the spec is complete, possibly with help from a spec file. Otherwise returns the image with which
 /// the `/upgrade` endpoint makes the same change, or an error if there is no such image.
-pub(super) fn completes(
+pub(super) fn check_spec_is_complete(
     input: &Inputs<'_>,
     draft: &mut Draft<'_>,
     managed: &ManagedDatabase,

@@ -44,7 +44,7 @@ pub(super) fn has_served(input: &Inputs<'_>, service: &Service, after: &Service)
 }
 
 /// Warns that a new service may be a job, because it has no health check and is never restarted.
-pub(super) fn doubt(service: &Service) -> Option<Finding> {
+pub(super) fn warn_if_maybe_job(service: &Service) -> Option<Finding> {
     let has_check = matches!(service.health_check, HealthCheck::Defined { .. });
     (service.restart == RestartCondition::None && Workload::of_spec(service).is_none() && !has_check).then(|| {
         let message =

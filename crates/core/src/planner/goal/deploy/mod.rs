@@ -109,7 +109,7 @@ pub(crate) fn deploy(input: &Inputs<'_>, draft: &mut Draft<'_>, proposal: &Propo
                 source.unchanged.push(name.clone());
                 // A hotfix that only sends registry credentials is meant to fix the failing service.
                 if (input.deploys_file() || !proposed.has_login)
-                    && unchanged::look_after(input, draft, service, workload)
+                    && unchanged::watch_or_report(input, draft, service, workload)
                 {
                     source.failing.push(name.clone());
                 }
@@ -289,7 +289,7 @@ fn create(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Service, spec: &s
     step.expects.workload = workload;
     let probe = probe(input, &step, service, &mut draft.findings);
     step.add_gates(probe.map(PlannedGate::Probe));
-    draft.findings.extend(jobs::doubt(service));
+    draft.findings.extend(jobs::warn_if_maybe_job(service));
     draft.findings.extend(stakes::data_at_stake_later(input.world, service));
     step.note(Note::CreatedStays);
     draft.findings.extend(ignored_labels(service, Severity::Warning));

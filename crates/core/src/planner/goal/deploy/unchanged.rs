@@ -13,7 +13,12 @@ use crate::timeline::{Health, JobState, RunVerdict, Workload};
 
 /// Adds a watch step for an unchanged service that has yet to prove that it works, or a finding for one that is already
 /// failing. Returns true if the service has never worked with its current spec.
-pub(super) fn look_after(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Service, workload: Workload) -> bool {
+pub(super) fn watch_or_report(
+    input: &Inputs<'_>,
+    draft: &mut Draft<'_>,
+    service: &Service,
+    workload: Workload,
+) -> bool {
     let state = input.world.state(&service.id);
     let deployed = last_deploy_of(input.world, service);
     let is_unproven = match workload {

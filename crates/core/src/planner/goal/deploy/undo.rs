@@ -10,7 +10,7 @@ use crate::plan::{
     Note, ObjectStep, PartChange, Replaced, Replicas, Scope, SpecEdit, Step, StepAction, StepState, TaskImpact,
     forbids_start_first, has_start_first,
 };
-use crate::planner::check::other_causes::keep_copies;
+use crate::planner::check::other_causes::enable_releases_hint;
 use crate::planner::goal::scale::unscale;
 use crate::planner::{Draft, Inputs, about};
 use crate::swarm::{
@@ -45,7 +45,7 @@ pub(crate) fn undo_beside_specs(input: &Inputs<'_>, draft: &mut Draft<'_>, scope
                     ),
                     None => (
                         "that deploy removed the service, and it cannot be restored",
-                        format!("deploy the earlier stack file{}", keep_copies(input.world)),
+                        format!("deploy the earlier stack file{}", enable_releases_hint(input.world)),
                     ),
                 }
             }
@@ -117,7 +117,7 @@ pub(crate) fn restore_settings(input: &Inputs<'_>, draft: &mut Draft<'_>, servic
             format!("these settings cannot be restored, and keep their current values: {}", PartChange::join(lost));
         draft.findings.push(
             about(service, severity, Code::PartMissing, message)
-                .hint(format!("deploy the earlier stack file to restore them{}", keep_copies(input.world))),
+                .hint(format!("deploy the earlier stack file to restore them{}", enable_releases_hint(input.world))),
         );
     }
 }

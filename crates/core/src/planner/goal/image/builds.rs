@@ -9,7 +9,7 @@ use crate::swarm::{Service, Task, TaskState};
 
 /// Returns the running tasks that have the service's current image. If there are none, returns the newest task that had
 /// that image.
-fn witnesses<'a>(input: &Inputs<'a>, service: &Service) -> Vec<&'a Task> {
+fn tasks_with_current_image<'a>(input: &Inputs<'a>, service: &Service) -> Vec<&'a Task> {
     let tasks = input.world.tasks(&service.id).iter();
     let tasks = tasks.filter(|task| *task.image == *service.image() && task.had_its_image());
     let running: Vec<&Task> = tasks.clone().filter(|task| task.state == TaskState::Running).collect();
@@ -17,7 +17,7 @@ fn witnesses<'a>(input: &Inputs<'a>, service: &Service) -> Vec<&'a Task> {
 }
 
 fn near_witness<'a>(input: &Inputs<'a>, service: &Service) -> Option<&'a Task> {
-    let tasks = witnesses(input, service).into_iter();
+    let tasks = tasks_with_current_image(input, service).into_iter();
     tasks.filter(|task| task.node.as_ref() == Some(&input.world.engine.node)).max_by_key(|task| task.created)
 }
 
@@ -69,7 +69,7 @@ pub(crate) fn build_to_keep(
         return None;
     }
     draft.kept_builds.insert(service.id.clone());
-    if witnesses(input, service).len() > 1 {
+    if tasks_with_current_image(input, service).len() > 1 {
         let message = format!(
             "all tasks get the build of the newest task on {}; the other tasks may be running a different build",
             input.world.engine.host

@@ -57,7 +57,7 @@ pub(crate) fn push_step(
     let moves = !edits(&service.editable_fields, target).is_empty()
         || parts.as_ref().is_some_and(|parts| parts.restore.is_some());
     let action = if !moves && action != StepAction::Blocked { StepAction::None } else { action };
-    let replaced = if action.is_active() { replaced(input, service, target) } else { target.clone() };
+    let replaced = if action.is_active() { with_update_order(input, service, target) } else { target.clone() };
     let credentials =
         if action.is_active() { credentials(input, draft, service, &target.image) } else { CredentialOrigin::Stored };
     let lands = if action == StepAction::None { Vec::new() } else { lands(input, draft, service, &target.image) };
@@ -180,7 +180,7 @@ fn lands(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Service, image: &s
 }
 
 /// Returns `target` with the update order (start-first or stop-first) that the service should have after the step.
-fn replaced(input: &Inputs<'_>, service: &Service, target: &EditableFields) -> EditableFields {
+fn with_update_order(input: &Inputs<'_>, service: &Service, target: &EditableFields) -> EditableFields {
     if input.switches_to_start_first(service) {
         return with_order(target, "start-first");
     }

@@ -5,7 +5,7 @@
 
 use std::collections::BTreeSet;
 
-use super::{NAMED, edit_step, miss_image, missing_node};
+use super::{NAMED, edit_step, missing_node, strand_if_image_unavailable};
 use crate::finding::{Code, Finding, Severity};
 use crate::plan::{NodeLabels, Note, Step, StepAction, TaskFate, TaskForecast};
 use crate::planner::drain_forecast::{keeps_failing, queries};
@@ -36,7 +36,7 @@ pub(crate) fn label_node(input: &Inputs<'_>, draft: &mut Draft<'_>, id: &NodeId,
     draft.wants.extend(queries(world, &leaving));
     let mut tasks = DrainForecast::of_evictions(world, &leaving, Some(&labelled), input.now).of_node(node);
     for task in &mut tasks {
-        miss_image(input, draft, task, node);
+        strand_if_image_unavailable(input, draft, task, node);
     }
 
     let evicts = !tasks.is_empty();

@@ -128,7 +128,7 @@ fn change_nodes(input: &Inputs<'_>, draft: &mut Draft<'_>, targets: &[NodeTarget
         };
         let mut tasks = if action == NodeAction::Drain { forecast.of_node(node) } else { Vec::new() };
         for task in &mut tasks {
-            miss_image(input, draft, task, node);
+            strand_if_image_unavailable(input, draft, task, node);
         }
 
         let mut step = edit_step(input, node, vec![action.spec_edit(before)], tasks);
@@ -141,7 +141,12 @@ fn change_nodes(input: &Inputs<'_>, draft: &mut Draft<'_>, targets: &[NodeTarget
 }
 
 /// Marks a moving task as possibly stranded if its image cannot be pulled and no other node is known to have the image.
-pub(crate) fn miss_image(input: &Inputs<'_>, draft: &mut Draft<'_>, task: &mut TaskForecast, node: &Node) {
+pub(crate) fn strand_if_image_unavailable(
+    input: &Inputs<'_>,
+    draft: &mut Draft<'_>,
+    task: &mut TaskForecast,
+    node: &Node,
+) {
     let world = input.world;
     let Some(service) = world.services.get(&task.service_id) else { return };
     let rejected = Rejections::of(world, service);
@@ -512,7 +517,7 @@ mod tests {
         let mut facts = Facts::default();
         facts.learn("r/a:1", Fact::Failed { why: LookupError::NotFound, at: sample::NOW });
         assert_eq!(drain(&facts).plan.steps[0].forecast()[0].fate, MayStrand);
-        facts.forget_tags();
+        facts.expire_for_refresh();
         assert_eq!(drain(&facts).wants, [FactQuery::Image("r/a:1".into())].into());
     }
 

@@ -3,10 +3,10 @@
 
 use crate::diagnosis::cause::root_cause;
 use crate::finding::{Code, Finding, Severity};
-use crate::history::{DockerRollback, is_mended_by_docker, revisions};
+use crate::history::{DockerRollback, is_fixed_by_docker_rollback, revisions};
 use crate::plan::{PlanKind, Scope};
 use crate::planner::Inputs;
-use crate::planner::check::other_causes::{copy_is_gone, keep_copies};
+use crate::planner::check::other_causes::{copy_is_gone, enable_releases_hint};
 use crate::planner::goal::rollback::root_causes::other_cause;
 use crate::swarm::{ChangeId, HealthState, Service};
 use crate::text::Hint;
@@ -117,7 +117,7 @@ pub(crate) fn dead_end_findings(
             }
             DeadEndCause::NoneKnown | DeadEndCause::Victim => world
                 .service_named(&names)
-                .filter(|service| is_mended_by_docker(&input.past(service)))
+                .filter(|service| is_fixed_by_docker_rollback(&input.past(service)))
                 .and_then(|service| Some(DockerRollback::of(world, input.group, service)?.describe())),
         };
         if let Some(why) = needless {
@@ -135,7 +135,9 @@ pub(crate) fn dead_end_findings(
             // The journal records images, but not the other settings.
             (None, Some(true)) => copy_is_gone(world, &name),
             (None, Some(false)) => {
-                choose + "; if more than the image changed, no copy of the working spec is left" + keep_copies(world)
+                choose
+                    + "; if more than the image changed, no copy of the working spec is left"
+                    + enable_releases_hint(world)
             }
             (None, None) => match input.history.newest_first().next() {
                 Some(entry)

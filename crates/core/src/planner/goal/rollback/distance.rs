@@ -2,7 +2,7 @@
 
 use crate::finding::{Code, Severity};
 use crate::history::{CandidateSource, RollbackTarget};
-use crate::history::{PassedDeploy, Past, Standing, passed, revision_of};
+use crate::history::{PassedDeploy, Past, PastDeployOutcome, passed, revision_of};
 use crate::image::registry::FactQuery;
 use crate::plan::Note;
 use crate::plan::Step;
@@ -106,10 +106,10 @@ fn describe_passed<'p, 'a: 'p>(
         let has_erred = erring.iter().any(|task| past.deploy_of(task).is_some_and(|own| own.at == deploy.at));
         let why = match standing {
             _ if has_erred => "kept logging errors",
-            Standing::Failed => "failed here",
-            Standing::RolledBack => "was rolled back",
-            Standing::Unknown => "is not known to have worked",
-            Standing::Worked | Standing::LikelyWorked => "may have worked",
+            PastDeployOutcome::Failed => "failed here",
+            PastDeployOutcome::RolledBack => "was rolled back",
+            PastDeployOutcome::Unknown => "is not known to have worked",
+            PastDeployOutcome::Worked | PastDeployOutcome::LikelyWorked => "may have worked",
         };
         all.push(clean(&format!("{}, which {why}", apart(deploy.image, &way.editable_fields.image).0)));
     }

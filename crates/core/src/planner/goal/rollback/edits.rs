@@ -49,7 +49,7 @@ pub(super) fn instead_of_images(input: &Inputs<'_>, draft: &mut Draft<'_>, dead_
 
 /// Returns the warning that asks for consent to undo settings other than the image. By default, a rollback only changes
 /// the image of a healthy service.
-pub(super) fn unasked(service: &Service) -> Finding {
+pub(super) fn non_image_rollback_warning(service: &Service) -> Finding {
     let message = "the last deploy did not change the image, so this rollback undoes its other changes";
     about(service, Severity::Warning, Code::NoEarlierImage, message)
         .hint("if that is what you want, add `--last-deploy`")

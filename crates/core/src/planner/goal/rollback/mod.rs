@@ -17,7 +17,7 @@ mod pins;
 mod root_causes;
 mod targets;
 
-use crate::diagnosis::cause::is_innocent;
+use crate::diagnosis::cause::fails_for_outside_cause;
 use crate::diagnosis::running_logs;
 use crate::finding::{Code, Finding, Severity};
 use crate::history::past_queries;
@@ -266,7 +266,7 @@ fn explain_left_out(input: &Inputs<'_>, draft: &mut Draft<'_>, scope: &Scope, wa
     if findings.iter().all(|finding| finding.severity != Severity::Error) {
         draft.findings.extend(
             left.iter()
-                .filter(|service| !is_innocent(world, service))
+                .filter(|service| !fails_for_outside_cause(world, service))
                 .filter_map(|service| other_edit(world, service, None)),
         );
     }
@@ -381,7 +381,7 @@ fn check_image(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Service, way
         is_unproven && !(fact.failed().is_some() && check::rollback_without_registry::has_copy(world, service, image));
     let by = if is_new { ImageCheckReason::Pin(&input.pins) } else { ImageCheckReason::Back };
     let case = input.image_case(service, image, by);
-    let mut found = check::beside_signature(&case);
+    let mut found = check::checks_except_signature(&case);
     if way.source == CandidateSource::Registry {
         // Only a new image needs a signature. An image that the service had stays available, even if it predates the
         // trust rules.
@@ -417,7 +417,7 @@ fn has_nothing_to_lose(input: &Inputs<'_>, service: &Service, way: &RollbackTarg
     let is_unproven_turn = periodic::is_idle(input, service)
         && way.revision.as_ref().is_none_or(|revision| revision.verdict == RunVerdict::NotKnown);
     (is_last_resort(way) || is_unproven_turn)
-        && input.world.runs_well_in(service) == 0
+        && input.world.count_working_tasks(service) == 0
         && Database::of(service).is_none()
 }
 

@@ -10,13 +10,13 @@ use crate::history::{
 };
 use crate::history::{fields_before, unread};
 use crate::image::registry::typed_tag::TypedTag;
-use crate::image::registry::{Build, FactQuery, builds_apart};
+use crate::image::registry::{Build, FactQuery, builds_without_shared_commits};
 use crate::plan::{ImageStep, Restore, Scope, StepState};
-use crate::planner::check::other_causes::keep_copies;
+use crate::planner::check::other_causes::enable_releases_hint;
 use crate::planner::goal::deploy::undo::undo_beside_specs;
 use crate::planner::{Draft, Inputs, about};
 use crate::reference::commit::{commit_in, may_be_shortened};
-use crate::reference::tag::constancy;
+use crate::reference::tag::guess_mutability;
 use crate::reference::{Digest, ImageRef, same};
 use crate::swarm::{ChangeId, Service, with_image};
 use crate::text::clean;
@@ -50,7 +50,7 @@ pub(crate) fn named_revision(input: &Inputs<'_>, draft: &mut Draft<'_>, scope: &
                 + " lists the remaining revisions; "
                 + Flag::To("IMAGE".to_owned())
                 + " restores only an image"
-                + keep_copies(input.world),
+                + enable_releases_hint(input.world),
         ));
     }
     ways
@@ -75,7 +75,7 @@ fn replaced_revision(
             "deploy that revision again; "
                 + Flag::To("IMAGE".to_owned())
                 + " restores only the image"
-                + keep_copies(input.world),
+                + enable_releases_hint(input.world),
         ));
     }
     at.filter(|at| *at > 0).map(|at| RollbackTarget::from(&all[at]))
@@ -190,7 +190,10 @@ fn find_image(
     }
 
     // With a floating tag, only the image's labels identify the commit of a build.
-    let builds = builds_apart(had.iter().map(|candidate| candidate.editable_fields.image.as_str()), input.facts);
+    let builds = builds_without_shared_commits(
+        had.iter().map(|candidate| candidate.editable_fields.image.as_str()),
+        input.facts,
+    );
     if let Some(one) =
         had.iter().find(|candidate| candidate.build(&builds).is_some_and(|build| build.is_of_commit(text)))
     {
@@ -240,7 +243,10 @@ pub(crate) fn refuses_as_ambiguous(input: &Inputs<'_>, draft: &mut Draft<'_>, te
 /// floating tag.
 fn tags_to_read(input: &Inputs<'_>, service: &Service, text: &str) -> BTreeSet<FactQuery> {
     let tag = text.rsplit_once(':').filter(|(left, _)| *left != "sha256").map_or(text, |(_, tag)| tag);
-    if Digest::parse(text).is_some() || text.starts_with('@') || (constancy(tag).floats() && !may_be_shortened(tag)) {
+    if Digest::parse(text).is_some()
+        || text.starts_with('@')
+        || (guess_mutability(tag).floats() && !may_be_shortened(tag))
+    {
         return BTreeSet::new();
     }
     let mut wants = queries(input.world, input.group, service, input.facts);

@@ -7,7 +7,7 @@ use super::Targets;
 use crate::finding::{Code, Severity};
 use crate::history::{RollbackTarget, before_last_deploy, failed_here};
 use crate::plan::{Note, SpecEdit};
-use crate::planner::check::other_causes::keep_copies;
+use crate::planner::check::other_causes::enable_releases_hint;
 use crate::planner::{Draft, Inputs, about};
 use crate::reference::short;
 use crate::swarm::{MODE, Service, ServiceMode};
@@ -58,8 +58,10 @@ pub(super) fn name_unknown(input: &Inputs<'_>, draft: &mut Draft<'_>, ways: &Tar
                 "stays on {}: the service has run since that deploy, so Docker no longer has its earlier spec",
                 short(service.image())
             );
-            let hint =
-                format!("if that deploy changed the service, deploy the earlier stack file{}", keep_copies(world));
+            let hint = format!(
+                "if that deploy changed the service, deploy the earlier stack file{}",
+                enable_releases_hint(world)
+            );
             draft.findings.push(about(service, Severity::Info, Code::LeftOut, message).hint(hint));
         }
     }

@@ -1,7 +1,7 @@
 //! Applies the diagnosis to a rollback. A stack's rollback should target the service that caused a failure, and not the
 //! services that fail as a result.
 
-use crate::diagnosis::cause::{self, blame, breaks_others, causes, doubt_about_deploy, is_innocent};
+use crate::diagnosis::cause::{self, blame, breaks_others, causes, doubt_about_deploy, fails_for_outside_cause};
 use crate::diagnosis::{Attribution, ServiceReport};
 use crate::finding::{Code, Finding, Severity};
 use crate::image::registry::FactQuery;
@@ -26,7 +26,7 @@ pub(crate) fn want_causes(input: &Inputs<'_>, draft: &mut Draft<'_>, scope: &Sco
 
 /// Returns a finding that names the likelier cause, if the service's failure is not the fault of its own revision.
 pub(crate) fn other_cause(input: &Inputs<'_>, service: &Service, severity: Severity) -> Option<Finding> {
-    if !is_innocent(input.world, service) {
+    if !fails_for_outside_cause(input.world, service) {
         return cause_of_errors(input, service, Severity::Info);
     }
     let diagnosis = ServiceReport::of(input.world, input.facts, service).into_diagnosis();

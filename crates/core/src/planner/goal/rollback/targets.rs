@@ -5,14 +5,16 @@ use std::collections::BTreeMap;
 
 use super::dead_ends::{DeadEnd, DeadEndCause};
 use super::{Targets, edits, in_scope, periodic};
-use crate::diagnosis::cause::{breaks_others, fails_although_running, is_innocent, root_cause, way_back};
+use crate::diagnosis::cause::{
+    breaks_others, default_rollback_target, fails_although_running, fails_for_outside_cause, root_cause,
+};
 use crate::finding::{Code, Severity};
 use crate::history::{
     RollbackTarget, StackDeploy, TargetSearch, Together, before_last_change, before_last_deploy, earlier_image,
-    has_own_trouble, is_mended_by_docker, last_resort, revisions,
+    has_own_trouble, is_fixed_by_docker_rollback, last_resort, revisions,
 };
 use crate::plan::Scope;
-use crate::planner::check::other_causes::{copy_is_gone, keep_copies};
+use crate::planner::check::other_causes::{copy_is_gone, enable_releases_hint};
 use crate::planner::check::planned_update::one_shot;
 use crate::planner::goal::rollback::named_targets::before_change;
 use crate::planner::{Draft, Inputs, about};
@@ -61,7 +63,7 @@ pub(crate) fn default_targets(
             continue;
         }
         if has_no_image && !is_last_deploy {
-            draft.findings.push(edits::unasked(&service));
+            draft.findings.push(edits::non_image_rollback_warning(&service));
         }
         ways.push((service, way));
     }
@@ -109,7 +111,7 @@ pub(crate) fn is_spared(input: &Inputs<'_>, draft: &mut Draft<'_>, scope: &Scope
 fn with_last_resort<'a>(input: &Inputs<'a>, name: &str) -> Option<(&'a Service, RollbackTarget)> {
     let service = input.world.service_named(name)?;
     let past = input.past(service);
-    Some((service, last_resort(&past).filter(|_| !is_mended_by_docker(&past))?))
+    Some((service, last_resort(&past).filter(|_| !is_fixed_by_docker_rollback(&past))?))
 }
 
 fn try_previous_spec(
@@ -143,7 +145,7 @@ fn try_previous_spec(
                 + " shows the logs, and "
                 + Command::Revisions(name.to_owned())
                 + " lists the earlier revisions"
-                + keep_copies(input.world)
+                + enable_releases_hint(input.world)
         }
     };
     let target = if previous.is_some() {
@@ -402,7 +404,7 @@ pub(super) fn has_way_back(input: &Inputs<'_>, service: &Service) -> bool {
 }
 
 fn search(input: &Inputs<'_>, service: &Service) -> TargetSearch {
-    let whole = || match way_back(input.world, input.facts, service) {
+    let whole = || match default_rollback_target(input.world, input.facts, service) {
         TargetSearch::NoneKnown if let Some(way) = periodic::earlier_target(input, service) => {
             TargetSearch::Found(Box::new(way))
         }
@@ -529,7 +531,7 @@ fn in_trouble(input: &Inputs<'_>, service: &Service) -> bool {
 /// plan cannot roll back that other service either.
 pub(super) fn leaves_victim(input: &Inputs<'_>, service: &Service, dead_ends: &mut Vec<DeadEnd>) -> bool {
     let Some((root, Some(undo))) = root_cause(input.world, service) else { return false };
-    if !is_innocent(input.world, service) {
+    if !fails_for_outside_cause(input.world, service) {
         return false;
     }
     if undo != Undo::Deploy || GroupKey::of(root) != *input.group || !has_way_back(input, root) {

@@ -18,7 +18,7 @@ pub use discovery::{Access, MemberService};
 pub(crate) use discovery::{Doubt, doubts, may_be_member, members, members_at_any_scale};
 pub use log_lines::LogLine;
 pub use promotion::{NEW_PRIMARY, Promotion, PromotionCheck};
-pub use rules::{MemberCheck, MemberRule, PlannedRole, Way};
+pub use rules::{MemberCheck, MemberRule, PlannedRole, StopDecision};
 pub(crate) use server_starts::ATTEMPT;
 pub use server_starts::ServerStarts;
 pub use survey::{Member, MemberState, PatroniCluster, Source, Survey};

@@ -94,7 +94,7 @@ impl PlannedRole {
 
 /// Whether a Patroni member may be stopped, or what has to happen first.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Way {
+pub enum StopDecision {
     /// The member may stop. The text describes the consequence, if there is one.
     Clear(Option<&'static str>),
     /// The step of this other member has to run first.
@@ -148,15 +148,15 @@ impl PatroniCluster {
     }
 
     /// Decides whether the member in `rule` may be stopped now, or what has to happen first.
-    pub fn way(&self, rule: &MemberRule, now: &Situation) -> Way {
-        let Some(member) = self.member(&rule.service) else { return Way::Clear(None) };
+    pub fn way(&self, rule: &MemberRule, now: &Situation) -> StopDecision {
+        let Some(member) = self.member(&rule.service) else { return StopDecision::Clear(None) };
         // A log may not mention a role at all, which is not a sign of a fault.
         let is_alone = self.members.len() == 1 && !self.has_answered && member.state != MemberState::Down;
         let is_failing = now.goes_back && self.failing_leader() == Some(member);
         let leads = (member.is_primary() || member.is_silent_leader() || is_alone) && !is_failing;
         if self.is_paused && !now.is_drain && !(now.goes_back && member.state == MemberState::Down) {
             let why = "Patroni is paused, and would leave PostgreSQL stopped after the restart";
-            return Way::Blocked(
+            return StopDecision::Blocked(
                 Code::PatroniPaused,
                 Problem::new(why, "run `patronictl resume` in a member, then plan again"),
             );
@@ -164,32 +164,35 @@ impl PatroniCluster {
         // A member without a container has stopped answering already.
         if self.is_failsafe && !rule.allows_no_dcs && member.task.is_some() {
             let why = "Patroni cannot reach its DCS, and is in failsafe mode: if any member stops, all writes stop";
-            return Way::Blocked(Code::DcsDown, Problem::new(why, "fix the DCS first"));
+            return StopDecision::Blocked(Code::DcsDown, Problem::new(why, "fix the DCS first"));
         }
         let may_crash = |member: &Member| {
             !member.has_failed && (member.has_just_started || (member.is_silent_leader() && member.has_answered))
         };
         if now.goes_back && !now.has_lasted && self.members.len() > 1 && self.leader().is_some_and(may_crash) {
-            return Way::Unsettled("PostgreSQL may have crashed on the primary; watching for another crash");
+            return StopDecision::Unsettled("PostgreSQL may have crashed on the primary; watching for another crash");
         }
         let is_waiting = |other: &&Member| now.waiting.iter().any(|service| other.is(service));
         let role = |member: &Member| PlannedRole::of(self, member);
         let first = self.members.iter().filter(is_waiting).min_by_key(|other| role(other)).filter(|_| !now.is_drain);
         let is_urgent = |other: &&Member| leads || role(other) < role(member).min(PlannedRole::Replica);
         if let Some(service) = first.filter(is_urgent).and_then(|other| other.service.clone()) {
-            return Way::First(service);
+            return StopDecision::First(service);
         }
         if now.has_switched && !leads && self.primary().is_none() {
-            return Way::Blocked(Code::ClusterNotWhole, self.not_whole("no member has become the primary".to_owned()));
+            return StopDecision::Blocked(
+                Code::ClusterNotWhole,
+                self.not_whole("no member has become the primary".to_owned()),
+            );
         }
         let is_tolerant = now.goes_back || now.is_drain || rule.allows_not_whole || is_alone;
         let mut others = self.members.iter().filter(|other| !other.is(&rule.service));
         match self.gap().filter(|_| !is_tolerant && !member.is_lost()) {
             Some(gap) if !leads || others.any(Member::works) => {
-                Way::Blocked(Code::ClusterNotWhole, self.not_whole(gap))
+                StopDecision::Blocked(Code::ClusterNotWhole, self.not_whole(gap))
             }
             _ if leads => self.successor(member, rule, now),
-            _ => Way::Clear(None),
+            _ => StopDecision::Clear(None),
         }
     }
 
@@ -227,7 +230,7 @@ impl PatroniCluster {
     }
 
     /// Decides whether the primary may stop, and to which replicas it should switch over first.
-    fn successor(&self, primary: &Member, rule: &MemberRule, now: &Situation) -> Way {
+    fn successor(&self, primary: &Member, rule: &MemberRule, now: &Situation) -> StopDecision {
         let others = || self.members.iter().filter(|other| !other.is(&rule.service));
         let is_in = |list: &[ServiceId], member: &Member| list.iter().any(|service| member.is(service));
         // If all members stop, the last one to stop has to be the primary, because the next start assumes that it has
@@ -245,25 +248,29 @@ impl PatroniCluster {
         let candidates: Vec<_> = able.into_iter().filter_map(Member::named).collect();
         let why = match primary.named() {
             _ if others().next().is_none() && rule.stopped > 0 => {
-                return Way::Clear(Some("this is the last running member: writes stop until the cluster starts again"));
+                return StopDecision::Clear(Some(
+                    "this is the last running member: writes stop until the cluster starts again",
+                ));
             }
             _ if others().next().is_none() => {
-                return Way::Clear(Some("this is the only member: writes stop until it is back"));
+                return StopDecision::Clear(Some("this is the only member: writes stop until it is back"));
             }
             _ if now.has_failed => "the new image has failed in another member",
-            Some(leader) if !candidates.is_empty() => return Way::SwitchOver { leader, candidates },
+            Some(leader) if !candidates.is_empty() => return StopDecision::SwitchOver { leader, candidates },
             _ if !others().any(Member::works) => "no replica is streaming",
             _ if others().all(|other| other.is_nofailover) => {
-                return Way::Clear(Some("all replicas are `nofailover`: writes stop until the primary is back"));
+                return StopDecision::Clear(Some(
+                    "all replicas are `nofailover`: writes stop until the primary is back",
+                ));
             }
             _ if self.is_synchronous => "no synchronous replica can take over",
             _ => "no streaming replica can take over",
         };
         if rule.allows_no_replica {
-            return Way::Clear(Some("the primary stops without a switchover, as allowed"));
+            return StopDecision::Clear(Some("the primary stops without a switchover, as allowed"));
         }
         let why = format!("{why}: if the primary stops, a stale member may be promoted, which loses rows");
-        Way::Blocked(Code::NoReplicaStreams, self.not_whole(why))
+        StopDecision::Blocked(Code::NoReplicaStreams, self.not_whole(why))
     }
 
     /// Checks whether a restarted member has recovered. The primary has to list it as streaming, and it has to reach

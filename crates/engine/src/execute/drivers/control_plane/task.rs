@@ -23,7 +23,7 @@ use super::super::spec_edit::{self, SpecEditor};
 use super::LOOK;
 use crate::databases::ControlPlane;
 use crate::docker::ServiceRevision;
-use crate::execute::edited_object::Revision as _;
+use crate::execute::edited_object::VersionedSpec as _;
 use crate::execute::lease::LeaseLost;
 use crate::execute::run::{ChangeRun, Turn};
 use crate::execute::watch::{Observer, Posted, Watch, WatchEnd, converge};
@@ -42,11 +42,11 @@ struct Task<'a> {
     after: Option<String>,
     looked: Option<Duration>,
     heard: Duration,
-    state: TaskState,
+    state: ControlPlaneTaskState,
 }
 
 #[derive(Clone, PartialEq, Eq)]
-enum TaskState {
+enum ControlPlaneTaskState {
     Open,
     Completed,
     /// The task failed. Holds the index of the affected step, and the reason.
@@ -61,7 +61,7 @@ impl Task<'_> {
     }
 
     async fn follow(&mut self, run: &mut ChangeRun) -> Result<(), LeaseLost> {
-        if self.state != TaskState::Open || self.looked.is_some_and(|last| run.now() < last + LOOK) {
+        if self.state != ControlPlaneTaskState::Open || self.looked.is_some_and(|last| run.now() < last + LOOK) {
             return Ok(());
         }
         self.looked = Some(run.now());
@@ -91,15 +91,17 @@ impl Task<'_> {
         }
         self.after = log["last_entry_id"].as_str().map(str::to_owned).or(self.after.take());
         match log["task_status"].as_str() {
-            Some("completed") => self.state = TaskState::Completed,
+            Some("completed") => self.state = ControlPlaneTaskState::Completed,
             Some(status) if !is_open(&log["task_status"]) && status != "unknown" => {
                 let error = self.api.error(&self.request.database, &self.id).await;
                 let at = error.as_ref().and_then(|error| self.step_in(error)).unwrap_or(self.current);
                 let cause = error.map(|error| format!(": {}", task_cause(&error))).unwrap_or_default();
                 let end = if status == "canceled" { "was cancelled" } else { "failed" };
                 let hint = Hint::cause(&run.name_of(at));
-                self.state =
-                    TaskState::Failed(at, Problem::new(format!("the control plane's task {end}{cause}"), hint));
+                self.state = ControlPlaneTaskState::Failed(
+                    at,
+                    Problem::new(format!("the control plane's task {end}{cause}"), hint),
+                );
             }
             _ => {}
         }
@@ -218,17 +220,17 @@ impl Observer for ServiceWatch<'_> {
             return Some(WatchEnd::Lost(lost));
         }
         let end = match &task.state {
-            TaskState::Failed(at, problem) if *at == watch.turn.at => WatchEnd::Failed(problem.clone()),
-            TaskState::Failed(..) | TaskState::Abandoned => return Some(WatchEnd::Interrupted),
+            ControlPlaneTaskState::Failed(at, problem) if *at == watch.turn.at => WatchEnd::Failed(problem.clone()),
+            ControlPlaneTaskState::Failed(..) | ControlPlaneTaskState::Abandoned => return Some(WatchEnd::Interrupted),
             _ if self.has_converged => WatchEnd::Converged,
-            state => self.judge(run, watch, *state == TaskState::Open).await?,
+            state => self.judge(run, watch, *state == ControlPlaneTaskState::Open).await?,
         };
         self.has_converged = matches!(end, WatchEnd::Converged);
         if !self.has_converged {
-            task.state = TaskState::Abandoned;
+            task.state = ControlPlaneTaskState::Abandoned;
         }
         // No step is done before the control plane's task ends, because the task may still fail.
-        (task.state != TaskState::Open).then_some(end)
+        (task.state != ControlPlaneTaskState::Open).then_some(end)
     }
 
     async fn explain(&self, run: &ChangeRun, turn: Turn<'_>, problem: Problem) -> Problem {
@@ -258,7 +260,17 @@ pub(super) async fn watch(
         instances.insert(*at, id.to_owned());
     }
     let (current, heard) = (steps.first().map_or(0, |(at, _)| *at), run.now());
-    let task = Task { api, request, id, instances, current, after: None, looked: None, heard, state: TaskState::Open };
+    let task = Task {
+        api,
+        request,
+        id,
+        instances,
+        current,
+        after: None,
+        looked: None,
+        heard,
+        state: ControlPlaneTaskState::Open,
+    };
     let task = Arc::new(Mutex::new(task));
     let mut posted = Vec::new();
     for (at, step) in &steps {

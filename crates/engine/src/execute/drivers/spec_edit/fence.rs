@@ -20,7 +20,7 @@ use pinnace_core::timeline::Timeline;
 use super::{SpecEditor, read};
 use crate::docker::Docker;
 use crate::execute::edited_object::RETRY;
-use crate::execute::edited_object::Revision;
+use crate::execute::edited_object::VersionedSpec;
 use crate::execute::lease::LeaseLost;
 use crate::execute::run::{ChangeRun, Turn};
 
@@ -82,7 +82,7 @@ pub(super) async fn fence<K: SpecEditor>(
 /// If the spec has the original values, there are two explanations. The POST never took effect and no longer can, so
 /// the step is untouched. Or the update failed and Docker rolled it back. The update status shows the second case,
 /// because any other POST would have cleared the status.
-fn state_without_it(revision: &impl Revision, turn: Turn<'_>) -> Option<StepState> {
+fn state_without_it(revision: &impl VersionedSpec, turn: Turn<'_>) -> Option<StepState> {
     let engine_went_back = revision.object().engine_went_back();
     match revision.fields(turn) {
         EditedFieldsState::Target => None,

@@ -24,7 +24,7 @@ use pinnace_core::text::problem::Problem;
 
 use super::{Begun, Driver};
 use crate::docker::{Docker, DockerError, PacedUpdate, SpecEditState, UpdateCredentials};
-use crate::execute::edited_object::{self, Preparation, RETRY, Revision, TRIES};
+use crate::execute::edited_object::{self, Preparation, RETRY, TRIES, VersionedSpec};
 use crate::execute::gates::Gates;
 use crate::execute::lease::LeaseLost;
 use crate::execute::run::{ChangeRun, Turn};
@@ -39,11 +39,11 @@ const SLOW: Duration = Duration::from_secs(5);
 /// The hooks that a kind of step implements to use the shared protocol for editing a spec.
 #[async_trait]
 pub(crate) trait SpecEditor: Sync {
-    type Revision: Revision;
+    type Revision: VersionedSpec;
     /// The state that is kept between readings while the step is watched.
     type Memory: Send + Sync;
 
-    fn id(&self) -> &<Self::Revision as Revision>::Id;
+    fn id(&self) -> &<Self::Revision as VersionedSpec>::Id;
 
     /// Explains why the plan is stale, if this kind of step can be more specific than "the spec was edited".
     /// `is_before` is true if the edited fields still have the values that the plan saw.
@@ -191,7 +191,7 @@ async fn begin<'a, K: SpecEditor>(
         UpdateResult::refused(problem)
     } else {
         run.emit(ChangeEventKind::Phase { unit: at, phase: StepPhase::Check, direction });
-        bring(kind, run, turn).await?
+        post_until_applied(kind, run, turn).await?
     };
     if matches!(posted, UpdateResult::NotPosted(WatchEnd::Failed(_))) && run.settle_doubt().await? {
         // An earlier POST, by this process or a previous owner, was accepted after all.
@@ -222,7 +222,11 @@ pub(crate) async fn not_posted(run: &mut ChangeRun, turn: Turn<'_>, end: WatchEn
 
 /// Posts the update until the spec has the target values. Repeating a POST is harmless, because Docker accepts only one
 /// update per version index.
-async fn bring<K: SpecEditor>(kind: &K, run: &mut ChangeRun, turn: Turn<'_>) -> Result<UpdateResult, LeaseLost> {
+async fn post_until_applied<K: SpecEditor>(
+    kind: &K,
+    run: &mut ChangeRun,
+    turn: Turn<'_>,
+) -> Result<UpdateResult, LeaseLost> {
     let Turn { at, step, direction } = turn;
     let is_forward = direction == Direction::Forward;
     let state = if is_forward { StepState::Updating } else { StepState::RollingBack };
@@ -322,7 +326,7 @@ async fn prepare<K: SpecEditor>(
 async fn post(
     run: &mut ChangeRun,
     turn: Turn<'_>,
-    revision: &impl Revision,
+    revision: &impl VersionedSpec,
     prepared: &Preparation,
 ) -> Result<Result<(), DockerError>, LeaseLost> {
     run.keeper.fresh().await?;

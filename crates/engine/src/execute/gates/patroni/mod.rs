@@ -20,7 +20,9 @@ use pinnace_core::finding::Code;
 use pinnace_core::journal::ChangeTicket;
 use pinnace_core::plan::{Direction, GateWait, Step, StepState};
 use pinnace_core::swarm::ServiceMode;
-use pinnace_core::swarm::databases::patroni::{MemberCheck, MemberRule, MemberService, PatroniCluster, Source, Way};
+use pinnace_core::swarm::databases::patroni::{
+    MemberCheck, MemberRule, MemberService, PatroniCluster, Source, StopDecision,
+};
 use pinnace_core::swarm::databases::{Effort, Situation};
 use pinnace_core::swarm::id::ServiceId;
 use pinnace_core::swarm::safety_labels::PATRONI_LABEL;
@@ -31,7 +33,7 @@ use pinnace_core::text::problem::Problem;
 use self::new_primary::NewPrimary;
 use self::recovery::Recovery;
 use super::peers::{FIRST_PATIENCE, Peers, asking_in_rollback, fail_later, goes_back};
-use super::{Gate, Ruled, Ruling, Sight};
+use super::{Gate, GateReading, Ruled, Ruling};
 use crate::databases::{JobName, Patroni, Switchover};
 use crate::execute::lease::LeaseLost;
 use crate::execute::run::{ChangeRun, Turn};
@@ -74,7 +76,7 @@ impl Gate for PatroniGate {
         Ok(asking_in_rollback(run, turn, ruling))
     }
 
-    async fn after(&mut self, run: &mut ChangeRun, watch: &mut Watch<'_>, sight: &mut Sight<'_>) -> Ruled {
+    async fn after(&mut self, run: &mut ChangeRun, watch: &mut Watch<'_>, sight: &mut GateReading<'_>) -> Ruled {
         // A stack file may edit a member and scale it to zero at the same time.
         if watch.turn.step.rewrite().is_some() && sight.look.service.mode == ServiceMode::Replicated(0) {
             return Ok(Ruling::Pass);
@@ -227,18 +229,20 @@ impl PatroniGate {
                 return Ok(Ruling::Ask(Some(Concern::WithoutPatroni(turn.at)), text));
             }
             Ok(cluster) => match cluster.way(&self.rule, &now) {
-                Way::Clear(_) | Way::First(_) | Way::SwitchOver { .. } if is_delegated => return Ok(Ruling::Pass),
-                Way::Clear(_) if is_rejoining && waited < run.options.stuck => {
+                StopDecision::Clear(_) | StopDecision::First(_) | StopDecision::SwitchOver { .. } if is_delegated => {
+                    return Ok(Ruling::Pass);
+                }
+                StopDecision::Clear(_) if is_rejoining && waited < run.options.stuck => {
                     return Ok(Ruling::Wait(GateWait::Cluster(
                         "the member has not rejoined as a replica yet".to_owned(),
                     )));
                 }
-                Way::Clear(_) if !now.is_drain && self.may_be_delayed(run, &cluster) => {
+                StopDecision::Clear(_) if !now.is_drain && self.may_be_delayed(run, &cluster) => {
                     return Ok(Ruling::Wait(GateWait::Cluster(
                         "the member has not replayed all received WAL yet".to_owned(),
                     )));
                 }
-                Way::Clear(cost) => {
+                StopDecision::Clear(cost) => {
                     run.progress.answered.remove(&Concern::FailingPrimary(self.rule.service.clone()));
                     if is_rejoining {
                         run.note(
@@ -255,18 +259,18 @@ impl PatroniGate {
                     }
                     return Ok(Ruling::Pass);
                 }
-                Way::First(service) => {
+                StopDecision::First(service) => {
                     run.emit(ChangeEventKind::Preferred { unit: peers.step_of(&service).unwrap_or(turn.at) });
                     return Ok(Ruling::Yield);
                 }
-                Way::Unsettled(why) => {
+                StopDecision::Unsettled(why) => {
                     self.new_primary.look_for_crash(run, &cluster);
                     return Ok(Ruling::Wait(GateWait::Cluster(why.to_owned())));
                 }
-                Way::SwitchOver { .. } if is_late && now.has_switched => {
+                StopDecision::SwitchOver { .. } if is_late && now.has_switched => {
                     return Ok(Ruling::Fail(self.not_switched(run, turn, self.refusal.clone())));
                 }
-                Way::SwitchOver { leader, candidates } => {
+                StopDecision::SwitchOver { leader, candidates } => {
                     let candidate = &candidates[self.attempts % candidates.len()];
                     self.attempts += 1;
                     let answer = self.switch_over(run, turn.at, [&leader, candidate], false).await?;
@@ -280,8 +284,10 @@ impl PatroniGate {
                     }
                     self.not_switched(run, turn, self.refusal.clone())
                 }
-                Way::Blocked(Code::PatroniPaused, problem) => return Ok(Ruling::Fail(problem.causing("not started"))),
-                Way::Blocked(code, Problem { why, hint }) if is_late => {
+                StopDecision::Blocked(Code::PatroniPaused, problem) => {
+                    return Ok(Ruling::Fail(problem.causing("not started")));
+                }
+                StopDecision::Blocked(code, Problem { why, hint }) if is_late => {
                     // If a member that passed its gate has broken since, fail that member's step instead.
                     let can_tell = code != Code::DcsDown && cluster.primary().is_some();
                     if turn.direction == Direction::Forward && !now.is_drain && can_tell {
@@ -297,7 +303,7 @@ impl PatroniGate {
                     let hint = hint + format!("; to override this, plan again with `--allow {code}`");
                     return Ok(Ruling::Fail(Problem::new(why, hint).causing("not started")));
                 }
-                Way::Blocked(_, problem) => problem,
+                StopDecision::Blocked(_, problem) => problem,
             },
         };
         if (is_late && self.attempts == 0) || waited >= patience.saturating_mul(2) {

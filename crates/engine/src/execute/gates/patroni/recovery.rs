@@ -15,7 +15,7 @@ use pinnace_core::time::span;
 use super::PatroniGate;
 use super::failed_starts::FailedStarts;
 use crate::execute::gates::peers::goes_back;
-use crate::execute::gates::{AGAIN, Ruling, Sight};
+use crate::execute::gates::{AGAIN, GateReading, Ruling};
 use crate::execute::lease::LeaseLost;
 use crate::execute::run::ChangeRun;
 use crate::execute::watch::Watch;
@@ -53,7 +53,7 @@ impl PatroniGate {
         &mut self,
         run: &mut ChangeRun,
         watch: &mut Watch<'_>,
-        sight: &Sight<'_>,
+        sight: &GateReading<'_>,
     ) -> Result<Ruling, LeaseLost> {
         let started = sight.look.tasks.iter().find(|task| {
             task.desired == TaskState::Running
