@@ -208,11 +208,21 @@ pub(crate) struct Connection {
     is_http2: bool,
     /// True if the peer is a proxy, so that requests must use absolute URLs.
     is_proxied: bool,
+    has_written: bool,
+    /// A TLS alert that arrived before the first request. With TLS 1.3, a server refuses the client's certificate only after
+    /// the handshake. hyper drops an error of an idle connection, so the alert is kept for the first write.
+    early_alert: Option<io::Error>,
 }
 
 impl Connection {
     pub(crate) fn new(stream: impl AsyncRead + AsyncWrite + Send + Unpin + 'static) -> Self {
-        Self { stream: TokioIo::new(Box::new(stream)), is_http2: false, is_proxied: false }
+        Self {
+            stream: TokioIo::new(Box::new(stream)),
+            is_http2: false,
+            is_proxied: false,
+            has_written: false,
+            early_alert: None,
+        }
     }
 }
 
@@ -224,13 +234,26 @@ impl connect::Connection for Connection {
 
 impl Read for Connection {
     fn poll_read(mut self: Pin<&mut Self>, cx: &mut Context<'_>, buf: ReadBufCursor<'_>) -> Poll<io::Result<()>> {
-        Pin::new(&mut self.stream).poll_read(cx, buf)
+        if self.early_alert.is_some() {
+            return Poll::Pending;
+        }
+        match Pin::new(&mut self.stream).poll_read(cx, buf) {
+            Poll::Ready(Err(error)) if !self.has_written && error.kind() == io::ErrorKind::InvalidData => {
+                self.early_alert = Some(error);
+                Poll::Pending
+            }
+            other => other,
+        }
     }
 }
 
 impl Write for Connection {
     fn poll_write(mut self: Pin<&mut Self>, cx: &mut Context<'_>, buf: &[u8]) -> Poll<io::Result<usize>> {
-        Pin::new(&mut self.stream).poll_write(cx, buf)
+        self.has_written = true;
+        match self.early_alert.take() {
+            Some(alert) => Poll::Ready(Err(alert)),
+            None => Pin::new(&mut self.stream).poll_write(cx, buf),
+        }
     }
 
     fn poll_flush(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
@@ -239,5 +262,33 @@ impl Write for Connection {
 
     fn poll_shutdown(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
         Pin::new(&mut self.stream).poll_shutdown(cx)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// A TLS stream whose server has refused the client's certificate already.
+    struct Refused;
+
+    impl AsyncRead for Refused {
+        fn poll_read(
+            self: Pin<&mut Self>,
+            _: &mut Context<'_>,
+            _: &mut tokio::io::ReadBuf<'_>,
+        ) -> Poll<io::Result<()>> {
+            Poll::Ready(Err(io::Error::new(io::ErrorKind::InvalidData, "received fatal alert: UnknownCA")))
+        }
+    }
+
+    #[tokio::test]
+    async fn an_alert_before_the_first_request_is_the_error_of_that_request() {
+        let stream = Connection::new(tokio::io::join(Refused, tokio::io::sink()));
+        let (mut sender, mut connection) = hyper::client::conn::http1::handshake(stream).await.unwrap();
+        assert!((&mut connection).now_or_never().is_none(), "the idle connection has ended");
+        let request = sender.send_request(http::Request::new(String::new()));
+        let (answer, _) = tokio::join!(request, connection);
+        assert!(format!("{answer:?}").contains("UnknownCA"), "{answer:?}");
     }
 }
