@@ -324,8 +324,15 @@ impl Cluster {
         Ok(match want {
             FactQuery::Record(_) => Answer::Observed(self.journal.observe_records(&changes.collect::<Vec<_>>()).await?),
             FactQuery::Tasks(_) => {
-                let all = histories_of(&self.docker, &services.collect::<Vec<_>>()).await?.into_iter();
-                Answer::Observed(all.map(|(service, tasks)| Observation::Tasks { service, tasks }).collect())
+                let services: Vec<ServiceId> = services.collect();
+                let mut all = histories_of(&self.docker, &services).await?;
+                // A service that has just been removed has no tasks. Without an answer, a plan would wait for them forever.
+                for service in services {
+                    all.entry(service).or_default();
+                }
+                Answer::Observed(
+                    all.into_iter().map(|(service, tasks)| Observation::Tasks { service, tasks }).collect(),
+                )
             }
             FactQuery::Network(id) => seen(self.docker.observe_network(id).await?),
             FactQuery::EngineEvents => Answer::Observed(Box::pin(self.docker.remembered_events()).await),

@@ -52,11 +52,11 @@ fn drift_by_docker_service_update_is_flagged() {
     terminal.press("/");
     terminal.press(&group.name);
     terminal.press("\r");
-    terminal.wait("the group alone", SOON, |text| text.contains("1 shown") && !text.contains("  drift "));
+    terminal.wait("the group alone", SOON, |text| text.contains("1 shown") && !text.contains("  drift: "));
     let host = format!("unix://{}", lab.socket(2).display());
     let args = ["-H", &host, "service", "update", "--detach", "--quiet", "--image", &new.text, service];
     assert!(Command::new("docker").args(args).output().unwrap().status.success());
-    terminal.wait("the mark", SOON, |text| text.contains("  drift "));
+    terminal.wait("the mark", SOON, |text| text.contains("  drift: "));
     let said = program.run(&["check", &group.text]);
     assert!(
         said.has("pinned to 1, but runs 2: changed by another tool, possibly the pgEdge control plane"),
@@ -64,7 +64,7 @@ fn drift_by_docker_service_update_is_flagged() {
     );
     program.run(&["apply", &group.text, "--drift", "--settle", "0", "--json"]).exit(0);
     assert_eq!(lab.engine(1).image(service), old.pinned());
-    terminal.wait("the row without its mark", SOON, |text| text.contains("1 shown") && !text.contains("  drift "));
+    terminal.wait("the row without its mark", SOON, |text| text.contains("1 shown") && !text.contains("  drift: "));
 }
 
 pub(super) fn docker(lab: &Lab, line: &str) {

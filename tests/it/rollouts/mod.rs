@@ -172,7 +172,7 @@ fn back_by_verb(lab: &Lab, old: &Image) {
     let plan = lab.program(2).run(&["rollback", &group.name, "--dry-run", "--json"]).exit(0).json();
     assert_eq!(plan["units"][0]["effect"], json!({ "restarts": 3 - tasks.len(), "stays": tasks.len() }), "{plan:#}");
     let said = lab.program(2).run(&["rollback", &group.name, "--settle", "2"]).exit(0);
-    assert!(said.out.contains(&format!(", {} stay", tasks.len())), "{}", said.out);
+    assert!(said.out.contains(&format!(", {} unchanged", tasks.len())), "{}", said.out);
     is_back(lab, &group, &before, &tasks);
 }
 
@@ -198,7 +198,7 @@ fn back_by_keys(lab: &Lab, old: &Image) {
     terminal.press("B");
     terminal.wait("the list", soon, |text| text.contains("nosuch") && text.contains("runs now"));
     terminal.press("\r");
-    terminal.wait("that no row is chosen", soon, |text| text.contains("select a row"));
+    terminal.wait("that the cursor is on the running image", soon, |text| text.contains("already has this image"));
     terminal.press("q");
     terminal.wait("the fleet", soon, |text| text.contains("1 shown"));
     terminal.press("q");

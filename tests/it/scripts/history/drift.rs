@@ -110,7 +110,7 @@ async fn drift_is_flagged_within_two_seconds_and_settled_by_keys() {
         desk.press("g g j");
         // The footer names the target once the record is loaded.
         desk.wait("where `R` goes", 10, |text| text.contains("R roll back to")).await;
-        assert!(!desk.text().contains("  drift "), "{}", desk.text());
+        assert!(!desk.text().contains("  drift: "), "{}", desk.text());
         desk.press(key);
         desk.wait("why not", 5, |text| text.contains("no drift in the selected row")).await;
         meddle(&swarm, "shop_a", &one, None);
@@ -126,7 +126,7 @@ async fn drift_is_flagged_within_two_seconds_and_settled_by_keys() {
         desk.wait("the outcome", 120, |text| text.contains("Done.")).await;
         assert_eq!(image_of(&swarm, "shop_a").await, if key == "=" { two } else { one });
         desk.press("esc");
-        desk.wait("the fleet without the mark", 30, |text| text.contains("1 shown") && !text.contains("  drift "))
+        desk.wait("the fleet without the mark", 30, |text| text.contains("1 shown") && !text.contains("  drift: "))
             .await;
     }
 }

@@ -1,6 +1,6 @@
 //! Plans that were overtaken between their making and their claim.
 
-use pinnace_core::image::registry::Facts;
+use pinnace_core::image::registry::{FactQuery, Facts};
 use pinnace_core::pins::{PinScope, set};
 use pinnace_core::plan::{Goal, Plan, PlanOptions};
 use pinnace_core::world::selector;
@@ -57,4 +57,16 @@ async fn a_plan_that_another_client_carried_out_is_stale() {
     let Err(StartRefusal::Stale { moved }) = &refused else { panic!("{refused:?}") };
     assert!(moved.contains(&format!("shop_a runs {target} now")), "{moved}");
     assert!(operator.writes().is_empty());
+}
+
+#[tokio::test(start_paused = true)]
+async fn no_plan_waits_for_the_tasks_of_a_service_that_was_removed_meanwhile() {
+    let swarm = Swarm::start();
+    let cluster = swarm.at("node-1").given.cluster.clone();
+    let mut world = cluster.world().await.unwrap();
+    let id = world.service_named("shop_a").unwrap().id.clone();
+    assert!(!world.knows_history(&id));
+    swarm.sim.with(|world| world.remove_service("shop_a")).unwrap();
+    cluster.learn(&[FactQuery::Tasks(id.clone())].into(), &mut world, &mut Facts::default()).await.unwrap();
+    assert!(world.knows_history(&id));
 }
