@@ -38,15 +38,17 @@ pub struct Args {
     /// The verb; without one the console opens.
     #[command(subcommand)]
     pub verb: Option<Verb>,
-    /// The options that the verb lacks, each with a verb that has it.
+    /// The flags of `apply`, `rollback` and `deploy` that the typed command lacks, each mapped to a command that has
+    /// the flag.
     #[arg(skip)]
     pub foreign_flags: BTreeMap<String, String>,
 }
 
-/// Holds the cluster that an option of `docker` has named, in `docker pinnace`.
+/// The environment variable that passes on the cluster from Docker's own `--host` or `--context`, as in
+/// `docker --context prod pinnace status`.
 pub const NAMED_CLUSTER: &str = "PINNACE_DOCKER_CLUSTER";
 
-/// The verbs that do not use all the flags of [`CommonArgs`], with the flags that their help leaves out.
+/// The commands that ignore some flags of [`CommonArgs`], each with the flags to hide from its help.
 const UNUSED: [(&str, &[&str]); 8] = [
     ("replay", &["context", "all", "host", "journal", "read_only", "log", "log_level", "config"]),
     ("demo", &["context", "all", "host", "journal"]),
@@ -59,12 +61,12 @@ const UNUSED: [(&str, &[&str]); 8] = [
 ];
 
 impl Args {
-    /// Returns the command line, where each verb's help shows only the flags that the verb uses.
+    /// Returns the clap definition of the command line. Each command's help shows only the flags that the command uses.
     pub fn command_line() -> Command {
         Self::command_line_in(None)
     }
 
-    /// Its help fits a terminal of so many columns.
+    /// Returns the clap definition of the command line, with the help wrapped for a terminal that is `columns` wide.
     fn command_line_in(columns: Option<usize>) -> Command {
         let command = help::laid_out(Self::command(), columns);
         let common: Vec<Arg> = command.get_arguments().filter(|arg| arg.is_global_set()).cloned().collect();
@@ -107,7 +109,8 @@ fn foreign_flags(command: &Command, typed: &str) -> BTreeMap<String, String> {
     foreign
 }
 
-/// Refuses a blank value, which is what an unset variable of a script leaves. It would clear a pin, or be the beginning of any id.
+/// Rejects a blank value, which usually comes from an unset variable in a script. A blank value would clear a pin, or
+/// match every id as a prefix.
 fn not_blank(text: &str) -> Result<String, &'static str> {
     if text.trim().is_empty() { Err("the value is empty; is a shell variable not set?") } else { Ok(text.to_owned()) }
 }
@@ -120,12 +123,12 @@ fn allowable(text: &str) -> Result<Code, &'static str> {
     }
 }
 
-/// Refuses `-` where a stream cannot do the job of a file.
+/// Rejects `-` for an option that needs a real file, and cannot use standard input or output.
 fn real_file(text: &str) -> Result<PathBuf, &'static str> {
     if text == "-" { Err("standard input and output cannot be used here; name a file") } else { Ok(text.into()) }
 }
 
-/// An edit of the pins in force.
+/// The options that edit a group's current pins.
 #[derive(Clone, Debug, Default, clap::Args)]
 #[command(next_help_heading = "Pins")]
 pub struct PinEditArgs {
@@ -144,12 +147,12 @@ pub struct PinEditArgs {
     /// The spec of a pgEdge database (JSON) is converted to pins. `-` is standard input.
     #[arg(long = "pins", value_name = "FILE", conflicts_with_all = ["pin", "unpin"], hide_short_help = true)]
     pub pins: Option<PathBuf>,
-    /// The `--image` of `update`, which pins the command's own target.
+    /// The image given to `update`, which is pinned for the command's own target.
     #[arg(skip)]
     pub own_image: Option<String>,
 }
 
-/// What `plan` and `apply` change.
+/// The options that select what `plan` and `apply` change.
 #[derive(Clone, Debug, clap::Args)]
 #[command(next_help_heading = "Pins")]
 pub struct PinArgs {
@@ -173,7 +176,7 @@ pub struct PinArgs {
 }
 
 impl PinArgs {
-    /// Returns the edit that `update --image` stands for.
+    /// Returns the arguments that pin the target to `image`, as `pinnace update` does.
     pub fn of_image(image: String) -> Self {
         let edit = PinEditArgs { own_image: Some(image), ..PinEditArgs::default() };
         Self { edit, drift: None, update: None, skip: Vec::new() }
@@ -240,7 +243,7 @@ pub struct PlanArgs {
     pub care: CareArgs,
 }
 
-/// The precautions of a plan.
+/// The options that reduce the risk of an update: pulling first, a canary and a probe.
 #[derive(Clone, Debug, Default, PartialEq, Eq, clap::Args)]
 #[command(next_help_heading = "Plan")]
 pub struct CareArgs {
@@ -279,7 +282,7 @@ pub enum ColorArg {
 }
 
 impl ColorArg {
-    /// Applies it to all that this process prints.
+    /// Applies the colour choice to all output of this process.
     pub fn write_global(self) {
         let choice = match self {
             Self::Auto => colorchoice::ColorChoice::Auto,
@@ -290,7 +293,7 @@ impl ColorArg {
     }
 }
 
-/// The options of a rollback: what goes back, and how fast.
+/// The options that select what a rollback restores, and how fast.
 #[derive(Clone, Debug, clap::Args)]
 #[command(next_help_heading = "Rollback")]
 #[expect(clippy::struct_excessive_bools, reason = "one for each flag")]
@@ -344,7 +347,7 @@ impl CareArgs {
     }
 }
 
-/// The reaction to a failed service.
+/// The values of `--on-failure`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub enum OnFailureArg {
     /// Roll back every touched service (default for stacks and services)
@@ -362,14 +365,14 @@ pub enum OnFailureArg {
     Alone,
 }
 
-/// Reads the reactions that any plan can have.
+/// Returns a parser for the `--on-failure` values that work with any plan, which excludes `alone`.
 fn usual_reaction() -> impl TypedValueParser<Value = OnFailureArg> {
     let usual = OnFailureArg::value_variants().iter().filter(|reaction| **reaction != OnFailureArg::Alone);
     PossibleValuesParser::new(usual.filter_map(ValueEnum::to_possible_value))
         .try_map(|text| OnFailureArg::from_str(&text, false))
 }
 
-/// The acknowledgements that are given in advance.
+/// The options that acknowledge warnings and confirm a protected cluster in advance.
 #[derive(Clone, Debug, Default, clap::Args)]
 #[command(next_help_heading = "Apply")]
 pub struct AckArgs {
@@ -410,7 +413,7 @@ pub struct SharedApplyArgs {
     pub reason: String,
 }
 
-/// Options for verbs that plan a change of a target and apply it.
+/// Options for commands that plan a change and then apply it.
 #[derive(Clone, Debug, clap::Args)]
 pub struct PlanApplyArgs {
     /// Print the plan without applying it
@@ -730,7 +733,7 @@ pub enum Verb {
     },
 }
 
-/// Flags of every verb.
+/// The global flags, which every command accepts.
 #[derive(Clone, Debug, Default, clap::Args)]
 #[command(next_help_heading = "Connection")]
 pub struct CommonArgs {
@@ -772,7 +775,8 @@ pub struct CommonArgs {
 }
 
 impl CommonArgs {
-    /// Returns what a printed command has to repeat. `chosen` is one of several clusters that the command line names.
+    /// Returns the options that a suggested command needs in order to reach the same cluster and journal. If the
+    /// command runs on several clusters, `chosen` names the current one.
     pub fn invocation(&self, chosen: Option<&str>) -> Invocation {
         let mut invocation = match (chosen, &self.host, &self.context[..]) {
             (Some(name), ..) => Invocation::of_cluster(name),
@@ -792,18 +796,18 @@ impl CommonArgs {
         invocation
     }
 
-    /// Returns whether the command line asks for several clusters.
+    /// True if the command line selects several clusters.
     pub fn names_several(&self) -> bool {
         self.all || self.context.len() > 1
     }
 
-    /// Returns whether the command line names a cluster.
+    /// True if the command line has `--host` or at least one `--context`.
     pub fn names_one(&self) -> bool {
         self.host.is_some() || !self.context.is_empty()
     }
 }
 
-/// The least important lines of a log.
+/// The lowest severity that is written to the log.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, ValueEnum)]
 pub enum LogLevelArg {
     /// Failures
@@ -828,7 +832,7 @@ impl From<LogLevelArg> for tracing::Level {
     }
 }
 
-/// The store of the journal.
+/// Where the journal is stored.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub enum JournalStoreArg {
     /// Docker configs in the swarm, visible on all managers
@@ -845,7 +849,6 @@ pub struct ConsoleArgs {
     pub record: Option<PathBuf>,
 }
 
-/// The arguments of `demo`.
 #[derive(Clone, Debug, clap::Args)]
 pub struct DemoArgs {
     /// Open a shell in which `pinnace` and `docker` use the simulated swarm
@@ -882,7 +885,6 @@ fn line_count(text: &str) -> Result<u32, &'static str> {
     if text == "all" { Ok(u32::MAX) } else { text.parse().map_err(|_| "use a number of lines, or `all`") }
 }
 
-/// The arguments of `logs`.
 #[derive(Clone, Debug, clap::Args)]
 #[command(before_help = help::LOGS)]
 pub struct LogsArgs {
@@ -910,7 +912,6 @@ pub struct LogsArgs {
     pub json: bool,
 }
 
-/// The arguments of `scale`.
 #[derive(Clone, Debug, clap::Args)]
 // It is about images, and kept so that scripts can pass the same options everywhere.
 #[command(mut_arg("unverified", |arg| arg.hide(true)))]
@@ -955,7 +956,6 @@ pub struct ResumeChoice {
     pub keep: bool,
 }
 
-/// The subcommands of `journal`.
 #[derive(Clone, Debug, Subcommand)]
 pub enum JournalVerb {
     /// List unreadable or contradictory entries; exit code 1 if there are any
@@ -978,7 +978,6 @@ pub enum JournalVerb {
     },
 }
 
-/// The arguments of `inspect`.
 #[derive(Clone, Debug, clap::Args)]
 #[expect(clippy::struct_excessive_bools, reason = "each is a flag")]
 pub struct InspectArgs {
@@ -1014,7 +1013,6 @@ pub struct InspectArgs {
     pub json: bool,
 }
 
-/// The arguments of `events`.
 #[derive(Clone, Debug, clap::Args)]
 pub struct EventsArgs {
     /// Show only this stack, database or service
@@ -1036,7 +1034,6 @@ pub struct EventsArgs {
     pub json: bool,
 }
 
-/// The arguments of `report`.
 #[derive(Clone, Debug, clap::Args)]
 pub struct ReportArgs {
     /// Cover only this stack, database or service
@@ -1052,7 +1049,6 @@ pub struct ReportArgs {
     pub json: bool,
 }
 
-/// The subcommands of `config`.
 #[derive(Clone, Copy, Debug, Subcommand)]
 pub enum ConfigVerb {
     /// Write a configuration file that explains every key; an existing file is kept
@@ -1063,7 +1059,6 @@ pub enum ConfigVerb {
     Path,
 }
 
-/// A shell that pinnace completes in.
 #[derive(Clone, Copy, Debug, ValueEnum)]
 pub enum CompletionShell {
     /// The Bourne-again shell
@@ -1074,7 +1069,6 @@ pub enum CompletionShell {
     Zsh,
 }
 
-/// The subcommands of `node`.
 #[derive(Clone, Debug, Subcommand)]
 pub enum NodeVerb {
     /// List the nodes; the exit code and the JSON are those of `status`
@@ -1129,7 +1123,7 @@ pub struct NodeLabelArgs {
     pub options: NodeOptions,
 }
 
-/// Options for verbs that change nodes.
+/// Options for commands that change nodes.
 #[derive(Clone, Debug, clap::Args)]
 // It is about images, and kept so that scripts can pass the same options everywhere.
 #[command(mut_arg("unverified", |arg| arg.hide(true)))]
@@ -1150,7 +1144,7 @@ pub struct NodeOptions {
     pub json: bool,
 }
 
-/// The resolution of drift.
+/// How `--drift` resolves a difference between a pin and the running image.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub enum DriftChoice {
     /// Update the services to their pins

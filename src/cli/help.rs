@@ -17,13 +17,13 @@ const PURPOSES: [(&str, &[&str]); 7] = [
     ("Try pinnace without Docker", &["demo", "sim"]),
 ];
 
-/// The commands that the short help describes. It only names the others.
+/// The commands that the short help describes. The other commands are listed by name only.
 const COMMON_VERBS: [&str; 16] = [
     "status", "why", "logs", "top", "rollback", "restart", "set", "scale", "node", "resume", "deploy", "update",
     "refresh", "wait", "history", "report",
 ];
 
-/// The widest that help is on a terminal.
+/// The maximum width of the help on a terminal, in columns.
 const WIDEST: usize = 100;
 
 /// The short help leaves out the options under these headings, except for the common ones.
@@ -33,7 +33,7 @@ const COMMON_OPTIONS: [&str; 4] = ["ack", "reason", "context", "host"];
 const EXIT_CODES: &str = "Exit codes: 0 success, 1 failure, 2 usage error, 3 a decision is needed, 4 the cluster is unreachable, \
     5 the change is unfinished or did harm, 6 the output was lost, 7 `--exit-code` found a change.";
 
-/// Lays the help out for a terminal of so many columns, or in whole lines.
+/// Lays out the help for a terminal that is `columns` wide. With `None`, lines are not wrapped.
 pub(super) fn laid_out(command: Command, columns: Option<usize>) -> Command {
     let columns = columns.map(|columns| columns.min(WIDEST));
     let help = Arg::new("help").short('h').long("help").action(ArgAction::HelpShort).global(true).hide(true);
@@ -41,7 +41,7 @@ pub(super) fn laid_out(command: Command, columns: Option<usize>) -> Command {
     grouped(fitted(command, "", columns), columns).term_width(columns.unwrap_or(0))
 }
 
-/// Lists the commands under headings, which clap has only for options.
+/// Groups the commands under headings in the top-level help. clap supports headings only for options.
 fn grouped(command: Command, columns: Option<usize>) -> Command {
     const NAME: usize = 15;
     let (heading, literal) = (*command.get_styles().get_header(), *command.get_styles().get_literal());
@@ -94,7 +94,7 @@ fn fitted(command: Command, path: &str, columns: Option<usize>) -> Command {
         })
 }
 
-/// If an example is too wide, each gets its explanation below it.
+/// If any example is wider than the terminal, moves every example's explanation to a line below the example.
 fn stacked(examples: &str, columns: Option<usize>) -> String {
     const BELOW: usize = 6;
     if columns.is_none_or(|columns| examples.lines().all(|line| line.chars().count() <= columns)) {
@@ -107,13 +107,13 @@ fn stacked(examples: &str, columns: Option<usize>) -> String {
     examples.lines().map(stack).collect::<Vec<_>>().join("\n")
 }
 
-/// Wraps a text that begins in the column `indent`.
+/// Wraps a text that starts at column `indent`, and indents the following lines to match.
 fn hanging(text: &str, indent: usize, columns: Option<usize>) -> String {
     let Some(columns) = columns else { return text.to_owned() };
     textwrap::wrap(text, columns.saturating_sub(indent).max(1)).join(&format!("\n{:indent$}", ""))
 }
 
-/// The examples under the help without a verb.
+/// The examples in the top-level help.
 const ALL: &str = "\
 Examples:
   pinnace                            open the console on this manager

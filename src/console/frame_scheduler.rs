@@ -35,8 +35,8 @@ impl FrameScheduler {
 
     /// Records how far the service list has loaded.
     ///
-    /// Each new stage resets the allowance for a burst of frames. Otherwise, the smaller responses that arrive before
-    /// the list would use up the allowance, and delay the list.
+    /// Each new stage permits another burst of frames. Otherwise, the smaller responses that arrive first would use up
+    /// the burst, and delay the frame that shows the list.
     pub(super) fn note_list(&mut self, list: ListStage) {
         if list > self.list {
             // Keep the newest time, which `wait` uses to estimate when the terminal will be ready.

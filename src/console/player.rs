@@ -146,7 +146,7 @@ impl Player {
     }
 }
 
-/// Formats a time as minutes and seconds, or with hours: `4:05`, `1:04:05`.
+/// Formats a playback position, such as `4:05` or `1:04:05`.
 fn minutes(time: Duration) -> String {
     let seconds = time.as_secs();
     let (hours, minutes, seconds) = (seconds / 3600, seconds / 60 % 60, seconds % 60);

@@ -13,10 +13,10 @@ use tokio::time::Instant;
 use crate::cluster::Cluster;
 use crate::logs::counting::{Allowance, Counted, TaskLog};
 
-/// The most that one chart may read from the logs of all tasks together.
+/// The limit on the log lines and bytes that one chart reads, across all tasks.
 const BUDGET: Allowance = Allowance { lines: 40_000, bytes: 8 << 20 };
-/// The number of lines requested from each task in the first round. For most tasks this covers the whole chart. For the
-/// rest, it shows how long their lines are.
+/// The number of lines requested from each task in the first round. For most tasks, these lines cover the whole chart.
+/// For busier tasks, they give the average line length for the second round.
 const FIRST_LINES: u32 = 200;
 /// The timeout for each of the two rounds of reading. If a node is slower, its part of the chart is shown as unread.
 const PATIENCE: Duration = Duration::from_secs(4);

@@ -119,7 +119,8 @@ impl Cluster {
         Ok(drafts)
     }
 
-    /// Calls [`Self::learn_within`] with the usual limit of rounds.
+    /// Answers the queries that `wants` returns until none are left, for at most `ROUNDS` rounds. See
+    /// [`Self::learn_within`].
     pub async fn learn_rounds(
         &self,
         world: &mut World,
@@ -129,9 +130,10 @@ impl Cluster {
         self.learn_within(ROUNDS, world, facts, wants).await
     }
 
-    /// Answers the queries that `wants` returns, and calls `wants` again until it returns none, for at most `rounds` rounds.
+    /// Answers the queries that `wants` returns, and repeats until no query is left, for at most `rounds` rounds.
     ///
-    /// The last call of `wants` sees every answer, so a closure that also computes a result may keep its latest one.
+    /// The last call of `wants` sees every answer. A closure that also computes a result can therefore keep the result
+    /// of that call.
     pub async fn learn_within(
         &self,
         rounds: usize,
@@ -445,7 +447,7 @@ impl Cluster {
         self.learned(answer, FactSource::Registry)
     }
 
-    /// `text` has the form `repository@digest`.
+    /// Reads an image's index, manifest and configuration from its registry. `text` has the form `repository@digest`.
     async fn image_info(&self, text: &str) -> Fact<Arc<ImageInfo>> {
         self.ask_registry(text, async |registry, image| registry.image_info(image).await.map(Arc::new)).await
     }
@@ -461,7 +463,7 @@ impl Cluster {
         FactUpdate::Digest(text.to_owned(), digest, allowance)
     }
 
-    /// `text` has the form `repository@digest`.
+    /// Reads an image's package list from its registry. `text` has the form `repository@digest`.
     async fn packages(&self, text: &str) -> Fact<Arc<PackageList>> {
         self.ask_registry(text, async |registry, image| registry.packages(image).await.map(Arc::new)).await
     }
@@ -494,8 +496,8 @@ impl Cluster {
         self.learned(answer, FactSource::Engine)
     }
 
-    /// True if the engine can resolve the image without credentials. The fact is failed if the lookup fails for an
-    /// unrelated reason.
+    /// True if the engine can resolve the image without credentials. An unrelated error, such as a timeout, gives a
+    /// failed fact.
     async fn is_public(&self, text: &str) -> Fact<bool> {
         let ask = async { self.distribution(&ImageRef::parse(text).ok()?, None).await.into() };
         let answer = match tokio::time::timeout(ENGINE_LOOKUP_TIMEOUT, ask).await.ok().flatten() {
@@ -508,7 +510,7 @@ impl Cluster {
         self.learned(answer, FactSource::Engine)
     }
 
-    /// True if the operator has credentials for a registry. The fact is failed if the credentials cannot be read.
+    /// True if the operator has credentials for a registry. Unreadable credentials give a failed fact.
     async fn login_for(&self, host: &str) -> Fact<bool> {
         let found = self.registry().await.credentials().get(host).await;
         self.learned(found.map(|found| found.is_some()).map_err(LookupError::from), FactSource::Curated)

@@ -28,8 +28,8 @@ pub(crate) struct ParsedImageConfig {
 }
 
 impl ParsedImageConfig {
-    /// True if the values of all version and data directory variables are present. A cached configuration may lack
-    /// some, if the pinnace that stored it recognized fewer variables.
+    /// True if the configuration has the value of every environment variable that names a version or a data directory.
+    /// A cached configuration may lack some values, if an older pinnace stored it.
     pub(crate) fn is_complete(&self) -> bool {
         let ImageConfig { env, versions, data_directories, .. } = &self.config;
         let has_version = |name: &String| versions.contains_key(name) || !is_version_variable(name, env);

@@ -37,7 +37,7 @@ impl Process {
     }
 
     /// Creates a process that is independent of the machine: the same number and clock always give the same names and
-    /// ids. Each simulated process has its own host name, so none can detect that another has ended.
+    /// ids. Each simulated process has its own host name, so it cannot detect that another process has ended.
     pub fn simulated(clock: Clock, number: u32) -> Self {
         Self { clock, simulated: Some(Arc::new(Simulated { number, ids_made: AtomicU32::new(0) })) }
     }

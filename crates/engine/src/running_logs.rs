@@ -17,8 +17,8 @@ use tokio::time::Instant;
 use crate::cluster::Cluster;
 use crate::logs::counting::{Counted, LogEnd, TaskLog};
 
-/// The number of lines first requested from a running task. For most logs this covers the counted period. For the rest,
-/// it shows the rate of logging.
+/// The number of lines first requested from a running task. For most logs, these lines cover the counted period. For
+/// busier logs, they give the rate of logging.
 const LINES_FOR_RATE: u32 = 200;
 /// The number of lines in a quick sample of a service's logs, shared among all its tasks.
 const SAMPLED_LINES: u32 = 200;

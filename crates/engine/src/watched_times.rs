@@ -1,6 +1,8 @@
-//! The times at which pinnace watched a cluster, on this machine's disk: an empty file for each watcher, in a folder beside
-//! the local log. The file's name is the beginning, its modification time the last minute. So several consoles can watch at
-//! once, and a crash leaves nothing to mend.
+//! Records on this machine's disk when pinnace was watching a cluster.
+//!
+//! Each watching process has an empty file in a folder next to the local log. The file's name holds the start time, and
+//! its modification time is updated once a minute. Several consoles can therefore watch at once, and a crash leaves
+//! nothing to repair.
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -13,18 +15,18 @@ use crate::private_files::{private_file, private_folder};
 use pinnace_core::journal::{UnwatchedTime, WatchedTime, unwatched};
 use pinnace_core::time::Time;
 
-/// How long a watched time is kept after its end.
+/// How long a watcher's file is kept after its last update.
 const KEPT: Duration = Duration::from_secs(30 * 86_400);
 
-/// The end of the name of a file whose watcher recorded its end.
+/// The suffix that a watcher appends to its file's name on a clean exit.
 const ENDED: &str = "-ended";
 
-/// The longest pause after which a watcher continues its file; after a longer one it begins another.
+/// The longest gap between two updates of a watcher's file. After a longer gap, the watcher starts a new file.
 const PAUSE: Duration = Duration::from_secs(120);
 
 impl Cluster {
-    /// Records that this process watches the cluster now, and returns the times at which nobody did. To be repeated once a
-    /// minute; records nothing in read-only mode or without a folder.
+    /// Records that this process is watching the cluster, and returns the periods in which no process on this machine
+    /// was watching. Call this once a minute. Nothing is recorded in read-only mode or without a state folder.
     pub async fn watch_on(&self, swarm: &str) -> Result<Vec<UnwatchedTime>, LocalLogError> {
         let (folder, now) = (self.watched_folder(swarm), self.docker.clock().now());
         if let Some(folder) = folder.filter(|_| !self.docker.is_read_only()) {
@@ -34,7 +36,7 @@ impl Cluster {
         self.unwatched(swarm).await
     }
 
-    /// Records that this process does not watch the cluster any more, if it did.
+    /// Records that this process has stopped watching the cluster. Does nothing if the process was not watching.
     pub(crate) async fn end_watch(&self, swarm: &str) -> Result<(), LocalLogError> {
         let (folder, now) = (self.watched_folder(swarm), self.docker.clock().now());
         let Some(folder) = folder.filter(|_| !self.docker.is_read_only()) else { return Ok(()) };
@@ -42,7 +44,8 @@ impl Cluster {
         off_thread(move || record_end(&folder, process, now).map_err(|cause| failed("write", &folder, cause))).await
     }
 
-    /// Returns the times at which nobody watched the cluster from this machine; none if there is no folder to know them from.
+    /// Returns the periods in which no process on this machine was watching the cluster. The list is empty if there is
+    /// no state folder.
     pub async fn unwatched(&self, swarm: &str) -> Result<Vec<UnwatchedTime>, LocalLogError> {
         let Some(folder) = self.watched_folder(swarm) else { return Ok(Vec::new()) };
         let now = self.docker.clock().now();
@@ -59,7 +62,7 @@ fn failed(doing: &'static str, folder: &Path, cause: io::Error) -> LocalLogError
     LocalLogError::Io { doing, path: folder.to_owned(), cause }
 }
 
-/// Returns the files of the folder with the times that they stand for.
+/// Lists the watchers' files in `folder`, each with the period that the file records.
 fn files(folder: &Path) -> io::Result<Vec<(PathBuf, WatchedTime)>> {
     let entries = match std::fs::read_dir(folder) {
         Ok(entries) => entries,
@@ -79,7 +82,7 @@ fn files(folder: &Path) -> io::Result<Vec<(PathBuf, WatchedTime)>> {
     Ok(files)
 }
 
-/// Extends the file of this process up to now, or begins one; removes those that ended long ago.
+/// Extends this process's watched period to `now`, creating a new file if necessary. Also removes expired files.
 fn record(folder: &Path, process: u32, now: Time) -> io::Result<()> {
     private_folder(folder)?;
     let mut own = None;
@@ -95,7 +98,8 @@ fn record(folder: &Path, process: u32, now: Time) -> io::Result<()> {
     private_file(&path)?.set_modified(system_time(now))
 }
 
-/// Extends the file of this process up to now, and marks it as ended; does nothing without one.
+/// Extends this process's watched period to `now`, and marks the period as ended. Does nothing if the process has no
+/// current file.
 fn record_end(folder: &Path, process: u32, now: Time) -> io::Result<()> {
     let Some((path, _)) = files(folder)?.into_iter().find(|(path, time)| is_own(path, process, *time, now)) else {
         return Ok(());
@@ -106,7 +110,7 @@ fn record_end(folder: &Path, process: u32, now: Time) -> io::Result<()> {
     std::fs::rename(path, ended)
 }
 
-/// Returns whether this process still extends a file.
+/// True if the file belongs to this process, and was updated recently enough to be continued.
 fn is_own(path: &Path, process: u32, time: WatchedTime, now: Time) -> bool {
     let process = process.to_string();
     let is_of_process = path.to_string_lossy().rsplit_once('-').is_some_and(|(_, name)| name == process);

@@ -64,7 +64,7 @@ pub struct DeployArgs {
     pub how: ProposalArgs,
 }
 
-/// The reaction to errors that are blamed on the deploy.
+/// What to do if the logs have errors that are blamed on the deploy.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, clap::ValueEnum)]
 pub enum OnErrors {
     /// Keep the new version, and exit with 5
@@ -89,7 +89,8 @@ pub struct VerifyArgs {
 impl VerifyArgs {
     const MOST: usize = 20;
 
-    /// clap would quote a wrong address, with its secrets.
+    /// Parses the `--verify` URLs. This is not left to clap, whose error would quote an invalid URL along with any
+    /// secrets in it.
     pub fn sites(&self) -> Result<Vec<NamedSites>, Failure> {
         if self.verify.len() > Self::MOST {
             return Err(usage(
@@ -157,7 +158,7 @@ pub struct SetArgs {
     pub how: ProposalArgs,
 }
 
-/// How new specs are planned and applied.
+/// The options for planning and applying a proposal.
 #[derive(Clone, Debug, clap::Args)]
 pub struct ProposalArgs {
     /// Print the plan without applying it

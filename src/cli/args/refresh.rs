@@ -7,7 +7,7 @@ use pinnace_core::text::duration::parse_seconds;
 
 use super::{AckArgs, not_blank};
 
-/// The largest update that is taken.
+/// The largest kind of update to apply.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub enum UpdateLevel {
     /// Only a new digest for the same tag

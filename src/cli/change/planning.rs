@@ -24,7 +24,7 @@ use crate::out::Stream;
 use pinnace_core::change::ChangeState;
 use pinnace_core::plan::Plan;
 
-/// The number of recent changes whose notes a routine plan does not repeat.
+/// How many recent changes are checked for notes that a routine plan need not repeat.
 const EARLIER: usize = 5;
 
 /// A plan, together with the goal and the options that it was created from.

@@ -28,8 +28,8 @@ const LOOKED_UP: usize = 20;
 /// The maximum number of differing spec parts that a revision's note lists.
 const NAMED_PARTS: usize = 4;
 
-/// The versions that a service can be rolled back to: first the images that ran, then the other images that it had,
-/// then immutable tags.
+/// The versions that a service can be rolled back to. Images that ran come first, then other images from the service's
+/// history, then immutable tags.
 #[derive(Default)]
 pub struct Candidates {
     /// One candidate per image.

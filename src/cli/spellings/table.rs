@@ -5,8 +5,8 @@ pub(super) enum Meaning {
     /// Runs this pinnace command if the user gave a name, and `status` otherwise.
     Shows(&'static str),
     Writes(&'static str),
-    /// The typed command writes the value that follows the name, as `set image NAME IMAGE` does. This pattern is
-    /// suggested instead.
+    /// The typed command takes a name and a new value, as in `set image NAME IMAGE`. Holds the pattern of the pinnace
+    /// command to suggest instead.
     Assigns(&'static str),
     /// The typed command's flags determine what it writes, as with `docker service update`. Each flag has its own
     /// suggestion.
@@ -52,8 +52,8 @@ const REMOVE: &str = "use `docker service rm SERVICE`, or remove the service fro
 /// A table that maps foreign commands to their meanings. The first matching spelling wins.
 pub(super) type Spellings = &'static [(&'static [&'static str], Meaning)];
 
-/// The meaning of `kubectl set image`. This constant and the following ones are for commands that start like pinnace's
-/// own, and apply only if pinnace's command cannot take the arguments.
+/// The meaning of `kubectl set image`. This constant and the following ones are for foreign commands that share a name
+/// with a pinnace command. They apply only if the pinnace command rejects the arguments.
 pub(super) const SET_IMAGE: Meaning = Meaning::Assigns("update @ --image %");
 pub(super) const ROLLBACK_TO_NUMBER: Meaning = Meaning::Assigns("rollback @ --release %");
 

@@ -31,8 +31,9 @@ use tokio::time::error::Elapsed;
 use crate::lock;
 use crate::text_files::{FileKind, read_text};
 
-/// The minimum age at which a credential helper's answer is fetched again, after a registry has refused it or before it
-/// is attached to a service. Many lookups fail together, and should not each run the helper.
+/// How old a credential helper's answer must be before the helper is run again. That happens when a registry refuses
+/// the credentials, and before they are attached to a service. Many lookups fail together, and should not each run the
+/// helper.
 const FRESH: Duration = Duration::from_secs(2);
 /// The time after which a credential helper that failed is run again.
 const AGAIN: Duration = Duration::from_secs(30);

@@ -39,9 +39,10 @@ use crate::http::HttpResponse;
 use crate::lock;
 use crate::process::Process;
 
-/// The limits of a read. The engine itself gives up after 20 s when the managers do not agree.
+/// The time and size limits for a read. The engine itself gives up after 20 s if the managers cannot reach consensus.
 pub(crate) const READ: EngineCallLimits = EngineCallLimits::seconds(10);
-/// The limits of a write: longer than the engine's own 20 s, so that its answer arrives.
+/// The time and size limits for a write. The timeout is longer than the engine's own 20 s, so that the engine's error
+/// still arrives.
 pub(crate) const WRITE: EngineCallLimits = EngineCallLimits::seconds(30);
 /// The limits of a registry lookup through the engine, which takes up to 40 s if the host name does not resolve.
 pub(crate) const LOOKUP: EngineCallLimits = EngineCallLimits::seconds(45);
@@ -53,7 +54,7 @@ pub struct Ping {
     pub date: Option<SwarmTime>,
 }
 
-/// A client for one engine. Clones share the connections and the API version.
+/// A client for one Docker Engine. Clones share the connections and the cached API version.
 #[derive(Clone)]
 pub struct Docker {
     inner: Arc<DockerInner>,
@@ -169,7 +170,8 @@ impl Docker {
         self.inner.offset.get()
     }
 
-    /// Returns how far a node's clock is ahead of the leader's; zero unless its tasks have shown a difference.
+    /// Returns how far a node's clock is ahead of the leader's. The result is zero unless the node's tasks have shown a
+    /// difference.
     pub fn clock_lead(&self, node: &NodeId) -> ClockOffset {
         ClockOffset(self.node_clocks().lead(node))
     }

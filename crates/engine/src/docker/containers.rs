@@ -38,7 +38,7 @@ pub(crate) struct Job {
     pub secret: Option<String>,
     /// The names of the environment variables to copy from the container.
     pub variables: &'static [&'static str],
-    /// The image to run, which `login` gives access to. `None` uses the container's image.
+    /// The image to run, pulled with the registry credentials in `login`. `None` uses the container's image.
     pub image: Option<String>,
     pub login: Option<pinnace_core::text::redacted::Redacted>,
 }

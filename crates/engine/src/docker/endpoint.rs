@@ -32,7 +32,7 @@ pub struct EndpointInputs {
     pub tls: Option<String>,
     /// The value of `DOCKER_CUSTOM_HEADERS`: `name=value`, separated by commas.
     pub custom_headers: Option<String>,
-    /// The folder of the certificates, from `DOCKER_CERT_PATH`; the configuration folder if `None`.
+    /// The certificate folder from `DOCKER_CERT_PATH`. `None` uses Docker's configuration folder.
     pub cert_path: Option<PathBuf>,
     /// The configuration folder: `DOCKER_CONFIG`, else `~/.docker`.
     pub config_dir: Option<PathBuf>,

@@ -119,7 +119,8 @@ impl DockerError {
         Self::BadAnswer { what: what.to_owned(), why: clean(&why.to_string()) }
     }
 
-    /// `None` if the call failed without an HTTP error response, for example with a timeout.
+    /// Returns the HTTP status, or `None` if the call failed without an HTTP error response, for example with a
+    /// timeout.
     pub fn status(&self) -> Option<u16> {
         match self {
             Self::Http { status, .. } => Some(*status),

@@ -18,8 +18,8 @@ use pinnace_core::timeline::ENDANGERED_KEPT;
 /// The maximum number of specs kept for one service. A long-running console can make any number of proposals.
 const KEPT: usize = 32;
 
-/// The values that a plan's steps need, but that the plan must not contain. Proposed values are keyed by the name of
-/// their service or resource.
+/// The values that a plan's steps need but that must stay out of the plan, such as full specs and registry credentials.
+/// Proposed values are keyed by the name of their service or resource.
 #[derive(Default)]
 pub(super) struct HeldSpecs {
     services: BTreeMap<String, Vec<Value>>,
@@ -38,8 +38,8 @@ impl HeldSpecs {
         self.services.get(service).cloned().unwrap_or_default()
     }
 
-    /// Remembers task templates that a crash loop may push out of the task history. They are kept twice as long as
-    /// plans offer them for a rollback.
+    /// Remembers task templates that a crash loop may push out of the task history. A template is kept for twice as
+    /// long as a plan may offer it as a rollback target.
     pub(super) fn rescue<'a>(&mut self, templates: impl Iterator<Item = (&'a ServiceId, &'a str)>, now: Time) {
         self.endangered.retain(|_, listed| now.since(*listed) < ENDANGERED_KEPT * 2);
         self.endangered.extend(templates.map(|(service, text)| ((service.clone(), text.into()), now)));

@@ -61,7 +61,7 @@ pub struct LogRange {
     pub follow: bool,
 }
 
-/// A line as the engine stores it: a short line, or one piece of a long one.
+/// One log entry as the engine stores it: a whole short line, or one piece of a long line.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct LogPiece {
     pub source: LogOrigin,

@@ -84,8 +84,8 @@ impl UndatedTask {
         task.node.as_ref().filter(|_| is_from_node)
     }
 
-    /// True if the leader has had no reason to update the task since the node reported its state, except for a
-    /// reconnect of the node.
+    /// True if the task's last update was its node's report of the current state. The leader has had no reason to
+    /// update the task since, unless the node reconnected.
     fn is_unchanged_since_report(&self) -> bool {
         let Task { state, desired, .. } = &self.task;
         match state {

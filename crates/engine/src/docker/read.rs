@@ -23,8 +23,8 @@ pub enum TaskFilter<'a> {
     /// All tasks whose desired state is running.
     Running,
     RunningOf(&'a [ServiceId]),
-    /// All stored tasks on a node, whatever their desired state. If the node is down, the desired state of its tasks is
-    /// shutdown, although the swarm counts them as running.
+    /// All stored tasks on a node, whatever their desired state. The tasks of a node that is down have the desired
+    /// state `shutdown`, although the swarm still counts them as running.
     On(&'a NodeId),
     /// All stored tasks of these services. Only this filter also hashes each task's template, so that revisions can be
     /// compared.

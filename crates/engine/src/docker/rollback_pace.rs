@@ -60,8 +60,8 @@ impl ServiceRevision {
         self.paced.is_some()
     }
 
-    /// True if `docker service rollback` would bring back a temporary update policy. That is the case if the previous
-    /// spec holds a canary, or differs from the current spec only by a temporary policy.
+    /// True if `docker service rollback` would bring back a temporary update policy. This happens if the previous spec
+    /// has the policy of a canary hold, or differs from the current spec only by a temporary policy.
     pub(crate) fn was_paced(&self, policies: &[TemporaryPolicy]) -> bool {
         self.previous_spec().is_some_and(|mut previous| {
             let had = active_temporary_policy(&previous, &self.service, policies);

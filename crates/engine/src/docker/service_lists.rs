@@ -16,7 +16,7 @@ use super::{ApiListing, Docker, DockerError, hash_of, json_decoder};
 use crate::lock;
 
 const SERVICES: &str = "reading the services";
-/// From this number of services on, decoding is faster with a second thread.
+/// The number of services at which decoding on two threads becomes faster.
 const LONG: usize = 100;
 
 /// Maps a hash of each service's last JSON to the service's id, so that unchanged services are not decoded again.

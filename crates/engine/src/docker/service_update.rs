@@ -65,7 +65,8 @@ pub struct ServiceRevision {
     /// The JSON text of the spec, with the service's own update policy. `spec` is the parsed form.
     pub(super) raw: String,
     pub(super) spec: Value,
-    /// The spec as the engine has it, if that has a temporary update policy and therefore differs from `raw`.
+    /// The JSON text of the spec that is stored in the swarm, if that spec has a temporary update policy and so differs
+    /// from `raw`.
     pub(super) paced: Option<String>,
     /// The JSON text of the service's `PreviousSpec`.
     pub(super) previous: Option<String>,
@@ -99,8 +100,8 @@ impl ServiceRevision {
 
     /// Hashes the untouched part of the spec as it was before `edits`, whether or not the edits have been applied.
     ///
-    /// Compare the result with a plan's `rest`. This works even if an edit, such as one of `/UpdateConfig`, changes a
-    /// hashed field.
+    /// Compare the result with a plan's `rest`. The comparison works even if an edit changes a hashed field, such as
+    /// `/UpdateConfig`.
     pub(crate) fn rest_before(&self, edits: &[SpecEdit]) -> UntouchedHash {
         spec_fields::rest_before(&self.spec, edits)
     }

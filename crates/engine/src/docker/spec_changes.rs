@@ -15,7 +15,8 @@ use crate::docker::amounts::amount_at;
 use crate::docker::spec_fields::{DEEP, entries};
 use crate::docker::spec_parts::{CONTAINER_LABELS, LABELS, named_entries};
 
-/// The objects whose fields are reported as separate changes, although a revision treats all resources as one part.
+/// The paths of the objects whose changes are reported field by field. A revision, in contrast, treats all of
+/// `Resources` as a single part.
 const OPENED: [&str; 3] =
     ["/TaskTemplate/Resources", "/TaskTemplate/Resources/Limits", "/TaskTemplate/Resources/Reservations"];
 

@@ -97,8 +97,8 @@ impl ChangeRun {
         }
     }
 
-    /// Clears the watch results of rolled-back services, except for what went wrong. The rest describes a version that
-    /// no longer runs.
+    /// Clears the change watch's results for rolled-back services, because they describe a version that no longer runs.
+    /// The harm, its culprits and the new error are kept.
     fn forget_replaced_versions(&mut self) {
         for (_, step) in self.steps_in(|state| state == StepState::RolledBack) {
             if let Some(ServiceEffect { harm, culprits, new_error, .. }) =

@@ -40,8 +40,8 @@ impl ChangeRun {
         (!self.may_only_lack_server(turn.at).await).then_some(mark)
     }
 
-    /// True if a task crashed with a connection error after the change had restarted another service. In that case, no
-    /// other version would work either.
+    /// True if a new task crashed with a connection error after the change had restarted another service. The task may
+    /// only be missing that service, in which case any other version would crash too.
     async fn may_only_lack_server(&self, at: usize) -> bool {
         let crashed = self.progress.steps[at].tasks.iter().find(|task| task.fresh && task.has_crashed());
         let Some(task) = crashed.filter(|_| self.progress.disturbing_since(&self.record.plan, at).is_some()) else {

@@ -18,8 +18,8 @@ use crate::journal::Journal;
 use pinnace_core::journal::{ChangeTicket, TicketContent};
 
 const HEARTBEAT: Duration = Duration::from_secs(3);
-/// How old the last successful ticket write may be when the owner posts an update. If the write was sent longer ago,
-/// the owner sends a heartbeat first.
+/// The maximum age of the last successful ticket write when the owner posts an update. If that write is older, the
+/// owner sends a heartbeat first.
 pub(crate) const MAX_HEARTBEAT_AGE: Duration = Duration::from_secs(10);
 /// How long a ticket write may hang before the operator is told.
 const SLOW: Duration = Duration::from_secs(5);
@@ -200,7 +200,7 @@ impl TicketWriterTask {
         Ok(())
     }
 
-    /// Describes who took the ticket away from this process, and what they did.
+    /// Describes which operator has ended, taken over or is running the change, for the message about a lost lease.
     fn rival(&self, now: &ChangeTicket) -> String {
         let by = &now.labels.by;
         if now.labels.state.is_terminal() {

@@ -178,7 +178,6 @@ pub enum StartRefusal {
     /// The swarm's leader cannot reach a majority of the managers.
     #[error("not started: {}", .0.describe())]
     CutOff(CutOff),
-    /// A Docker API call failed.
     #[error("not started: {}", .0.why())]
     Fault(DockerError),
 }

@@ -41,7 +41,8 @@ pub(super) struct Unfinished {
 }
 
 impl Unfinished {
-    /// Returns the indexes of the failed steps that the order to continue must not skip. Empty for any other order.
+    /// If the takeover's order is to continue, returns the indexes of the failed database members' steps that no
+    /// operator has been asked about. Continuing must not skip these steps. Empty for any other order.
     pub(super) fn unanswered_failures(&self) -> Vec<usize> {
         if self.order == OperatorCommand::Continue {
             self.ticket.unanswered_failures(&self.record.plan)
@@ -59,7 +60,6 @@ pub enum TakeoverRefusal {
     NoRecord,
     /// The named operator is still applying the change.
     OwnerAlive(String),
-    /// A Docker API call failed.
     Fault(DockerError),
 }
 

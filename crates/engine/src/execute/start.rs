@@ -181,8 +181,8 @@ fn taken(ticket: ChangeTicket, change: &ChangeId) -> StartRefusal {
     }
 }
 
-/// Checks that the group's latest change is the one that the plan was based on, and that it has ended. If that change
-/// was abandoned before its first step, closes its ticket.
+/// Checks that the plan is based on the group's latest change, and that this change has ended. If the latest change was
+/// abandoned before its first step, closes its ticket.
 async fn newest_is_parent(cluster: &Cluster, plan: &Plan) -> Result<(), StartRefusal> {
     let tickets = cluster.journal.tickets_of(&plan.group).await.map_err(StartRefusal::Fault)?;
     let Some(mut newest) = tickets.last().cloned() else {

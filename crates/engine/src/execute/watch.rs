@@ -41,7 +41,7 @@ pub(crate) struct Watch<'a> {
     pub began: Duration,
     /// How long the tasks must stay up before the step counts as done.
     pub settle: Duration,
-    /// How long to wait before asking the operator about a wait that will not end by itself.
+    /// How long to wait before asking the operator about a problem that will not resolve by itself.
     pub patience: Duration,
     /// Extra waiting time that the service's update policy accounts for. It is added to the stuck limit.
     pub policy_wait: Duration,

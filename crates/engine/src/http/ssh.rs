@@ -146,7 +146,7 @@ pub(crate) struct SshHost {
 }
 
 impl SshHost {
-    /// Does not connect yet. The first connection starts the SSH control master.
+    /// Creates the handle without connecting. The first connection starts the SSH control master.
     pub(crate) fn new(target: SshTarget) -> Self {
         static HOSTS: AtomicU32 = AtomicU32::new(0);
         // A socket path is limited to 107 bytes, so the socket cannot go into the state folder.

@@ -20,7 +20,7 @@ use crate::text_files::{FileKind, read_text};
 
 /// Supplies a connector with TLS settings, which may differ from host to host.
 pub(crate) trait TlsConfigProvider: Send + Sync {
-    /// `authority` has the form `host[:port]`.
+    /// Returns the TLS settings for a server, given as `host[:port]`.
     fn config<'a>(&'a self, authority: &'a str) -> BoxFuture<'a, Result<Arc<ClientConfig>, String>>;
 }
 

@@ -193,8 +193,8 @@ impl Journal {
     /// Tries to create the ticket with change number `seq`. This single Raft write locks the group, announces the
     /// change, and fixes its place in the history.
     ///
-    /// `version` is the format version that the change needs. Whatever the reply, the ticket is read back. It is ours
-    /// only if its change, owner, state and heartbeat are exactly as written.
+    /// `version` is the format version that the change needs. Whatever the reply, the ticket is read back. The claim
+    /// has succeeded only if the ticket's change, owner, state and heartbeat are exactly as written.
     ///
     /// # Errors
     /// An error means that the result is unknown, and the ticket may still appear later.

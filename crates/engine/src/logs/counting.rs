@@ -118,15 +118,15 @@ pub(crate) struct LogEnd {
 }
 
 impl TaskLog<'_> {
-    /// Reads at most `lines` last lines, skipping any that an earlier query covered. The result is marked as cut if the
-    /// log may have more new lines.
+    /// Reads up to `lines` of the newest lines, skipping any that an earlier query covered. The result is marked as cut
+    /// if the log may have more new lines.
     pub async fn sample(self, lines: u32) -> Result<LogEnd, Unread> {
         let last = self.last_lines(lines, self.task.since).await?;
         Ok(LogEnd { is_cut: last.pieces >= lines || !last.is_over, parts: vec![self.up_to_end(last)] })
     }
 
-    /// Reads the last `lines` lines, and then more if needed to cover the `SPAN` before `time`. If the log went silent
-    /// shortly before `time`, covers the `SPAN` before its last line instead.
+    /// Reads the newest `lines` lines, and then more if needed to cover the counting window (`SPAN`) that ends at
+    /// `time`. If the log went silent shortly before `time`, the window ends at the log's last line instead.
     pub(crate) async fn span_before(self, time: Time, lines: u32) -> Result<LogEnd, Unread> {
         let last = self.last_lines(lines, self.task.since).await?;
         let Some(read) = last.lines else { return Ok(LogEnd { parts: vec![self.up_to_end(last)], is_cut: false }) };

@@ -253,8 +253,8 @@ impl<F: Fn(LogNews) + Send + Sync> LogReader<'_, F> {
         }
     }
 
-    /// Returns the part of the log to request: the user's range for the first stream, and the lines since then for a
-    /// reopened stream.
+    /// Returns the part of the log to request. The first stream uses the user's range. A reopened stream overlaps with
+    /// the lines already read, so that no line is missed.
     fn range(&self, follow: bool, progress: &ServiceProgress) -> LogRange {
         if let Some(newest) = progress.newest {
             // Go back a minute, because the nodes' clocks differ. With `tail`, do not: the earlier lines were left out

@@ -69,7 +69,7 @@ impl TaskDirectory {
         self.tasks.len()
     }
 
-    /// Falls back to the id if the service is unknown.
+    /// Returns the service's name, or its id if the service is unknown.
     pub(super) fn service_name(&self, id: &ServiceId) -> String {
         self.services.get(id).map_or_else(|| id.to_string(), |service| service.name.clone())
     }

@@ -16,8 +16,8 @@ use crate::process::Process;
 /// The interval for polling the tickets of running changes.
 const LOOK: Duration = Duration::from_secs(3);
 
-/// A live owner writes its ticket at least this often. A heartbeat that looks old counts only after this much silence,
-/// because the clocks may differ.
+/// A live owner writes its ticket at least this often. Clocks may differ, so an old heartbeat counts as overdue only
+/// after the ticket has been seen unchanged for this long.
 const MISSED_BEAT: Duration = Duration::from_secs(5);
 
 /// Tracks how long the ticket of each running change has gone without a write. Tickets are keyed by config id.
@@ -99,8 +99,8 @@ pub(super) async fn read_all(journal: &Journal, configs: Vec<String>) -> Vec<Tic
 }
 
 impl Cluster {
-    /// Checks the running changes whose heartbeat looks overdue by a clock other than the leader's, by waiting for
-    /// their next heartbeat.
+    /// Confirms overdue heartbeats. If a running change's heartbeat looks too old by this machine's clock, waits for
+    /// the next heartbeat, and marks the change as overdue if none arrives.
     ///
     /// This takes several seconds, so use it only in commands that show whether a change is running.
     pub async fn check_owners(&self, world: &mut World) {

@@ -13,16 +13,16 @@ use pinnace_core::swarm::{Node, NodeState, Service, ServiceMode, Task, TaskState
 use pinnace_core::time::Time;
 use pinnace_core::timeline::limits::{RECENT, SLACK};
 
-/// Above this number of running tasks, they are listed in slices of about this size.
+/// The approximate number of running tasks to list in one request. A swarm with more tasks is listed in slices.
 const MOST_TASKS: u64 = 2000;
-/// A task history request takes no more services once it covers this many slots. Docker keeps five tasks per slot.
+/// The number of slots at which a request for task histories is full. Docker keeps five tasks per slot.
 const MOST_SLOTS: u64 = MOST_TASKS / 5;
 /// The maximum number of services in one request for running tasks, because all their ids go into the URL.
 const MOST_SERVICES: usize = 400;
 /// The maximum number of unstable services whose task histories are reread after each list of running tasks. The others
 /// wait for their turn.
 const TURN_SERVICES: usize = 100;
-/// A batch of unstable services whose task histories are reread takes no more services once it covers this many slots.
+/// The number of slots at which a round-robin batch of unstable services is full.
 const TURN_SLOTS: u64 = 1000;
 
 #[derive(Debug, Default)]
@@ -31,8 +31,8 @@ struct TrackedService {
     created: Option<Time>,
     changed: Option<Time>,
     trouble: bool,
-    /// True if fewer tasks run than desired. Such tasks can start and end between two polls, and a restart delay hides
-    /// them from both.
+    /// True if fewer tasks are running than desired. The missing tasks can start and end between two polls, and a
+    /// restart delay hides them from both polls.
     short: bool,
     /// The state of the service's latest rollout. Docker sends events only when a rollout starts and ends.
     rollout: Option<UpdateState>,

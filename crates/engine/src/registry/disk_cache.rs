@@ -46,7 +46,6 @@ impl DiskCache {
         Self { folder, ..Self::default() }
     }
 
-    /// Makes the cache read-only.
     pub(super) fn write_nothing(&self) {
         self.is_read_only.store(true, Ordering::Relaxed);
     }

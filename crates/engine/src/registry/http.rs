@@ -56,7 +56,8 @@ pub(super) struct RegistryHttpClient {
 }
 
 impl RegistryHttpClient {
-    /// `connect` is the timeout for DNS lookup and connecting together, and again for the TLS handshake.
+    /// Creates a client. `connect` is the timeout for DNS lookup and connecting together, and applies again to the TLS
+    /// handshake.
     pub fn new(dial: RegistryTransport, connect: Duration) -> Self {
         let connector = RegistryConnector { dial, connect, down: Arc::default() };
         let shared = connector.clone();

@@ -29,8 +29,8 @@ use crate::image_config;
 use crate::image_config::ParsedImageConfig;
 use crate::lock;
 
-/// The maximum size of a manifest or an image configuration, in bytes. It is the size that the distribution-spec asks
-/// registries to accept at least.
+/// The maximum size of a manifest or an image configuration, in bytes. The distribution-spec asks registries to accept
+/// at least this size.
 pub(super) const MOST: usize = 4 << 20;
 /// The maximum size of a token server's response, in bytes.
 const TOKEN: usize = 1 << 20;
@@ -38,7 +38,8 @@ const TOKEN: usize = 1 << 20;
 const REPEATS: usize = 2;
 /// The maximum number of redirects per request.
 const HOPS: usize = 5;
-/// How long refused credentials are not sent again. Otherwise looking up many images could lock the account.
+/// How long to stop sending credentials after a registry has refused them. Otherwise, looking up many images could lock
+/// the account.
 const REFUSED: Duration = Duration::from_secs(30);
 
 /// What the registry has already confirmed about a manifest, which decides whether another request is needed.

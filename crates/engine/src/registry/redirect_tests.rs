@@ -109,7 +109,7 @@ async fn credentials_stay_with_their_registry() {
     assert!(led > 50, "only {led} requests were led elsewhere");
 }
 
-/// A host that has ever used HTTPS gets no password in the clear, whatever made its TLS fail.
+/// The password is never sent over plain HTTP to a host that has used HTTPS before, whatever made its TLS fail.
 #[tokio::test(start_paused = true)]
 async fn no_password_in_the_clear_where_https_ever_answered() {
     let folder = tempfile::tempdir().unwrap();

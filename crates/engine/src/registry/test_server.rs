@@ -20,7 +20,6 @@ pub(super) use tokio::io::{AsyncRead, AsyncWrite};
 use super::*;
 pub(super) use crate::credentials::Redacted;
 
-/// A request that the test registry received.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct ReceivedRequest {
     pub method: Method,

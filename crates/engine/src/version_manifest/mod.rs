@@ -121,7 +121,7 @@ impl VersionManifestLoader {
         }
     }
 
-    /// True unless the settings name an image repository other than pgEdge's own.
+    /// True if images come from pgEdge's own repository, because the settings name no other.
     pub(crate) fn has_default_host(&self) -> bool {
         self.0.host == REPOSITORY_HOST
     }

@@ -265,8 +265,8 @@ impl<'a> Waiting<'a> {
         document
     }
 
-    /// Returns the names of the services that a rollback should treat as failed. The list includes all `suspects`
-    /// except jobs.
+    /// Returns the names of the services that a rollback should treat as failed: those in `rows` unless their rollout
+    /// merely paused, and all `suspects` except jobs.
     fn failed(&self, suspects: &[ServiceId]) -> Vec<String> {
         let own = self.rows.values().filter(|row| !row.is_paused).map(|row| row.name.clone());
         let suspects = self.services(suspects).into_iter().filter(|service| !service.mode.is_job());

@@ -49,10 +49,11 @@ pub(super) fn keep_unchanged(spec: &mut Value, now: &ServiceRevision, resolves: 
 }
 
 impl Docker {
-    /// Increments `ForceUpdate` if the engine would otherwise keep a task that must be replaced.
+    /// Increments `ForceUpdate` if the engine would otherwise keep a task that must be replaced. That happens in two
+    /// cases:
     ///
-    /// That happens in two cases. The engine ignores changed ports for a task whose placement also differs. And it runs
-    /// a failed one-off service without a job mode again only if the template changes.
+    /// - The ports change, and a task's placement also differs from the spec. The engine then ignores the new ports.
+    /// - A one-off service without a job mode has failed. The engine reruns the service only if its template changes.
     pub(super) async fn force_if_needed(&self, spec: &mut Value, now: &ServiceRevision) -> Result<(), DockerError> {
         let [mut old, mut new] = [&now.spec, &*spec].map(canonical);
         let is_changed = old != new;

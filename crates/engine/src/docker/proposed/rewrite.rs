@@ -18,8 +18,8 @@ use crate::docker::spec_parts::{LABELS, copy_part, set};
 use crate::docker::stored_form::{canonical, ids, without_new_ids};
 use crate::docker::{Docker, DockerError, splice};
 
-/// The fields outside the task template that a rewrite edits as a whole. Of the labels, only the stack's image label is
-/// among them.
+/// The fields outside the task template that a rewrite edits as a whole. The only label in this list is the stack's
+/// image label.
 const SETTINGS: [&str; 6] = [MODE, UPDATE_POLICY, ROLLBACK_POLICY, PORTS, "/Networks", STACK_IMAGE_LABEL];
 
 /// Describes the change from one spec to another, or returns `None` if the specs are equivalent.
@@ -94,8 +94,8 @@ pub(super) fn end_of(spec: &Value, rewrite: &Rewrite) -> RewriteEnd {
     end(spec, &rewrite.changes, &rewrite.settings, &rewrite.known_ids, rewrite.is_scheduled)
 }
 
-/// True if a spec's hashes (`own`) match the result of applying the rewrite in `direction`. Labels count only if
-/// nothing else changes, because a rollback without the labels is better than no rollback.
+/// True if a spec's hashes (`own`) match the result of applying the rewrite in `direction`. Labels are compared only if
+/// the rewrite changes nothing else, because a rollback without the labels is better than no rollback.
 fn is_at(own: &RewriteEnd, rewrite: &Rewrite, direction: Direction) -> bool {
     let wanted = rewrite.toward(direction);
     if rewrite.from.spec == rewrite.to.spec { own.labelled == wanted.labelled } else { own.spec == wanted.spec }

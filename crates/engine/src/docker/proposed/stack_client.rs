@@ -92,8 +92,8 @@ pub enum StackError {
     NotRun(io::Error),
     /// The Docker CLI cannot reach the private socket that pinnace created under this folder.
     NoSocket(PathBuf),
-    /// The Docker CLI is too old for the stack file or the options. This variant and the next two hold the CLI's error
-    /// message.
+    /// The Docker CLI is too old for the stack file or the options. Like `Credentials` and `Refused`, this variant
+    /// holds the CLI's error message.
     TooOld(String),
     Credentials(String),
     Refused(String),

@@ -126,8 +126,8 @@ impl StackInput {
         Ok(())
     }
 
-    /// Lists the values of the stack's service `member` that are wholly or partly empty because a variable is missing.
-    /// `now` is the current spec, or null for a new service.
+    /// Lists the spec values that are wholly or partly empty because a stack file variable is missing. `member` is the
+    /// service's name in the stack file. `now` is the current spec, or null for a new service.
     pub(super) fn emptied(&self, member: &str, now: &Value, proposed: &Value) -> Vec<EmptiedValue> {
         let is_lost = |unset: &UnsetUse| {
             let [had, gets] = [now, proposed].map(|spec| values(spec, unset));

@@ -54,8 +54,8 @@ pub(super) trait Driver: Sync {
         Ok(())
     }
 
-    /// Ensures that an announced write can no longer take effect, and returns true if it already did. `index` is the
-    /// version for which the write was announced.
+    /// Ensures that an announced write can no longer take effect. Returns true if the write has already been applied.
+    /// `index` is the version for which the write was announced.
     async fn fence(&self, _: &mut ChangeRun, _: Turn<'_>, _index: u64) -> Result<bool, LeaseLost> {
         Ok(false)
     }
@@ -145,8 +145,8 @@ impl ChangeRun {
         lacks_them
     }
 
-    /// Ensures that an unconfirmed write can no longer take effect, and returns true if it already did. Must be called
-    /// before ending or detaching the change.
+    /// Ensures that an unconfirmed write can no longer take effect. Returns true if the write has already been applied.
+    /// Call this before ending or detaching the change.
     pub(super) async fn settle_doubt(&mut self) -> Result<bool, LeaseLost> {
         let Some(UpdateIntent { unit: at, index, direction }) = self.doubt else { return Ok(false) };
         let Some(step) = self.record.plan.steps.get(at).cloned() else { return Ok(false) };

@@ -22,8 +22,8 @@ use crate::execute::watch::{Watch, WatchEnd};
 /// The maximum number of services whose task histories are read, per reading, to explain why a replacement task is not
 /// running.
 const EXPLAINED: usize = 8;
-/// The divisor of the stuck limit for node steps, so that the operator is asked sooner about replacement tasks that do
-/// not start.
+/// Node steps divide the stuck limit by this number, so that the operator is asked sooner about replacement tasks that
+/// do not start.
 const EARLY: u32 = 4;
 
 /// The names of the services that have tasks on the node and are not in the plan.

@@ -135,8 +135,8 @@ impl SpecEditor for ScaleStep {
     }
 }
 
-/// Returns the slots that had a task before the update. If another process posted the update, `since` identifies the
-/// older tasks; otherwise `known` does.
+/// Returns the slots that had a task before the update. The older tasks are those in `known`, or those created before
+/// `since` if another process posted the update.
 fn slots_before(tasks: &[Task], known: &BTreeSet<String>, since: Option<Time>) -> BTreeSet<u64> {
     let mut slots = BTreeSet::new();
     for task in tasks {

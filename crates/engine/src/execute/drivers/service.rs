@@ -171,7 +171,8 @@ pub(crate) struct ServiceMemory {
     pub(super) excused: excuses::Excused,
     /// The node of the first failed task, if that task failed to pull the image.
     without_image: Option<AssignedNode>,
-    /// How many times a rollout that Docker paused needlessly has been resumed since a task last completed.
+    /// How many times pinnace has resumed a rollout that Docker paused needlessly. The count restarts when a task
+    /// completes.
     continued: u32,
     /// The highest number of completed tasks that have counted as up in one reading.
     completed: usize,

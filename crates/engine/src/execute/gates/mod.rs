@@ -151,7 +151,8 @@ impl Gates {
         Self(gates)
     }
 
-    /// Waits until all gates allow the step to start. Returns `None` if they do, or else the reason why the step ends.
+    /// Waits until all gates allow the step to start. Returns `None` if the step may start, or else the reason why the
+    /// step ends.
     pub(super) async fn before(run: &mut ChangeRun, turn: Turn<'_>) -> Result<Option<WatchEnd>, LeaseLost> {
         if let Some(end) = run.time_out(turn, None) {
             return Ok(Some(end));

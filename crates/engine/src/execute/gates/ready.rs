@@ -169,8 +169,8 @@ impl ReadyGate {
         Ruling::Pass
     }
 
-    /// True if the cluster was already degraded before this step, no other member is ready, and some have yet to be
-    /// restarted. This member cannot become ready on its own then.
+    /// True if this member cannot become ready on its own: the cluster was already degraded before this step, no other
+    /// member is ready, and some members have not been restarted yet.
     async fn is_cluster_down(&self, run: &mut ChangeRun, turn: Turn<'_>) -> Result<bool, LeaseLost> {
         let restarted = self.peers(run).situation(run, turn).passed;
         let others: Vec<ServiceId> = self.rule.others().map(|member| member.id.clone()).collect();

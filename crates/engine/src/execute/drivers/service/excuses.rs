@@ -16,7 +16,8 @@ use crate::execute::watch::Watch;
 pub(crate) struct Excused {
     /// The most recent crash that the deploy tolerated.
     pub crash: Option<Problem>,
-    /// The index of the step that the last excused crash was waiting for.
+    /// The index of the step that the last tolerated crash is attributed to: the crashed task may need that step's
+    /// service.
     pub awaited: Option<usize>,
     /// The boot-clock time from which the stuck limit counts. `None` means the start of the watch.
     since: Option<Duration>,

@@ -27,7 +27,8 @@ use crate::execute::run::{ChangeRun, Turn};
 /// How many times to try advancing the version index before giving up.
 const TRIES: u32 = 100;
 
-/// Ensures that the POST announced for version `index` can no longer take effect. Returns true if it already did.
+/// Ensures that the POST announced for version `index` can no longer take effect. Returns true if the POST has already
+/// been applied.
 pub(super) async fn fence<K: SpecEditor>(
     kind: &K,
     run: &mut ChangeRun,

@@ -131,8 +131,8 @@ impl PatroniGate {
         Peers::find(run, |step: &Step| step.members().map(|rule| rule.service.clone()).filter(is_other).collect())
     }
 
-    /// When the stop of a cluster is rolled back, delays this member until a member that stopped after it is the
-    /// primary again. Reactivating a node always passes.
+    /// Orders the restart when the shutdown of a Patroni cluster is rolled back. If another member was stopped later,
+    /// this member waits until the cluster has a primary again. A step that reactivates a node never waits.
     async fn start_again(&self, run: &mut ChangeRun, turn: Turn<'_>, waited: Duration) -> Result<Ruling, LeaseLost> {
         if turn.step.replicas().is_none() || self.peers(run).situation(run, turn).passed.is_empty() {
             return Ok(Ruling::Pass);

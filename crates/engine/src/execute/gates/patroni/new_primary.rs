@@ -17,8 +17,8 @@ use crate::execute::gates::peers::fail_later;
 use crate::execute::lease::LeaseLost;
 use crate::execute::run::{ChangeRun, Turn};
 
-/// How long to try switching back to the old primary. A switchover needs a moment in which the failing server runs.
-/// After this time, rolling back the failing member makes Patroni elect another primary.
+/// How long to keep trying to switch back to the old primary. A switchover succeeds only at a moment when the failing
+/// primary is running. After this time, the failing member is rolled back, which makes Patroni elect another primary.
 const SWITCH_BACK: Duration = Duration::from_secs(20);
 
 #[derive(Default)]
