@@ -52,8 +52,8 @@ pub(super) fn callees<'a>(world: &'a World, client: &'a Service, words: &LastWor
 
 /// Finds an ongoing error in which a service calls IP addresses that no task has.
 ///
-/// This need not be the service's recurring error, because a proxy that has given up on all of its addresses mostly
-/// logs just that it has given up.
+/// The result may differ from the service's recurring error. Once a proxy has given up on all of its addresses, most of
+/// its errors no longer name an address.
 pub(super) fn to_unused_addresses<'a>(world: &'a World, service: &'a Service) -> Option<&'a LoggedError> {
     world.recurring_error(&service.id).filter(|marking| marking.words.topic.is_about_peer())?;
     world.running_log(&service.id)?.errors.iter().find(|error| {

@@ -112,8 +112,8 @@ pub fn queries(world: &World, services: &[&Service]) -> BTreeSet<FactQuery> {
 
 /// True if a service certainly has data on one node, and could be scheduled on another node.
 ///
-/// Apart from databases, only a single replica with a stack volume counts: a bind mount may be on a file server, and
-/// several replicas do not share a local volume anyway.
+/// A service that is not a database counts only if it has a single replica and a stack volume. A bind mount may be on a
+/// file server, and several replicas do not share a local volume anyway.
 fn may_leave_data(world: &World, service: &Service) -> bool {
     let keeps_data = || {
         (service.mode == ServiceMode::Replicated(1) && service.needs.has_stack_volume)

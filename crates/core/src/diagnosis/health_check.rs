@@ -7,7 +7,7 @@ use crate::swarm::{Checkup, HealthCheck, HealthState, Service, Task, TaskState};
 use crate::text::sanitize::quoted;
 use crate::world::World;
 
-/// True if a task is on the current node, whose engine pinnace is connected to.
+/// True if a task is on the node that pinnace is connected to.
 fn is_near(world: &World, task: &Task) -> bool {
     task.node.as_ref() == Some(&world.engine.node)
 }

@@ -39,7 +39,7 @@ pub struct DiagnosisSuspect {
     pub kind: SuspectKind,
     /// The name of the suspected service, node, path, volume or image.
     pub subject: String,
-    /// True if the cause is proven, and not just likely.
+    /// True if the cause is proven, and false if it is only likely.
     pub is_certain: bool,
     /// What happened, such as `shop_redis was scaled to 0`.
     pub text: String,

@@ -4,7 +4,8 @@ use crate::journal::ExternalEventKind;
 use crate::swarm::{Node, NodeId, NodeState};
 use crate::world::World;
 
-/// Returns the host name of a node; that of a removed one is known only if this machine saw an event of it.
+/// Returns the host name of a node. A removed node's host name is known only if this machine recorded an event about
+/// the node.
 pub(super) fn hostname<'w>(world: &'w World, node: &NodeId) -> Option<&'w str> {
     if let Some(node) = world.nodes.get(node) {
         return Some(&node.hostname);
@@ -20,7 +21,8 @@ pub(super) fn has_rejoined(world: &World, node: &Node) -> bool {
     successor(world, &node.id).is_some()
 }
 
-/// Returns the only ready node with the host name of one that is down or removed.
+/// Finds the node under which a down or removed node has rejoined the swarm. Returns `None` unless exactly one ready
+/// node has the same host name.
 pub(super) fn successor<'w>(world: &'w World, id: &NodeId) -> Option<&'w Node> {
     if world.nodes.get(id).is_some_and(|node| node.state != NodeState::Down) {
         return None;

@@ -22,7 +22,7 @@ use crate::world::{Lacks, World};
 
 /// The maximum number of services whose logs are read at a time, apart from the console's routine rounds.
 pub(super) const BUDGET: usize = 12;
-/// The age at which the console reads a log again for a diagnosis.
+/// How old a log reading must be before the console reads the log again for a diagnosis.
 pub(super) const LOG_MAX_AGE: Duration = Duration::from_secs(30);
 /// The maximum number of services whose logs are read by one command, or by the console in one round.
 const LOGS: usize = 60;
@@ -32,8 +32,8 @@ const ROUND_LOGS: usize = 120;
 const SAMPLED_TASKS: usize = 2;
 /// The maximum number of tasks per service whose logs are read.
 pub const TASKS: usize = 8;
-/// The length of one round of log reading. It is under a minute, so that a console that wakes once a minute starts a
-/// new round each time.
+/// The length of one round, the period in which the console routinely reads a limited number of logs. A round is
+/// shorter than a minute, so that a console that wakes once a minute starts a new round each time.
 const ROUND: Duration = Duration::from_secs(50);
 /// The minimum interval between two reads of the same log.
 const MIN_READ_INTERVAL: Duration = Duration::from_secs(4);
@@ -61,7 +61,8 @@ pub fn lately_deployed<'a>(world: &World, services: impl IntoIterator<Item = &'a
 /// Returns the log queries that show whether the last deploys of these services caused errors, in the services or in
 /// their clients.
 ///
-/// If any of the services is failing, only recent deploys are checked, because the others are not worth the wait.
+/// If any of the services is failing, only recent deploys are checked, so that the user does not wait for the logs of
+/// older deploys.
 pub(crate) fn blame_queries<'a>(
     world: &'a World,
     services: impl IntoIterator<Item = &'a Service>,
@@ -186,10 +187,10 @@ pub fn describe_unread(names: &[String]) -> Option<String> {
     (!names.is_empty()).then(|| format!("not checked for errors in the log: {}", join_names(names, 3)))
 }
 
-/// Returns the query for a service's logs, if a read is due.
+/// Returns the query for a service's logs, or `None` if no read is due.
 ///
-/// A command passes no `now`, and reads logs that are unread or incomplete. The console passes `now`, and reads logs
-/// that are unread or out of date.
+/// Unread logs are always due. Commands pass `None` for `now`, which also makes incomplete logs due. The console passes
+/// the current time, which also makes outdated logs due.
 pub(super) fn running_log(world: &World, service: &Service, now: Option<Time>) -> Option<FactQuery> {
     let log = world.running_log(&service.id);
     let is_due = match now {

@@ -31,7 +31,7 @@ pub struct ServiceReport<'a> {
     /// What is blamed for the service's crashes, or otherwise for its logged errors. The remedy also takes the concerns
     /// into account.
     pub attribution: Attribution<'a>,
-    /// The remedy of `attribution`, as an instruction for the user.
+    /// The remedy in `attribution`, worded as an instruction for the user.
     pub next: Option<NextStep>,
 }
 
@@ -51,8 +51,8 @@ impl<'a> ServiceReport<'a> {
         Self { service, diagnosis, concerns, attribution: blamed.with_remedy(remedy), next }
     }
 
-    /// Converts the report into a diagnosis that carries the report's next step. A running service may have a next step
-    /// too.
+    /// Converts the report into a diagnosis that includes the recommended action. Even a service whose tasks are all
+    /// running may have such an action.
     pub fn into_diagnosis(self) -> Diagnosis {
         Diagnosis { next: self.next, ..self.diagnosis.unwrap_or_default() }
     }
@@ -87,8 +87,12 @@ impl<'a> ServiceReport<'a> {
     }
 }
 
-/// Chooses one remedy for a service. Failed tasks have priority, then anything that the service or its servers lack,
-/// then logged errors. Advice to read a log is the last resort.
+/// Chooses the one remedy to recommend for a service. The order of priority is:
+///
+/// 1. a remedy for failed tasks
+/// 2. a remedy for a concern about the service or its dependencies, such as a full disk
+/// 3. a remedy for logged errors
+/// 4. advice to read a log
 fn choose_remedy(
     world: &World,
     service: &Service,

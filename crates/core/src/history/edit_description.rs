@@ -47,7 +47,8 @@ pub(super) fn action_word(action: ServiceAction, edits: &[SpecDifference]) -> &'
     }
 }
 
-/// Filters out the edit of the label in which `docker stack deploy` repeats the image, unless it is the only edit.
+/// Filters out the edit of the label `com.docker.stack.image`, unless it is the only edit. `docker stack deploy` only
+/// repeats the image in that label.
 pub(crate) fn worth_naming(edits: &[SpecDifference]) -> impl Iterator<Item = &SpecDifference> {
     edits.iter().filter(move |edit| edits.len() == 1 || !edit.is_stack_image_label())
 }

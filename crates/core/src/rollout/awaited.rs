@@ -39,8 +39,8 @@ pub struct AwaitedDeploy {
     /// crashing.
     pub is_settle_chosen: bool,
     began: Time,
-    /// When the deploy first wrote a service; `None` if it wrote only one service, and so restarted none of that
-    /// service's dependencies.
+    /// The time of the deploy's first service update. `None` if the deploy updated only one service, and so cannot have
+    /// restarted that service's dependencies.
     first_write: Option<Time>,
     services: BTreeMap<ServiceId, Awaited>,
 }
@@ -49,7 +49,8 @@ struct Awaited {
     /// The ids of the tasks to ignore: they ended before the deploy, or the service recovered from them before the wait
     /// began.
     known: BTreeSet<String>,
-    /// The start time of a rollback that belongs to an earlier deploy.
+    /// The time of the service's last update, if that update was not part of this deploy. A rollback with this time
+    /// does not count as a failure of this deploy.
     earlier_rollback: Option<Time>,
     /// True while the service is still coming up, and no task has failed.
     is_starting: bool,

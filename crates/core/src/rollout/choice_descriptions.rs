@@ -38,8 +38,8 @@ pub struct CommandContext<'a> {
     pub offset: i32,
 }
 
-/// Describes which value a step's service or node really has, when that contradicts the journal and no process is
-/// applying the change.
+/// Describes how a step's service or node contradicts the journal, such as
+/// `api has 1.0 again: the update was reverted`. Use this only if no process is applying the change.
 pub fn contradiction_note(step: &Step, state: StepState) -> String {
     let (name, Values { from, to }) = (step.short_name(), step.values(image_at));
     match state {

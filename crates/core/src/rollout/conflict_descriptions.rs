@@ -6,8 +6,8 @@ use crate::swarm::{COMPONENT, Node, STACK_IMAGE, Service, ServiceMode};
 /// The message for when another tool changed a service's spec but kept its image.
 pub const OTHER_REVISION: &str = "another tool changed the service's spec";
 
-/// Describes what another tool did to a service whose edited fields hold neither the original nor the
-/// target values. `target` is the image that the service should have.
+/// Describes how another tool changed a service, when the fields that the step edits have neither their old nor their
+/// new values. `target` is the image that the service should have.
 pub fn overtaken(service: &Service, target: &str) -> String {
     let image = service.image();
     if image == target {

@@ -81,10 +81,10 @@ enum Complaint {
     Other,
 }
 
-/// True if a crash with this complaint may be due to another step with this readiness.
+/// True if the crash may have happened because another step's service was not ready yet.
 ///
-/// `is_job` is true if the other step is a job, and `is_used` if the crashed task's spec names the other step's
-/// service.
+/// `readiness` and `is_job` describe the other step. `is_used` is true if the crashed task's spec names the other
+/// step's service.
 fn waits(complaint: Complaint, readiness: Readiness, is_job: bool, is_used: bool) -> bool {
     match (complaint, readiness) {
         (Complaint::Own, _) | (_, Readiness::Ready) => false,
@@ -117,10 +117,10 @@ impl Crash<'_> {
         self.waited < self.parts.stuck
     }
 
-    /// True if waiting out the crash could take the service down.
+    /// True if waiting for the crashed task to be retried could take the service down.
     ///
-    /// A start-first update removes the old tasks when it ends, even if no new task works, unless Docker halts the
-    /// update. Waiting then needs evidence that the task depends on the other step.
+    /// Unless Docker halts a start-first update, the update ends by removing the old tasks, even if no new task works.
+    /// In that case, pinnace waits only if there is evidence that the task depends on another step.
     fn risks_outage(&self) -> bool {
         let policy = &self.look.service.policy;
         policy.start_first && !policy.halts_on_failure() && self.look.old().is_some()

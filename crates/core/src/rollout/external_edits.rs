@@ -54,7 +54,8 @@ fn is_after_claim(written: Option<SwarmTime>, claimed: Option<SwarmTime>) -> boo
     written.zip(claimed).is_some_and(|(written, claimed)| written > claimed)
 }
 
-/// True if the value that a service or node has (`held`) is the opposite of what the step's `state` implies.
+/// True if a service or node contradicts the step's `state`: it has the old value although the step was applied, or the
+/// new value although the step was not. `held` shows which values it has.
 fn contradicts(state: StepState, held: HeldValues, written: Option<SwarmTime>, claimed: Option<SwarmTime>) -> bool {
     let is_other = match state {
         StepState::Untouched | StepState::RolledBack => held.after && !held.before,
@@ -88,8 +89,8 @@ fn compare(plan: &Plan, progress: &Progress, at: usize, object: EditedObject<'_>
     }
 }
 
-/// True if another tool changed a step's service or node: since planning if the step has not begun, and otherwise since
-/// the step ended. `object` may be slightly older than `unit`.
+/// True if another tool changed a step's service or node. A step that has not begun is compared with the plan, and a
+/// step that has ended with its result. `object` may have been read slightly before the step's progress in `unit`.
 fn is_edited_by_others(
     (planned, unit): (&Step, &StepProgress),
     object: EditedObject<'_>,

@@ -49,10 +49,11 @@ pub fn assess_image(look: &ServiceObservation<'_>) -> Convergence {
     }
 }
 
-/// Judges a rollout whose crashes, such as `crash`, the deploy is waiting out.
+/// Judges a rollout whose tasks have crashed for a reason that may pass, such as a dependency that is still starting.
+/// `crash` describes one such crash.
 ///
-/// Docker may have paused the update for those crashes, and resumes only when told to. The verdict allows that once the
-/// new tasks have stayed up for `settle`.
+/// Docker may have paused the update because of the crashes, and never resumes it unasked. Once the new tasks have
+/// stayed up for `settle`, the verdict allows pinnace to resume the update.
 pub fn assess_recovery(look: &ServiceObservation<'_>, crash: &Problem, settle: Duration) -> Convergence {
     let is_paused = look.spot == EditedFieldsState::Target && look.service.is_rollout_paused();
     if !is_paused || look.failure().is_some() || look.has_run_to_its_end() {

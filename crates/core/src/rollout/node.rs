@@ -88,8 +88,11 @@ pub fn assess_node(look: &NodeObservation<'_>) -> Convergence {
     })
 }
 
-/// True if the forecast expects the task on a given node. `is_own` is true for the step's own node, and false for any
-/// other. A pending replica may start on any node.
+/// True if a node is a valid destination for the task in `forecast`. Set `is_own` if the node is the one that the step
+/// edits.
+///
+/// A task that moves must end up on another node. A new global task must start on the step's node, and a pending
+/// replica may start anywhere.
 fn is_destination(forecast: &TaskForecast, is_own: bool) -> bool {
     if forecast.fate == TaskFate::Starts { is_own || forecast.slot.is_some() } else { !is_own }
 }

@@ -76,8 +76,8 @@ impl Parts<'_> {
 
     /// Returns the readiness of the step `other`, which comes after `own` in the plan.
     ///
-    /// A service lets a later step begin early if it may depend on that step. Only a new service does so for a job,
-    /// because a job may test the other services.
+    /// If the service of `own` may depend on a later step, the later step is allowed to begin early. A job may begin
+    /// early only for a new service, because the job may test the other services.
     fn of_later(&self, other: &Step, own: &Step) -> Readiness {
         let is_job_left =
             self.plan.active().any(|(at, step)| step.is_job() && self.progress.state(at) == StepState::Untouched);

@@ -105,7 +105,7 @@ impl<'a> ServiceObservation<'a> {
         timeline.slots().filter_map(|slot| Some(slot.iter().find(counts)?.task.id.as_str())).collect()
     }
 
-    /// Returns a wait if the service is a job that is still running.
+    /// Returns the reason to keep waiting if the service is a job that is still running.
     ///
     /// A job that has a health check, for example from a database image, stays in the state `starting` while it runs.
     pub(crate) fn running_job(&self) -> Option<Wait> {
@@ -251,8 +251,8 @@ impl<'a> ServiceObservation<'a> {
         self.service.update.as_ref().map_or(self.waited < SLACK, |update| update.state.is_in_progress())
     }
 
-    /// True if the task has the service's template, or differs only in its placement. Docker keeps a task with an
-    /// outdated placement as long as its node still fits.
+    /// True if the task has the service's template, or a template that differs only in its placement. Docker does not
+    /// replace a task for a placement change if the task's node meets the new requirements.
     fn has_template(&self, task: &Task, wanted: &TemplateParts) -> bool {
         let beside_placement = |part: &&SpecPart| !part.key.path.starts_with(PLACEMENT);
         let is_only_placed_otherwise = || {

@@ -9,11 +9,15 @@ use crate::swarm::{Task, TaskState};
 use std::collections::HashMap;
 use std::time::Duration;
 
-/// How long the endangered task remains a rollback target after the engine last listed the task.
+/// How long pinnace keeps an endangered task (see `endangered_task`) as a rollback target after Docker last listed the
+/// task.
 pub const ENDANGERED_KEPT: Duration = Duration::from_secs(3600);
 
-/// Returns a service's last task that stayed up and was stopped normally before later tasks began to end on their own.
+/// Returns the last task that stayed up and was stopped normally before later tasks began to end on their own, or
 /// `None` if there is no such task.
+///
+/// The task is endangered because a crash loop soon pushes it out of Docker's task history, although a rollback needs
+/// its template.
 pub fn endangered_task<'t>(tasks: impl Iterator<Item = &'t Task> + Clone) -> Option<&'t Task> {
     let was_stopped =
         |task: &&Task| task.state == TaskState::Shutdown && task.error.is_empty() && task.exit_code.is_some();

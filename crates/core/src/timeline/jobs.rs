@@ -91,7 +91,8 @@ impl<'a> Timeline<'a> {
         self.slots().filter_map(last_run).filter(|run| run.task.desired != TaskState::Remove)
     }
 
-    /// Returns a failed task that Docker will not replace, or will only replace in the next period.
+    /// Returns a failed task that Docker will not retry, or that belongs to a periodic service and is not retried
+    /// before the next scheduled run.
     pub(crate) fn final_failure(&self) -> Option<&Task> {
         let is_final = self.workload == Workload::Periodic || self.service.restart == RestartCondition::None;
         self.last_runs().find(|run| is_final && run.is_current && run.has_failed()).map(|run| run.task)

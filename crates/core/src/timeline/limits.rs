@@ -7,7 +7,7 @@ use std::time::Duration;
 
 /// How much the timestamps of one event may differ between a service, its tasks and their nodes.
 pub const SLACK: Duration = Duration::from_secs(3);
-/// `status` mentions a node whose clock differs from the leader's clock by this much.
+/// The difference between a node's clock and the leader's clock at which `status` mentions the node.
 pub const LARGE_CLOCK_DIFFERENCE: Duration = Duration::from_secs(30);
 /// How far the timestamp of a service update may lie outside the change that made the update.
 pub(crate) const WRITE_TOLERANCE: Duration = Duration::from_secs(5);
@@ -23,13 +23,14 @@ pub(crate) const LONGEST_PULL: Duration = Duration::from_secs(300);
 /// Events that are further apart than this are treated as unrelated. A task that stays up for this long therefore
 /// counts as working, however the task ends.
 pub const RECENT: Duration = Duration::from_secs(600);
-/// The longest time that somebody plausibly watches an operation. While an operator is present, no wait for a node, no
-/// held rollout and hardly any job takes this long.
+/// The longest time that an operator plausibly watches an operation. An outage, a held rollout or a job that lasts
+/// longer is assumed to be unattended.
 pub const UNATTENDED: Duration = Duration::from_secs(3600);
 /// For this long after a deploy, subtle problems that came with the deploy are still reported, such as a small share of
 /// errors or refused requests.
 pub(crate) const NEW_REVISION: Duration = Duration::from_secs(24 * 3600);
-/// A task that exits with code 0 after running for longer than this, a whole night, was not a periodic run.
+/// The longest plausible run of a periodic job: a whole night. A task that exits with code 0 after a longer time is not
+/// treated as such a run.
 pub(super) const LONGEST_JOB: Duration = Duration::from_secs(12 * 3600);
 /// A restart delay of at least this length is treated as a schedule, because nobody leaves a long-running service down
 /// for so long on purpose.
@@ -89,8 +90,8 @@ pub(super) const END_OF_SERIES: Duration = Duration::from_secs(60);
 pub(super) const SMALL_SHARE: usize = 20;
 /// If error lines are this many times as frequent as requests, the errors are not about those requests.
 pub(super) const OUTNUMBERED: usize = 10;
-/// The absence of an error from part of a log is significant only if that part would contain this many occurrences at
-/// the current rate.
+/// The number of occurrences that part of a log should contain, at an error's current rate, before the error's absence
+/// from that part counts as evidence.
 pub(super) const EXPECTED: usize = 5;
 /// An error counts as steady unless its rate has grown by this factor.
 pub(super) const GROWTH: usize = 10;
@@ -104,10 +105,10 @@ pub(super) const SHORTEST_SILENCE: Duration = Duration::from_secs(60);
 pub(crate) const LONGEST_WATCH: Duration = Duration::from_secs(90);
 /// How long the watch after a change waits for an error to recur, or for proof that the error has stopped.
 pub(crate) const ERROR_PATIENCE: Duration = Duration::from_secs(30);
-/// Limits the wait to confirm an error. An error is confirmed when it recurs after half of its usual pause, or after
-/// half of this time if that is shorter.
+/// Limits the wait to confirm an error. An error is confirmed if it recurs after at least half of the pause that would
+/// make it count as stopped. That pause is capped at this time.
 pub(crate) const LONGEST_CONFIRMATION: Duration = Duration::from_secs(20);
-/// An error logged within this time before the watch after a change began is not dismissed as part of the task's
+/// An error that was logged at most this long before the change watch began is not dismissed as part of the task's
 /// startup.
 pub(crate) const JUST_NOW: Duration = Duration::from_secs(8);
 /// The longest wait for new tasks to receive the requests that the old tasks used to get. A proxy may send a new task

@@ -21,7 +21,7 @@ use crate::timeline::activity::EarlierRun;
 
 /// The maximum number of clues to remember per service. A revision typically has about three.
 const CLUES: usize = 24;
-/// The number of tasks at which assessing a service again noticeably delays a key press in the console.
+/// The number of tasks from which a new assessment of a service noticeably delays a key press in the console.
 const MANY: usize = 500;
 const MINUTE: i64 = 60_000;
 const HOUR: i64 = 60 * MINUTE;
@@ -71,7 +71,7 @@ impl TaskLog {
         )
     }
 
-    /// True if `listed` is a long task history that adds nothing to the history that was read a moment ago.
+    /// True if `listed` can be skipped, because it is a long task history that only repeats a recently stored history.
     pub(crate) fn is_repeated_by(&self, listed: &[Task], now: Time) -> bool {
         listed.len() >= MANY
             && listed.len() == self.tasks.len()
@@ -133,8 +133,8 @@ impl TaskLog {
         }
     }
 
-    /// Remembers whether a replaced task worked, according to the task's log. Docker keeps neither the task's start
-    /// time nor whether the task worked.
+    /// Remembers whether a replaced task worked, according to the task's log. Docker's task history does not show this,
+    /// and does not even keep the task's start time.
     pub(crate) fn note_earlier_run(&mut self, run: &EarlierRun) {
         let (id, sign) = match run {
             EarlierRun::Worked(task) => (task, Sign::Seen),
@@ -209,8 +209,9 @@ impl TaskLog {
 
     /// Fills in newly listed tasks with what was already known about them, and corrects their timestamps.
     ///
-    /// The engine rewrites timestamps after a leader election, and for ended tasks after their engine restarts (seen on
-    /// Docker 28.5). The first timestamp that was seen therefore counts, capped at the latest possible time.
+    /// Docker rewrites task timestamps after a leader election, and the timestamps of ended tasks after their engine
+    /// restarts (seen on Docker 28.5). pinnace therefore keeps the first timestamp that it saw, capped at the latest
+    /// possible time.
     pub fn complete(&mut self, service: &Service, tasks: &mut [Task]) {
         let known: HashMap<&str, &Task> = self.tasks.iter().map(|task| (task.id.as_str(), task)).collect();
         let successors = successor_times(tasks);

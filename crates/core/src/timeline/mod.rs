@@ -169,8 +169,8 @@ impl<'a> Timeline<'a> {
         }
     }
 
-    /// Returns when the service was last restarted, which is the creation time of its oldest current task. `None` if
-    /// one of the service's original tasks is still wanted.
+    /// Returns when the service was last restarted, which is the creation time of the oldest task that should be
+    /// running. `None` if that task was created together with the service.
     pub(crate) fn restart(&self) -> Option<Time> {
         let wanted = self.tasks.iter().filter(|task| task.desired == TaskState::Running);
         wanted.filter_map(|task| task.created).min().filter(|at| at.since(self.service.created.unwrap_or(*at)) > SLACK)
@@ -200,8 +200,10 @@ impl<'a> Timeline<'a> {
     }
 }
 
-/// Sets `has_lasted` for each crashed run in a slot. Of the runs that crashed without lasting, `early` collects the
-/// longest uptime for each revision and kind of crash.
+/// Decides for each crashed run in a slot whether it stayed up long enough to count as working, and sets its
+/// `has_lasted`.
+///
+/// The other crashes are collected in `early`, which keeps the longest uptime for each revision and kind of crash.
 fn compare_crashes<'a>(slot: &mut [Run<'a>], timeline: &Timeline<'_>, early: &mut Vec<Run<'a>>) {
     for at in 0..slot.len() {
         let crash = slot[at];

@@ -14,12 +14,13 @@ pub struct RepairWatch {
 }
 
 impl Timeline<'_> {
-    /// Returns the watch needed for the earlier crashes, of any revision, that the running tasks have not outlived yet.
+    /// Returns the watch that is needed to confirm a repair. It is based on the earlier crashes, of any revision, that
+    /// the running tasks have not outlived yet.
     pub fn repair_watch(&self) -> RepairWatch {
         self.repair_watch_of_change(None)
     }
 
-    /// Returns the watch needed after a change that started at `began`.
+    /// Returns the watch that is needed to confirm a repair by the change that started at `began`.
     ///
     /// Older tasks that crashed during the change are ignored, because the change may have restarted a service that
     /// those tasks used.

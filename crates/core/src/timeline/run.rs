@@ -112,7 +112,8 @@ fn was_killed(task: &Task) -> bool {
     task.state == TaskState::Failed && matches!(task.exit_code, Some(137 | 143 | 255)) && !has_cause()
 }
 
-/// True if the task was killed, and a later update of the node object hides whether the node restarted at that time.
+/// True if the task was killed, and a restart of its node cannot be ruled out, because Docker updated the node at about
+/// that time or later.
 pub(super) fn may_have_died_with_its_node(task: &Task, setting: Setting<'_>) -> bool {
     was_killed(task) && setting.node(task).and_then(|node| node.written) >= task.since.map(|end| end.before(SETTLED))
 }

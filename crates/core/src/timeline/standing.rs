@@ -12,7 +12,7 @@ use crate::time::{Time, age};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Clue {
-    /// When the revision failed, or until when the revision ran.
+    /// The time of the failure, or the end of the successful run.
     pub at: Option<Time>,
     pub sign: Sign,
 }

@@ -13,14 +13,13 @@ use crate::world::Undo;
 pub struct Attribution<'a> {
     /// The error that running tasks keep logging, or `None` if the attribution is about failed tasks.
     pub error: Option<&'a LoggedError>,
-    /// The suspects with evidence for them and no objection come first.
+    /// The possible causes. Suspects with supporting evidence and no objection come first.
     #[debug(skip)]
     pub(super) suspects: Vec<Suspect<'a>>,
     pub remedy: Option<Remedy>,
 }
 
 impl<'a> Attribution<'a> {
-    /// Creates an attribution that has a remedy but no suspects.
     pub(super) fn advising(remedy: Option<Remedy>) -> Self {
         Self { remedy, ..Self::default() }
     }
@@ -38,8 +37,8 @@ impl<'a> Attribution<'a> {
         self.suspects.first().filter(|first| first.holds()).map(|first| &first.cause)
     }
 
-    /// If another service is blamed for the failure, returns that service, and the deploy or stop of that service that
-    /// can be undone.
+    /// If another service is blamed for the failure, returns the blamed service and, if possible, a way to undo its
+    /// deploy or stop.
     pub(crate) fn root(&self) -> Option<(&'a Service, Option<Undo>)> {
         let Cause::Service(used) = self.cause()? else { return None };
         (!matches!(used.event, Event::Returned)).then_some((used.service?, used.undo))

@@ -58,8 +58,7 @@ impl<'a> Chain<'a> {
         self.judge(complaint, used, names_host)
     }
 
-    /// Returns the suspects among `services`, which the caller chose although the client's error and spec do not name
-    /// them.
+    /// Returns the suspects among `services`. Use this for services that neither the client's error nor its spec names.
     pub(super) fn among(&mut self, complaint: &Complaint<'_, 'a>, services: Vec<&'a Service>) -> Vec<Suspect<'a>> {
         let used = self.behind(complaint.world, complaint.service, services);
         self.judge(&Complaint { words: None, ..*complaint }, used, false)

@@ -181,10 +181,10 @@ pub(super) fn with_peers(world: &World, remedy: Remedy) -> Remedy {
     }
 }
 
-/// Describes the evidence against a service's last deploy being the cause of its failures.
+/// Describes the evidence that a service's last deploy did not cause its failures.
 ///
-/// `goes_further` is true for a rollback to an even earlier revision. Failures from before the last deploy are no
-/// argument against such a rollback.
+/// Set `goes_further` for a rollback to a revision that is older than the previous revision. Failures from before the
+/// last deploy are no argument against such a rollback.
 pub(crate) fn doubt_about_deploy(world: &World, service: &Service, goes_further: bool) -> Option<String> {
     let trouble = Trouble::of(world, service).filter(|trouble| trouble.health.state.is_trouble())?;
     let deploy =

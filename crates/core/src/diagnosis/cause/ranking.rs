@@ -81,8 +81,8 @@ pub(super) fn rank<'a>(trouble: &Trouble<'a>) -> Attribution<'a> {
     decided(Chain::default().suspects(trouble), trouble, causes(trouble.world))
 }
 
-/// Returns the service that is the likely reason why `victim` crashes or logs errors, and the deploy or stop of that
-/// service that can be undone.
+/// Returns the service that likely makes `victim` crash or log errors and, if possible, a way to undo the blamed
+/// service's deploy or stop.
 pub fn root_cause<'a>(world: &'a World, victim: &'a Service) -> Option<(&'a Service, Option<Undo>)> {
     if causes(world).roots.is_empty() {
         return None;

@@ -15,7 +15,8 @@ use crate::swarm::{Node, Service};
 pub(super) enum Link {
     /// The failures ended when the suspected revision was replaced.
     EndedWithIt,
-    /// Docker reports that this cause keeps the service down, whatever made the service fail in the first place.
+    /// Docker reports that this cause prevents the service from recovering, even if something else caused the first
+    /// failure.
     KeepsItDown,
     /// The error names a host that no service has as its name or alias.
     NoSuchName,
@@ -42,7 +43,8 @@ pub(super) enum Link {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Objection {
     RanWell(Duration),
-    /// Docker completed the deploy, so a task survived for longer than any task does now.
+    /// Docker completed the deploy, so one of the deploy's tasks stayed up longer than the failing tasks do. The
+    /// revision therefore worked at first.
     PassedMonitor,
     /// Other tasks of the suspected revision work, or other clients of the suspected service do.
     WorksForOthers,
@@ -91,8 +93,8 @@ impl<'a> Suspect<'a> {
     }
 }
 
-/// Adds the objections that suspects raise against each other, then sorts the suspects. Suspects with evidence and no
-/// objection come first, ordered by the strength of that evidence.
+/// Weighs the suspects against each other, and sorts them. A well-supported suspect may add an objection to its rivals.
+/// Suspects with evidence and no objection come first, the strongest evidence first.
 pub(super) fn decide(suspects: &mut [Suspect<'_>]) {
     let mut objections = Vec::new();
     for (at, suspect) in suspects.iter().enumerate() {

@@ -65,8 +65,8 @@ fn problem(world: &World, service: &Service, health: &Health) -> Option<Symptom>
     Some(Symptom { text, waits: health.state == HealthState::Pending, ..Symptom::default() })
 }
 
-/// Describes a service's crashes with their figures. Returns `None` if the crashes are not the current problem, or if
-/// Docker has reported a different error since.
+/// Describes a service's crashes, including their number. Returns `None` if the crashes are not the current problem, or
+/// if Docker has reported a different error since.
 fn crashes(world: &World, health: &Health) -> Option<Symptom> {
     let crashes = health.crashes.as_ref()?;
     let error = health.error.as_ref();

@@ -147,8 +147,9 @@ impl<'a> Look<'a> {
             .collect()
     }
 
-    /// Lists the steps that are linked to a new failure of the service by more than timing. If the error names a host,
-    /// that host decides. Otherwise, the services in the spec do.
+    /// Lists the indexes of the steps that are linked to a new failure of the service by more than timing. If the error
+    /// names a host, these are the steps on the named services. Otherwise, they are the steps on the services that the
+    /// spec uses.
     fn linked_steps(&self, words: Option<&LastWords>) -> Vec<usize> {
         let Some(words) = words else { return self.uses.clone() };
         let named = callees(self.world, self.service, words);
@@ -186,8 +187,8 @@ impl<'a> Look<'a> {
         self.now.since(error.last) <= error.pause_until_stopped()
     }
 
-    /// True if the service's recurring error has occurred again since the watch first saw it, which `sighted` records.
-    /// The repeat is required because a program may log errors while it warms up.
+    /// True if the service's recurring error has occurred again since the watch first saw it. `sighted` stores the
+    /// first sighting between calls. One sighting is not enough, because a program may log errors while it warms up.
     pub(super) fn is_confirmed(&self, sighted: &mut Option<LoggedError>) -> bool {
         let Some(error) = self.world.recurring_error(&self.service.id) else { return false };
         sighted.take_if(|sighted| !sighted.is_like(error));
@@ -206,7 +207,7 @@ impl<'a> Look<'a> {
         }
     }
 
-    /// Returns the harm if the service used to serve some requests, and has refused them ever since the change.
+    /// Reports harm if the service has refused requests ever since the change, although it served such requests before.
     pub fn refusals(&self, sum: &Activity) -> Option<Harm> {
         let stopped = stopped_work(self.world, self.service)?;
         let StoppedWork::Refused { since, is_since_deploy, .. } = *stopped else { return None };

@@ -39,8 +39,8 @@ pub struct ChangeWatch {
     change: WatchedChange,
     began: Time,
     open: Vec<ServiceWatch>,
-    /// True if a changed service or one of its clients was failing before the change. A repair is then judged by those
-    /// failures only.
+    /// True if a changed service or one of its clients was failing before the change. A repair or rollback is then
+    /// expected to fix only those services, and not other failing services nearby.
     has_own_trouble: bool,
     effects: BTreeMap<String, ServiceEffect>,
 }

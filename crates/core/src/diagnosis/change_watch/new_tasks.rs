@@ -26,7 +26,7 @@ pub(super) fn judge(look: &Look<'_>, sighted: &mut Option<LoggedError>) -> Rulin
 }
 
 /// Returns a warning if the service's log could not be checked. An empty log gets no warning, because many programs log
-/// nothing and no change claims to have checked such a log.
+/// nothing, and pinnace never reports an empty log as checked.
 fn unread(look: &Look<'_>) -> Option<String> {
     let is_told =
         look.change.patience == Patience::ForRequests && look.world.why_unread(look.service) != Some(Unread::Empty);
@@ -130,8 +130,8 @@ impl NewTasks<'_> {
         self.log.baseline.as_ref().and_then(|baseline| Some((baseline.read()?, baseline.first_write)))
     }
 
-    /// True if the new tasks have so far refused a path that the old tasks served, but still have time to recover. A
-    /// proxy refuses requests until it has found its backends.
+    /// True if the new tasks have so far refused a path that the old tasks served, and it is too early to tell whether
+    /// the refusals will last. A proxy refuses requests until it has found its backends.
     fn may_refuse_for_good(&self) -> bool {
         self.look.now < self.look.end_of_repair()
             && self.old_log().is_some_and(|(old, end)| self.sum.refuses_former_route(old, end))
@@ -182,7 +182,7 @@ impl NewTasks<'_> {
     }
 
     /// True if an error is not older than the deploy, and has occurred since all new tasks came up. An error that
-    /// stopped earlier is put down to a service that was still starting.
+    /// stopped earlier is attributed to a service that was still starting.
     fn is_new(&self, error: &LoggedError) -> bool {
         ErrorOnset::of(error) != ErrorOnset::Older && Some(error.last) >= self.look.change.all_up
     }

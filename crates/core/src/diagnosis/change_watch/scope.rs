@@ -37,8 +37,8 @@ pub(super) enum Purpose {
     /// A restart, a hotfix, or an update of a failing service. It is meant to fix the changed services and their
     /// clients or, if none of them was failing, a proxy.
     Repair,
-    /// A rollback is never routine. If neither the changed services nor their clients were failing, any problem in the
-    /// group is taken as its reason.
+    /// A rollback is always meant to fix something: the changed services and their clients or, if none of them was
+    /// failing, any failing service in the group.
     Rollback,
 }
 
@@ -51,8 +51,8 @@ pub struct WatchedChange {
     pub patience: Patience,
     /// How long after `all_up` the failures of clients are tolerated, because their server may still be starting.
     pub(super) grace: Duration,
-    /// The time until which the clients of a stopped service are watched. A stop has no settle time of its own in which
-    /// their failures would show.
+    /// The time until which the clients of a stopped service are watched. Stopping a service has no settle time, so
+    /// failures of its clients would otherwise be missed.
     pub(super) clients_settle_at: Option<Time>,
     pub(super) purpose: Purpose,
     /// True if the change restarts or moves tasks without changing their revision.
@@ -222,8 +222,8 @@ fn purpose(plan: &Plan) -> Purpose {
 
 /// Returns how long the failures of clients are tolerated after a plan's new tasks are up.
 ///
-/// Without a health check, nothing shows when a server is ready. An update then allows the whole `stuck` time, as a
-/// deploy does, because a wrong verdict would roll the update back.
+/// Without a health check, nothing shows when a service is ready. An update of such a service gets the whole `stuck`
+/// time, like a deploy, because a wrong verdict would roll the update back.
 fn grace(plan: &Plan, stuck: Duration) -> Duration {
     let steps = || plan.active().map(|(_, step)| step);
     let is_unchecked =

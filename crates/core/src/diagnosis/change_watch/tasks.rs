@@ -67,8 +67,8 @@ fn has_recovered(look: &Look<'_>, health: &Health) -> bool {
         && timeline.have_all_run_for(timeline.repair_watch_of_change(look.change.began).length(SETTLED))
 }
 
-/// True if a task of the service crashed after `time`, or if a task is still missing after `time`. A running task does
-/// not count, because it may stay up.
+/// True if a task of the service crashed after `time`, or if a task is still missing once `time` has passed. A
+/// replacement task that is running does not count as down, because it may stay up.
 fn is_down_since(look: &Look<'_>, health: &Health, time: Time) -> bool {
     let is_missing = look.now >= time && health.running < health.desired;
     is_missing || look.world.timeline(look.service).has_failed_since(Some(time))

@@ -44,7 +44,8 @@ pub struct Circumstances {
     pub quiet: Vec<String>,
     /// One sentence for each fact about the hosts that the service's error names.
     pub hosts: Vec<String>,
-    /// How many of the first entries in `hosts` are about services. The activity chart already shows those facts.
+    /// The number of entries at the start of `hosts` that are about services. The activity chart already shows these
+    /// entries.
     #[serde(skip)]
     server_facts: usize,
     /// The nodes on which the service fails, and the nodes on which it works.

@@ -24,7 +24,7 @@ struct Exchange {
 #[derive(Default)]
 pub(super) struct Exchanges {
     by_id: HashMap<String, Exchange>,
-    /// The previous contents of `by_id`, which is emptied when it is full.
+    /// The previous generation of `by_id`. When `by_id` is full, its entries move here.
     older: HashMap<String, Exchange>,
     /// The latest request in a log without ids.
     anonymous: Exchange,

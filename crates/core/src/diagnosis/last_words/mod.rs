@@ -117,7 +117,7 @@ impl<'a> LogTail<'a> {
     }
 }
 
-/// Turns a task's log lines into quotes with the task's secrets masked.
+/// Masks a task's secrets in its log lines, so that the lines can be quoted.
 struct Quoter<'a> {
     variables: &'a [String],
     command: &'a [String],
@@ -125,8 +125,8 @@ struct Quoter<'a> {
 }
 
 impl<'a> Quoter<'a> {
-    /// Creates a quoter that also learns secrets from `lines`. A value that its position in one line reveals as a
-    /// secret is then masked in all lines.
+    /// Creates a quoter that also searches `lines` for secrets. A value that is recognizable as a secret in one line is
+    /// then masked in every line.
     fn new<'b>(lines: impl Iterator<Item = &'b str>, variables: &'a [String], command: &'a [String]) -> Self {
         let mut mask = Mask::new(variables, command);
         lines.for_each(|line| mask.learn(line));

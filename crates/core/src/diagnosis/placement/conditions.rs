@@ -52,7 +52,6 @@ pub enum ConditionState {
 }
 
 impl ConditionState {
-    /// Returns the state's name in JSON, such as `met`.
     pub fn label(self) -> &'static str {
         self.into()
     }

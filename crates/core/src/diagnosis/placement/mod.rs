@@ -99,7 +99,6 @@ pub enum NodeVerdict {
 }
 
 impl NodeVerdict {
-    /// Returns the verdict's name in JSON and in the console, such as `no-task`.
     pub fn label(self) -> &'static str {
         self.into()
     }
@@ -339,7 +338,7 @@ fn of_all<'a>(first: impl Iterator<Item = Option<&'a Refusal>>) -> String {
 }
 
 /// Splits a `no suitable node` message into a set of parts for comparison, because Docker lists parts with equal counts
-/// in any order.
+/// in any order. The boolean is false if the message has another form.
 fn split(sentence: &str) -> (bool, BTreeSet<&str>) {
     let inner = sentence.strip_prefix("no suitable node (").and_then(|rest| rest.strip_suffix(')'));
     (inner.is_some(), inner.unwrap_or(sentence).split("; ").collect())

@@ -397,8 +397,8 @@ impl<'a> RemedySearch<'a> {
         Some(advice(format!("install the {} on {}", missing.join(" and the "), judged.name)).on([judged]))
     }
 
-    /// Returns the node that is easiest to make fit. A node that a constraint excludes by name, role or platform is
-    /// skipped, because it is not meant to run the task.
+    /// Returns the node that needs the least change to run the task. A node that a constraint excludes by name, role or
+    /// platform is skipped, because it is not meant to run the task.
     fn nearest(&self) -> Option<&'a JudgedNode<'a>> {
         let can_change = |refusal: &Refusal| !matches!(refusal, Refusal::Constraint(text) if !is_about_label(text));
         let needs_other_spec =
@@ -406,8 +406,8 @@ impl<'a> RemedySearch<'a> {
         self.refused_only(can_change).min_by_key(|judged| (!satisfies_constraints(judged), needs_other_spec(judged)))
     }
 
-    /// True if no node that is as suitable as `nearest` has a simple remedy, so the obstacles on `nearest` are worth
-    /// listing.
+    /// True if the advice should list every obstacle on `nearest`, because no equally suitable node has a simple
+    /// remedy.
     fn is_only_way(&self, nearest: &JudgedNode<'_>) -> bool {
         let has_one_kind = |judged: &JudgedNode<'_>| {
             judged.refusals.windows(2).all(|pair| pair.first().map(discriminant) == pair.last().map(discriminant))

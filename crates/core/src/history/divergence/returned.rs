@@ -185,7 +185,8 @@ impl<'a> RollbackStep<'a> {
         RollbackDecision { change: ticket.change.clone(), by, at, why }
     }
 
-    /// False if the service was rolled back only because it had been deployed together with a failing service.
+    /// True if the rollback was aimed at this service. False if the service was rolled back only because it had been
+    /// deployed together with a failing service.
     fn is_against(self, service: &Service) -> bool {
         self.entry.record.as_ref().is_some_and(|record| !record.plan.takes_along(service))
     }
@@ -194,8 +195,8 @@ impl<'a> RollbackStep<'a> {
         self.history.newest_first().take_while(move |entry| entry.ticket.seq > self.entry.ticket.seq)
     }
 
-    /// True if a later change overrides this rollback: either a step on the service took effect and satisfies `brings`,
-    /// or the change is done and its plan satisfies `accepts`.
+    /// True if a later change overrides this rollback. Such a change either applied a step to the service that
+    /// satisfies `brings`, or is done and has a plan that satisfies `accepts`.
     fn is_revoked(self, brings: impl Fn(&ImageStep) -> bool, accepts: impl Fn(&Plan) -> bool) -> bool {
         self.later().any(|entry| {
             let Some(plan) = entry.record.as_ref().map(|record| &record.plan) else { return false };
@@ -233,8 +234,8 @@ impl<'a> RollbackStep<'a> {
         self.is_revoked(brings, |plan| plan.accepts.iter().any(accepts))
     }
 
-    /// Returns what this step rolled back and the service has again. Anything that a later change deployed or accepted
-    /// is left out, provided that its record was read.
+    /// Checks whether the service again has the image or spec parts that this step rolled back. Anything that a later
+    /// change deployed or accepted is left out, provided that the change's record was read.
     fn returned(self, world: &World, service: &Service) -> Option<Returned> {
         let image = self.images().filter(|(out, restored)| {
             is_same_build(service.image(), out)
@@ -262,8 +263,8 @@ impl<'a> RollbackStep<'a> {
         })
     }
 
-    /// Returns what this step restored, provided that the service still has it, or lost it only because the rolled-back
-    /// version returned.
+    /// Returns the image and spec parts that this step restored. Each counts only if the service still has it, or if
+    /// the rolled-back version has been deployed again.
     fn restored(self, world: &World, service: &Service) -> Option<Restored> {
         let returned = self.returned(world, service);
         let image = self.images().map(|(_, restored)| restored).filter(|restored| {
@@ -329,7 +330,7 @@ fn each_restored<'a>(world: &'a World, group: &GroupKey) -> impl Iterator<Item =
     })
 }
 
-/// True if a rollback restored something in the group that a permanent fix would have to keep.
+/// True if a rollback restored an image or spec parts in the group, which deploying an unfixed stack file would undo.
 pub fn has_restored(world: &World, group: &GroupKey) -> bool {
     each_restored(world, group).next().is_some()
 }

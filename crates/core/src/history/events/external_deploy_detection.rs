@@ -48,15 +48,15 @@ pub fn record(id: &ChangeId, group: &GroupKey, world: &World, sightings: &[Exter
     ChangeRecord { v: FIRST_VERSION, change: id.to_owned(), plan, extra: [("by".to_owned(), by)].into_iter().collect() }
 }
 
-/// Returns the queries that show whether a service is a one-off service whose failed tasks have pushed its completed
-/// tasks out of the task history.
+/// Returns the journal queries that show whether a service with failed tasks is a one-off service. The tasks alone may
+/// not show this, because failed tasks push completed tasks out of Docker's task history.
 pub fn workload_queries(world: &World, service: &Service) -> BTreeSet<FactQuery> {
     let may_be = Workload::of_spec(service).is_none() && world.tasks(&service.id).iter().any(Task::failed);
     if may_be { queries(world, &GroupKey::of(service)) } else { BTreeSet::new() }
 }
 
-/// Finds the group's services whose current revision is not the last one on record. Returns external deploys for the
-/// services that have worked for `settled`, and the names of the rest.
+/// Finds the group's services whose current revision has not been recorded yet. Returns an external deploy for each
+/// service that has worked for at least `settled`, and the names of the other services.
 pub fn fresh(
     world: &World,
     group: &GroupKey,

@@ -132,7 +132,8 @@ fn first_image<'a>(world: &'a World, service: &'a Service) -> Option<&'a str> {
     former.chain([service]).find(|reading| reading.previous.is_none() && reading.update.is_none()).map(Service::image)
 }
 
-/// Returns the new events shown by an earlier state of a service, which has since been edited again or removed.
+/// Returns the unrecorded events that an earlier snapshot of a service shows: its update and, if the service is gone,
+/// its creation and removal.
 fn of_former(world: &World, known: &KnownEvents<'_>, former: &FormerService) -> Vec<ExternalEvent> {
     let service = &former.service;
     let group = GroupKey::of(service);

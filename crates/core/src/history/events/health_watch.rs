@@ -77,8 +77,8 @@ impl HealthWatch {
         fresh
     }
 
-    /// Backdates a health event to when the state began, as far as the tasks show that, and marks the event if the
-    /// state may be older still. A problem that a console finds at startup did not begin at startup.
+    /// Backdates a health event to the start of the state, as far as the tasks show it, and sets `or_earlier` if the
+    /// state may be older still. Otherwise, an existing problem would seem to begin when the console starts.
     fn date(&self, event: &mut ExternalEvent, world: &World, known: &[ExternalEvent], now: Time) {
         let ExternalEventKind::Health { service_id, or_earlier, .. } = &mut event.what else { return };
         let Some((seen, service)) = self.seen.get(service_id).zip(world.services.get(service_id)) else { return };

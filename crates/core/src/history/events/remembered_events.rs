@@ -163,8 +163,10 @@ fn has_edit(event: &ExternalEvent, edit: &SpecDifference) -> bool {
     matches!(&event.what, ExternalEventKind::Service { edits, .. } | ExternalEventKind::Deployed { edits, .. } if edits.contains(edit))
 }
 
-/// True if the known event `told` has the time of Docker's `event`. An undated event matches the last such edit before
-/// it was found. `again` is the next identical edit.
+/// True if the recorded event `told` matches Docker's `event` in time. `again` is the next identical edit in Docker's
+/// events.
+///
+/// If `told` only has the time at which pinnace noticed it, `told` matches the last identical edit before that time.
 fn is_same_time(told: &ExternalEvent, event: &ServiceEvent, again: Option<&ServiceEvent>) -> bool {
     event.is_near(told.at) || (told.is_seen_time && event.at <= told.at && again.is_none_or(|again| told.at < again.at))
 }

@@ -89,7 +89,7 @@ impl<'a> ServiceUpdate<'a> {
         Some(Self { group, service_id, when, edit, revision, is_stored: true, is_last: true })
     }
 
-    /// Marks this update as followed by others, possibly from pinnace, before the service was read. The spec that
+    /// Marks that further updates, possibly by pinnace, followed this update before the service was read. The spec that
     /// resulted from this update is then unknown.
     pub(super) fn followed_by_others(self) -> Self {
         Self { is_last: false, revision: None, ..self }
@@ -170,9 +170,10 @@ impl<'a> ServiceUpdate<'a> {
         }
     }
 
-    /// True if the step may have made this update to the step's image. Another tool can deploy the same image after a
-    /// change is superseded, either to a service that the change never reached, or starting from an image that the
-    /// change never knew.
+    /// True if applying `step` may have made this update, which deployed the step's new image.
+    ///
+    /// The image alone is no proof, because another tool can deploy the same image. The update is ruled out if the
+    /// change ended without reaching the step, or if the step was superseded and the update replaced a different image.
     fn may_be_forward(&self, entry: &ChangeEntry, at: usize, step: &ImageStep) -> bool {
         match (entry.step_state(at), self.edit) {
             (StepState::Untouched, _) => !entry.ticket.labels.state.is_terminal(),
@@ -274,8 +275,8 @@ fn may_go_back(entry: &ChangeEntry, step: usize) -> bool {
     }
 }
 
-/// True if a step edits this part of the spec. A replica count must equal the step's target, or the original count if
-/// `goes_back` is set.
+/// True if a step edits this part of the spec. An edit of the replica count must also match the step's new count or, if
+/// `goes_back` is set, its old count.
 fn edits(step: &Step, part: &SpecDifference, goes_back: bool) -> bool {
     if part.path == REPLICAS
         && let Some(Replicas { from, to }) = step.replicas()

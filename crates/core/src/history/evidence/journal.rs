@@ -38,8 +38,8 @@ impl Clues<'_> {
         }
     }
 
-    /// Returns the time up to which the image's failures are excused: the end of a rollback that replaced the image,
-    /// although its plan suspected another cause.
+    /// Returns the time up to which the image's failures do not count against it. This is the end of a rollback from
+    /// the image whose plan warned that something else had caused the failures.
     pub(super) fn excused_until(&self) -> Option<Time> {
         let service = self.past.service;
         let mut changes = self.past.history().image_steps_of(&service.id);
@@ -49,8 +49,8 @@ impl Clues<'_> {
         excuse?.entry.ticket.written
     }
 
-    /// Returns since when the image has run with another edit that an unsuccessful change warned about. Only the
-    /// journal shows this, because that change overwrote Docker's previous spec.
+    /// Returns the time from which the image ran together with an unrelated spec edit, according to a warning in an
+    /// unsuccessful change. Only the journal shows the edit, because the change overwrote Docker's previous spec.
     pub(super) fn edited_since(&self) -> Option<Time> {
         let Past { world, service, .. } = *self.past;
         if same(self.image, service.image()) && world.has_warned_of_edit(service) {

@@ -43,8 +43,8 @@ struct Clues<'a> {
 }
 
 impl Clues<'_> {
-    /// Adds a failure for each selected deploy whose tasks are gone, but whose rollout Docker's events show as paused.
-    /// Docker pauses a rollout when a task fails.
+    /// Adds a failure clue for each earlier deploy that satisfies `is_meant`, has no tasks left, and was paused
+    /// according to Docker's events. Docker pauses a rollout when a task fails.
     fn add_paused_rollouts(&mut self, is_meant: impl Fn(&Deploy<'_>) -> bool) {
         for deploy in self.past.deploys[1..].iter().filter(|deploy| is_meant(deploy)) {
             let is_forgotten = deploy.change.is_none() && deploy.tasks().next().is_none();

@@ -94,9 +94,10 @@ pub(crate) fn has_own_trouble(world: &World, service: &Service) -> bool {
     })
 }
 
-/// Returns the revision whose other spec parts are offered along with a rollback to `image`: the newest earlier
-/// revision with that image, or else the newest with any image. Revisions that failed or were rolled back are never
-/// offered.
+/// Chooses the revision whose spec parts are offered along with a rollback to `image`. This is the newest earlier
+/// revision with that image, or else the newest with any image. Revisions that failed or were rolled back are skipped.
+///
+/// Returns `None` if the chosen revision has the same parts as the current revision.
 pub fn offered<'a>(all: &'a [Revision], image: &str) -> Option<&'a Revision> {
     let others = || {
         all.iter().skip(1).filter(|revision| {

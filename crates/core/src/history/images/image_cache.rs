@@ -122,8 +122,8 @@ fn ran_on(world: &World, group: &GroupKey, digest: &str, counts: impl Fn(&Task) 
     found
 }
 
-/// Calls `note` with the image, the node name and the end time for each known use of an image that satisfies `is`.
-/// Tasks must also satisfy `counts`.
+/// Calls `note` for each known use of an image on a node, with the image, the node's name and the time at which the use
+/// ended. `is` selects the images, and `counts` selects the tasks.
 fn each_stay(
     world: &World,
     group: &GroupKey,

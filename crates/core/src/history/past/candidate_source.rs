@@ -23,7 +23,6 @@ pub enum CandidateSource {
 }
 
 impl CandidateSource {
-    /// Returns the source's name in JSON output, such as `previous-spec`.
     pub fn label(&self) -> &'static str {
         match self {
             Self::Change(_) => "change",

@@ -13,7 +13,7 @@ use crate::swarm::{GroupKey, PORTS, PartDifference, Service, Task, TemplateParts
 use crate::world::World;
 
 pub(in crate::history) struct RevisionCopy<'a> {
-    /// The revision before it is judged, so its verdict is always `NotKnown`.
+    /// The revision without a verdict: its `verdict` is always `NotKnown`.
     pub revision: Revision,
     /// The tasks that have this revision, newest first.
     pub tasks: Vec<&'a Task>,

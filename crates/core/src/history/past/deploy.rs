@@ -15,8 +15,8 @@ use crate::time::Time;
 pub(crate) struct Deploy<'a> {
     pub image: &'a str,
     pub(in crate::history) template: Template,
-    /// The image before the deploy. `None` if the write left no trace, in which case earlier deploys may be missing
-    /// from the list.
+    /// The image before the deploy. `None` if no source shows the update itself, in which case earlier deploys may be
+    /// missing from the list.
     pub replaced: Option<&'a str>,
     /// The known edits besides the image, limited to those that replace tasks.
     pub edits: Vec<SpecDifference>,
@@ -53,7 +53,8 @@ pub(in crate::history) enum Template {
     Copy(usize),
 }
 
-/// A source that shows the write of a deploy, and not merely that the service had the revision.
+/// A source that shows a deploy's update itself. In contrast, a `Source` only shows that the service had the image at
+/// some time.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(in crate::history) enum Trace {
     Journal,
@@ -79,8 +80,8 @@ pub(in crate::history) enum Source<'a> {
 }
 
 impl Source<'_> {
-    /// Returns a sort key that puts first the sources that know the editable fields best. Within one kind of source,
-    /// the newest comes first.
+    /// Returns a sort key that orders sources by how well they know the editable fields, the best first. Sources of the
+    /// same kind are ordered newest first.
     pub fn rank(&self) -> impl Ord {
         match self {
             Self::Before(change) | Self::After(change) => (0, Reverse(change.entry.ticket.seq), Reverse(None)),
@@ -115,7 +116,8 @@ impl<'a> Deploy<'a> {
         self.images().is_some() || !self.edits.is_empty()
     }
 
-    /// True if the deploy gave the service another revision, or left no trace that shows otherwise.
+    /// True if the deploy gave the service another revision, or may have done so because nothing shows what it
+    /// replaced.
     pub(in crate::history) fn is_new_revision(&self) -> bool {
         self.replaces_tasks() || self.rollback.is_some() || self.replaced.is_none()
     }
@@ -124,7 +126,8 @@ impl<'a> Deploy<'a> {
         self.traces == [Trace::RolloutEvent] && self.edits.is_empty()
     }
 
-    /// True if the deploy is a pinnace step that its own change rolled back, or is that rollback.
+    /// True if the deploy belongs to a pinnace step that was applied and then rolled back within one change. Both the
+    /// update and its rollback count.
     pub(in crate::history) fn is_of_undone_change(&self) -> bool {
         self.change.is_some_and(|change| change.state == StepState::RolledBack)
     }
@@ -137,8 +140,8 @@ impl<'a> Deploy<'a> {
         self.sources.iter().filter_map(|source| if let Source::Task(task) = source { Some(*task) } else { None })
     }
 
-    /// Returns the text that follows "changed" or "deploy", such as "from 1.0 to 1.1", with a leading space. If the
-    /// image did not change, `lead` introduces the list of edits.
+    /// Describes the deploy in text that can follow "changed" or "deploy", such as " from 1.0 to 1.1" with a leading
+    /// space. If the image did not change, the text is `lead` followed by the edits.
     pub fn describe(&self, lead: &str) -> String {
         let edits = describe_edits(&self.edits);
         match self.images().map(|(from, to)| apart(from, to)) {

@@ -89,7 +89,7 @@ impl<'a> Past<'a> {
     }
 
     /// Returns the newest deploy that came after `change` and has not been rolled back. Returns `None` if the service
-    /// still has what `change` left.
+    /// still has the result of `change`.
     pub(crate) fn standing_after(&self, change: &ChangeId) -> Option<&Deploy<'a>> {
         let is_of_change = |deploy: &Deploy<'_>| deploy.change.is_some_and(|own| own.entry.ticket.change == *change);
         let later = &self.deploys[..self.deploys.iter().position(is_of_change)?];
@@ -98,8 +98,8 @@ impl<'a> Past<'a> {
             .find(|deploy| deploy.replaces_tasks() && deploy.rollback.is_none() && self.rollback_of(deploy).is_none())
     }
 
-    /// Returns the last deploy that replaced the tasks. Returns `None` if its write left no trace, or if Docker's own
-    /// rollback came after it.
+    /// Returns the last deploy that replaced the tasks. Returns `None` if no source shows what that deploy replaced, or
+    /// if Docker's own rollback came after the deploy.
     pub fn last_deploy(&self) -> Option<&Deploy<'a>> {
         if self.service.rollback().is_some() && !self.service.has_new_revision() {
             return None;

@@ -129,7 +129,8 @@ impl<'a> Order<'a> {
         }
     }
 
-    /// Returns the index of the deploy that matches a rollout that started at `at` in this state.
+    /// Finds the deploy that a rollout event belongs to, given the event's time and state, and returns the deploy's
+    /// index.
     pub(crate) fn find_rollout(&self, at: Time, state: &UpdateState) -> Option<usize> {
         self.0.iter().position(|entry| {
             let is_by_docker = entry.deploy.rollback == Some(RollbackBy::Docker);
@@ -157,8 +158,8 @@ impl<'a> Order<'a> {
         deploy.rollout = Some(state);
     }
 
-    /// Adds the sightings and returns the deploys, newest first. `end` is a placeholder write that replaces the current
-    /// spec, and is not returned.
+    /// Merges in the `sightings`, which show that the service had an image at some time, and returns the deploys,
+    /// newest first. `end` is a placeholder for a write that replaces the current spec, and is not returned.
     pub fn finish(
         mut self,
         end: Entry<'a>,

@@ -47,8 +47,8 @@ pub struct Revision {
     pub(crate) template: Arc<TemplateParts>,
     /// The hash of the task template's text, by which tasks and recorded deploys are matched to the revision.
     pub(crate) text: UntouchedHash,
-    /// The spec parts outside the task template, such as ports and labels. `None` if they are unknown, or not known to
-    /// differ between the current and the previous spec.
+    /// The spec parts outside the task template, such as ports and labels, or `None` if they are unknown. For the
+    /// current and the previous spec, they are known only if `Service::compared` is set.
     pub(crate) outer: Option<OuterParts>,
     /// The number of running tasks that have this revision.
     pub(crate) running: usize,

@@ -226,8 +226,8 @@ impl<'a> Signs<'a, '_> {
         }
     }
 
-    /// True if a rollout that started at `began` needs no entry of its own, because the journal or the previous spec
-    /// would show it if it had been a deploy.
+    /// True if a rollout that started at `began` is already accounted for, because it was the service's last update or
+    /// happened during a pinnace change. If such a rollout was a deploy, the previous spec or the journal shows it.
     fn is_no_deploy(&self, began: Time) -> bool {
         let is_last_write = self.service.rollback().is_none() && Some(began.after(SLACK)) >= self.service.last_update();
         is_last_write || self.world.history(self.group).newest_first().any(|entry| entry.ticket.was_open_at(began))

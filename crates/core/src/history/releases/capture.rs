@@ -39,9 +39,10 @@ impl CapturedService {
 }
 
 impl Capture {
-    /// Assesses a group's services. A long-running service counts as working if it has been up since `since`, or if the
-    /// caller has `watched` it work and pass its probe. During a change, a rollout or a hold, only crash loops are
-    /// captured.
+    /// Captures the state of a group's services for a release. A long-running service counts as working if it has been
+    /// up since `since`, or is in `watched` because the caller saw it work and pass its probe.
+    ///
+    /// During a change, a rollout or a hold, only crash loops are captured.
     pub fn of(world: &World, group: &GroupKey, since: Time, watched: &BTreeSet<String>) -> Option<Self> {
         Self::at_rest(world, group, since, watched).or_else(|| Self::of_crashes(world, group))
     }

@@ -67,7 +67,9 @@ pub fn crash_marks(capture: &Capture, releases: &GroupReleases) -> BTreeSet<Cras
 }
 
 /// Returns the number for a new release: the first free number above all readable releases and above `dropped`, the
-/// highest dropped number. Unreadable releases are only skipped, so a forged release cannot use up the numbers.
+/// highest dropped number.
+///
+/// An unreadable release blocks only its own number, so a forged release with a huge number cannot exhaust the numbers.
 pub fn next_number(releases: &GroupReleases, dropped: u64) -> u64 {
     let highest = releases.kept.iter().map(|release| release.number).fold(dropped, u64::max);
     let taken: BTreeSet<u64> = releases.skipped.iter().map(|skipped| skipped.number).collect();

@@ -54,7 +54,8 @@ mod sample {
         }
     }
 
-    /// Builds sample releases, numbered from 1 in the order of the text.
+    /// Builds sample releases. `kept` is a comma-separated list of releases, numbered from 1, and `present` is the
+    /// group's current state. Each consists of space-separated words for `service`.
     pub fn releases(kept: &str, present: &str) -> GroupReleases {
         let release = |(text, number): (&str, u64)| {
             let services = text.split_whitespace().map(service).collect();

@@ -28,8 +28,8 @@ pub(crate) fn before_last_edit(past: &Past<'_>) -> Option<Revision> {
     if before.is_previous_spec() && same(before.image, past.service.image()) { before_last_deploy(past) } else { None }
 }
 
-/// Extends the rollback target of a healthy service from just the previous image to everything that its last deploy
-/// replaced.
+/// Extends the rollback target of a healthy service, so that the rollback restores everything that the last deploy
+/// changed and not only the image.
 pub(crate) fn widen_to_last_deploy(past: &Past<'_>, search: TargetSearch) -> TargetSearch {
     let Past { world, service, .. } = *past;
     let found = match &search {

@@ -36,7 +36,7 @@ pub struct RollbackCandidate {
     pub fared: ImageRunOutcome,
     /// The host names of the nodes that are known to have run the image.
     pub nodes: Vec<String>,
-    /// True if this is what the service's current spec has.
+    /// True if the service's current spec has this candidate.
     pub is_now: bool,
     /// True if Docker's last rollback replaced this candidate.
     pub is_rolled_back: bool,
@@ -344,7 +344,6 @@ pub enum ImageRunOutcome {
 }
 
 impl ImageRunOutcome {
-    /// Returns the outcome's name in JSON output, such as `ran-then-failed`.
     pub fn label(self) -> &'static str {
         self.into()
     }

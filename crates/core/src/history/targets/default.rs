@@ -122,8 +122,8 @@ pub(crate) fn earlier_image(past: &Past<'_>, facts: &Facts) -> TargetSearch {
     search(past, facts, &[], false)
 }
 
-/// Turns the last deploy that worked into a rollback target, with as few queries as possible. `copies` holds the judged
-/// revisions of a failing service, and is empty for any other service.
+/// Finds the last deploy that worked and turns it into a rollback target, using as few queries as possible. For a
+/// failing service, `copies` holds the revisions with their verdicts. For any other service, `copies` is empty.
 fn search(past: &Past<'_>, facts: &Facts, copies: &[Revision], has_failed: bool) -> TargetSearch {
     let Past { world, service, .. } = *past;
     if !world.knows_journal() {
@@ -192,7 +192,8 @@ fn proven_previous<'a>(past: &Past<'a>, worked: &LastWorked<'_, '_>) -> Option<&
         .then_some(previous)
 }
 
-/// Builds the target that restores a deploy. The target has only the image if that is as good as the whole revision.
+/// Builds the target that restores a deploy. The target restores only the image if restoring the whole revision has no
+/// advantage.
 fn target_of(
     past: &Past<'_>,
     copies: &[Revision],
@@ -243,7 +244,7 @@ fn took_out(past: &Past<'_>, change: &ChangeId, revision: &Revision) -> bool {
 }
 
 /// Finds the target that undoes the pinnace change that deployed the current build or revision. Returns `None` if
-/// another tool deployed it, or if what the change replaced did not work.
+/// another tool made the deploy, or if the earlier version did not work.
 pub(crate) fn before_last_change(past: &Past<'_>, facts: &Facts) -> Option<TargetSearch> {
     if is_fixed_by_docker_rollback(past) {
         return None;

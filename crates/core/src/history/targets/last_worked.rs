@@ -15,12 +15,14 @@ pub(super) struct LastWorked<'p, 'a> {
     pub deploy: &'p Deploy<'a>,
     /// True if the deploy's image has worked, with any task template.
     pub by_image: bool,
-    /// The deploy's revision, if it has a copy and has or may have worked as a whole.
+    /// The deploy's revision, if a copy exists and the whole revision worked or may have worked.
     pub revision: Option<&'p Revision>,
 }
 
-/// Finds the newest earlier deploy that worked. For a failing service, pass the result of `revisions_by_copy` as
-/// `copies` to get a deploy that would work again. If `copies` is empty, only images are judged.
+/// Finds the newest earlier deploy that worked.
+///
+/// For a failing service, pass the result of `revisions_by_copy` as `copies`, so that whole revisions are judged. If
+/// `copies` is empty, only images are judged.
 pub(super) fn last_that_worked<'p, 'a>(
     past: &'p Past<'a>,
     copies: &'p [Revision],
@@ -93,8 +95,9 @@ pub(crate) fn worked_with_other_parts(world: &World, service: &Service) -> bool 
     present_and_worked(&Past::of(world, service)).is_some_and(|[present, worked]| present.has_other_parts(&worked))
 }
 
-/// Returns the revision that a failing service would be rolled back to, if the next write may destroy its last copy. A
-/// crash loop pushes out the revision's tasks, which leaves only the previous spec.
+/// Returns the revision that a failing service would be rolled back to, if only Docker's previous spec preserves it
+/// reliably. The next update overwrites the previous spec, and a crash loop pushes the revision's tasks out of the task
+/// history.
 pub(crate) fn only_in_previous_spec(past: &Past<'_>) -> Option<Revision> {
     let before = past.deploys.get(1).filter(|before| before.is_previous_spec() && past.service.has_new_revision())?;
     let [present, worked] = present_and_worked(past)?;

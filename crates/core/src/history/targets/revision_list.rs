@@ -108,8 +108,8 @@ fn lost_row(seen: &ExternalDeploy, all: &[Revision], rows: &[RollbackCandidate])
     })
 }
 
-/// Converts a revision's verdict to an outcome. The image's more detailed outcome is used if it agrees with the
-/// verdict, and `is_alone` says that no other revision contributed to it.
+/// Converts a revision's verdict to an outcome. Set `is_alone` if the image ran with no other revision. The image's
+/// more detailed outcome is then used, unless it contradicts the verdict.
 fn outcome(verdict: RunVerdict, image: &RollbackCandidate, is_alone: bool) -> ImageRunOutcome {
     match (verdict, image.fared) {
         (_, ImageRunOutcome::Runs) if image.is_now => ImageRunOutcome::Runs,

@@ -42,8 +42,8 @@ impl RollbackTarget {
         has_template && is_named(&previous.image, &self.editable_fields.image)
     }
 
-    /// Names the target by how its image differs from the service's, as a plan does. Returns "the earlier revision" if
-    /// the image is the same.
+    /// Returns a short name for the target's image that distinguishes it from the service's current image, as in a
+    /// plan. Returns "the earlier revision" if the images are the same.
     pub(crate) fn name_beside(&self, service: &Service) -> String {
         if self.editable_fields.image == service.image() {
             return "the earlier revision".to_owned();

@@ -110,8 +110,8 @@ fn may_have_worked(standing: PastDeployOutcome, rollout: Option<&UpdateState>, i
     }
 }
 
-/// True if a deploy may have changed spec parts besides the image, and the journal has no better information about its
-/// outcome.
+/// True if a deploy may have changed spec parts besides the image: either its result is Docker's previous spec, or it
+/// is known neither to have changed the image nor to come from pinnace.
 fn is_edit(deploy: &Deploy<'_>) -> bool {
     deploy.is_previous_spec() || (deploy.images().is_none() && deploy.change.is_none())
 }

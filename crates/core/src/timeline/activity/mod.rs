@@ -122,7 +122,6 @@ pub struct Activity {
     pub(crate) is_of_proxy: bool,
 }
 
-/// Methods that record and combine counts.
 impl Activity {
     pub(crate) fn count(&mut self, event: Event, at: Time) {
         self.counts.entry(event).or_default().count(at);
@@ -243,7 +242,6 @@ impl Activity {
     }
 }
 
-/// Methods that query the counts.
 impl Activity {
     pub(crate) fn is_empty(&self) -> bool {
         self.counts.is_empty()

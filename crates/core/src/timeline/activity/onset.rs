@@ -93,9 +93,9 @@ impl<'a> ComparedTasks<'a> {
 
     /// Returns the time at which the baseline (the log from before the change) ends.
     ///
-    /// This is the query's first write, if that write lies between the creation of the replaced tasks and of the new
-    /// tasks. Any other write belongs to a different change, such as a later restart, so the creation of the first new
-    /// task is used instead.
+    /// This is the query's `first_write` if it lies between the creation of the replaced tasks and of the new tasks.
+    /// Otherwise, the write belongs to another change, such as a later restart, and the baseline ends when the first
+    /// new task was created.
     pub fn first_write(&self, query: Option<BaselineQuery>) -> Time {
         let is_of_change = |write: &Time| {
             Some(*write) <= self.own[0].created && self.replaced.iter().any(|task| task.created < Some(*write))

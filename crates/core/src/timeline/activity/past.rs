@@ -78,8 +78,8 @@ impl Activity {
         origins.min()
     }
 
-    /// Adds up only the tasks that log `error`, provided that they all started with the rollout and that some other
-    /// tasks do not log the error. Working sibling tasks say nothing about how the failing tasks started.
+    /// Sums the activity of only the tasks that log `error`, because working tasks would hide how the failing tasks
+    /// started. Returns `None` if all tasks log the error, or if a failing task started after the rollout.
     fn failing_since_rollout(tasks: &[&Self], error: &LoggedError, deployed: Time) -> Option<Self> {
         let has_error = |task: &&Self| task.counts.keys().any(|event| error.sign.is(*event));
         let erring: Vec<&Self> = tasks.iter().copied().filter(has_error).collect();
@@ -144,8 +144,8 @@ impl Activity {
         self.has_start && last.at.since(begin) < SETTLED && period.to.since(last.at) > 2 * USUAL_START
     }
 
-    /// True if some line was logged regularly before the error, and less than half as often since. A line that
-    /// continues as before says nothing about what is failing.
+    /// True if normal work has dropped since the error began: some line was logged regularly during `clean`, and less
+    /// than half as often since the error. A line that keeps its rate says nothing about what is failing.
     fn has_lost_work(&self, error: &LoggedError, clean: Period) -> bool {
         let since = Period::since(error.first);
         let (then, now) = (self.covered(clean).as_millis(), self.covered(since).as_millis());

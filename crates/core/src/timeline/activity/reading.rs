@@ -19,8 +19,8 @@ pub struct LogQuery {
     pub tasks: Vec<QueriedTask>,
     /// True if the newest lines are enough, however little time they cover.
     pub is_sample: bool,
-    /// If set, also read the start of the revision and the time an hour ago. The value is roughly how many lines a task
-    /// logs per hour.
+    /// If set, the log is also read at the start of the revision and an hour ago. The value is roughly how many lines a
+    /// task logs per hour.
     pub search: Option<u32>,
     pub baseline: Option<BaselineQuery>,
 }

@@ -14,7 +14,7 @@ pub(crate) struct Requests {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Stretch {
     pub errors: usize,
-    /// How much time of this part of the log was read.
+    /// The length of time that was read of this part of the log.
     pub duration: Duration,
     /// The request counts for the failing routes. `None` if the error is a log line, or if there is no access log.
     pub requests: Option<Requests>,

@@ -253,8 +253,8 @@ impl<'t> Assessment<'t> {
         is_finished.then_some(HealthState::Finished)
     }
 
-    /// True if every missing task ended or was requested only just now, while other tasks are running or the service is
-    /// periodic.
+    /// True if tasks are missing only because Docker is replacing them: each missing task ended or was requested just
+    /// now. Unless the service is periodic, other tasks must be running and the restart condition must be `any`.
     fn is_replacing(&self) -> bool {
         let Timeline { service, workload, setting, .. } = self.timeline;
         let mut missing = self.timeline.slots().filter(|slot| !slot.iter().any(Run::is_running));
@@ -274,8 +274,8 @@ impl<'t> Assessment<'t> {
         tasks.iter().filter(|task| task.desired == TaskState::Running && service.is_up_to_date(task))
     }
 
-    /// True if a held rollout has updated more tasks than the hold allows, or if another tool's update has brought back
-    /// or kept the hold's delay.
+    /// True if a rollout's hold is not working as intended: more tasks were updated than the hold allows, or another
+    /// tool's update or rollback left the hold's delay in the spec.
     fn is_hold_broken(&self) -> bool {
         let service = self.timeline.service;
         let kept_delay =

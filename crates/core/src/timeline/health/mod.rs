@@ -91,8 +91,8 @@ pub struct Health {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Recovery {
     None,
-    /// All tasks are running after a repair, or have outlived the earlier crashed tasks, but not for long enough to
-    /// prove a recovery.
+    /// All tasks are running after a repair, or have outlived the earlier crashed tasks. They have not been up long
+    /// enough to prove a recovery.
     Begun,
     Complete,
 }

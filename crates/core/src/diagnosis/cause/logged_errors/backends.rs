@@ -111,7 +111,7 @@ fn failing_backend<'a>(world: &'a World, client: &'a Service) -> Option<&'a Serv
     Some(backend)
 }
 
-/// Finds a service that the error names, whose last deploy lowered a resource limit just before the error began.
+/// Finds a service that the error names, and whose last deploy lowered a resource limit just before the error began.
 pub(super) fn with_lower_limit<'a>(
     world: &'a World,
     client: &'a Service,
@@ -128,10 +128,10 @@ pub(super) fn with_lower_limit<'a>(
     })
 }
 
-/// True if a server may be at fault for an error that names it, because the server restarted at that time or its other
-/// clients log errors about it too.
+/// True if `server` may have caused a client's error that names it: the server restarted around the time that the error
+/// began, or its other clients log errors about it too.
 ///
-/// That is not enough to blame the server, but it keeps the blame off the client's own deploy.
+/// This evidence is too weak to blame the server, but it prevents blaming the client's own deploy.
 pub(super) fn is_in_doubt(world: &World, client: &Service, server: &Service, error: &LoggedError) -> bool {
     let around_onset = error.oldest.before(CLIENT_FOLLOWS)..=error.oldest.after(SAME_ONSET);
     let complains = |other: &Service| {

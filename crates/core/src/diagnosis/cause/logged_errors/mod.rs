@@ -99,8 +99,8 @@ fn own_facts<'a>(world: &'a World, service: &'a Service, error: &'a LoggedError)
     }
 }
 
-/// Returns the last deploy, if the logs that were read can be used to judge it. The tasks must have the deployed
-/// revision, and the earliest known log of that revision must date from the deploy.
+/// Returns the last deploy if the logs that were read show whether it caused `error`. That requires the running tasks
+/// to have the deployed revision, and the revision's first known task to date from the deploy.
 fn compared_deploy<'a>(world: &World, service: &Service, past: &Past<'a>, error: &LoggedError) -> Option<Deploy<'a>> {
     let read = &world.running_log(&service.id)?.tasks;
     let task =

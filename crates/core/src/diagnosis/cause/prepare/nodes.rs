@@ -9,10 +9,10 @@ use crate::swarm::NodeId;
 use crate::swarm::postmortem::Topic;
 use crate::swarm::reason::Fault;
 
-/// Collects where a service fails and where it works. Returns `None` unless the current revision has failed twice in
-/// the same slot, in a swarm with several nodes.
+/// Collects the nodes on which a service fails, and the nodes on which it works. Returns `None` unless the current
+/// revision has failed twice in the same slot, in a swarm with several nodes.
 ///
-/// The repeat is required because tasks that were ended together by one outage do not point to a node.
+/// One failure is not enough, because a single outage can end many tasks without any node being at fault.
 pub(in crate::diagnosis::cause) fn nodes<'a>(trouble: &Trouble<'a>) -> Option<NodeFacts<'a>> {
     let (newest, earlier) = trouble.failures.split_first()?;
     let repeats = earlier.iter().any(|task| task.series() == newest.series());
@@ -40,7 +40,7 @@ pub(in crate::diagnosis::cause) fn is_about_machine(trouble: &Trouble<'_>) -> bo
         || trouble.failures.first().is_some_and(|task| task.reason().fault() == Fault::Node)
 }
 
-/// True if a client on another node works with the host that the failing service cannot connect to.
+/// True if another service, on another node, can use the host that the failing service cannot connect to.
 fn has_client_elsewhere(trouble: &Trouble<'_>, failing: &BTreeSet<&NodeId>) -> bool {
     let world = trouble.world;
     let named = Complaint::of_crashes(trouble).named_services().into_iter().flat_map(|server| world.clients_of(server));

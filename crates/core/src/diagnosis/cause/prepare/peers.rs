@@ -40,8 +40,9 @@ pub(in crate::diagnosis::cause) fn peer<'a>(
 /// Returns a time at which a service was not yet crashing: the time of a deploy that Docker completed, or the earliest
 /// possible start of the crash loop.
 ///
-/// Each crash takes several writes to the managers' store. The number of writes since a write to the `used` service
-/// therefore limits how many crashes there can have been.
+/// The earliest start is estimated from Docker's version indexes, because each crash causes several writes to the
+/// managers' store. The index gap between the `used` service and the oldest known crash limits how many crashes Docker
+/// can have forgotten.
 fn worked_at(trouble: &Trouble<'_>, used: &UsedService<'_>) -> Option<Time> {
     let completed = trouble.deploy.as_ref().filter(|_| trouble.passed_monitor()).map(|deploy| deploy.at);
     let Some((server, first)) = used.service.zip(trouble.failures.last()) else { return completed };
@@ -55,8 +56,8 @@ fn worked_at(trouble: &Trouble<'_>, used: &UsedService<'_>) -> Option<Time> {
     earliest.max().max(completed)
 }
 
-/// Lists the other clients of a server that was deployed or restarted. The list is empty for a server that is down,
-/// because other clients do not affect that verdict.
+/// Lists the other clients of a service that was deployed or restarted. The list is empty if the service is down,
+/// because an outage is judged without regard to other clients.
 pub(in crate::diagnosis::cause) fn other_clients<'a>(
     complaint: &Complaint<'_, 'a>,
     used: &UsedService<'a>,

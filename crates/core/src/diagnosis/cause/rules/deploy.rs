@@ -12,7 +12,7 @@ use crate::timeline::limits::{EDIT_FOLLOWS, FIRST_FAILURE, LONGEST_PULL, NEW_REV
 /// Whether the first tasks of a deploy came up.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(in crate::diagnosis::cause) enum Start {
-    /// No task has failed, and no task was missing from the start.
+    /// No task has failed, and no task has been missing since the deploy.
     #[default]
     NoFailure,
     /// The deploy's first task never came up.
@@ -25,7 +25,7 @@ pub(in crate::diagnosis::cause) enum Start {
 pub(in crate::diagnosis::cause) enum Fate {
     #[default]
     Stands,
-    /// Docker completed the deploy, which it would not have done if tasks had failed as quickly as they do now.
+    /// Docker completed the deploy, so the first tasks stayed up longer than the failing tasks do.
     PassedMonitor,
     PausedByFailure,
     TakenBack,
@@ -43,8 +43,8 @@ pub(in crate::diagnosis::cause) enum Pointer {
     /// The error mentions an environment variable that the deploy changed.
     Edit,
     OutsideHost,
-    /// Calls to another service time out, and were tried from only one node. A new image does not change that network
-    /// route.
+    /// Calls to another service time out, and all of them came from one node. The network may be at fault, which a new
+    /// image does not affect.
     Route,
 }
 
@@ -94,8 +94,8 @@ impl<'a> DeployFacts<'a> {
         }
     }
 
-    /// True if the failures began about as soon after the deploy as tasks now take to crash. The limit is generous,
-    /// because the first task also had to pull the image.
+    /// True if even the deploy's first task seems to have failed: the task never came up, or the failures began about
+    /// one crash time after the deploy. The limit is generous, because the first task also had to pull the image.
     fn failed_from_first_task(&self) -> bool {
         let longest = self.crash_times.iter().filter(|time| **time < LONGEST_PULL).max();
         match self.start {

@@ -16,7 +16,7 @@ pub(in crate::diagnosis::cause) struct NodeFacts<'a> {
     pub works_elsewhere: bool,
     pub is_about_machine: bool,
     pub topic: Topic,
-    /// True if a task on another node works with the host that this service cannot connect to.
+    /// True if a task on another node can use the host that this service cannot connect to.
     pub is_reached_elsewhere: bool,
 }
 

@@ -73,11 +73,11 @@ impl PeerFacts {
         Suspect { cause: Cause::Service(used), link: is_linked.then_some(link), objection }
     }
 
-    /// True if the client's failures may have begun with the server's event, because the client is not known to have
-    /// worked afterwards.
+    /// True if the client's failures may have begun with the dependency's event, such as a deploy. The client must not
+    /// be known to have worked well after the event.
     ///
-    /// Docker keeps only about the last minute of a crash loop, so a long gap after the event proves nothing in that
-    /// case.
+    /// If Docker has forgotten the first failures, a much older event also counts, because Docker keeps only about the
+    /// last minute of a crash loop.
     fn may_have_begun_with(&self, used: &UsedService<'_>) -> bool {
         let Some(at) = used.at else { return true };
         // If the server is running, a timeout is just as likely to be a network problem.
@@ -87,8 +87,8 @@ impl PeerFacts {
         self.began.at.since(at) <= reach && self.worked_at <= Some(at.after(CLIENT_FOLLOWS))
     }
 
-    /// True if the server went down, and the client was not deployed well after that. Such a server is a suspect even
-    /// if no error mentions it.
+    /// True if the dependency went down, unless the client's own deploy came more than `CLIENT_FOLLOWS` later. Such a
+    /// dependency is a suspect even if no error mentions it.
     fn is_outage_after_own_deploy(&self, used: &UsedService<'_>) -> bool {
         !used.event.is_change() && used.at.is_none_or(|at| self.own_deploy <= Some(at.after(CLIENT_FOLLOWS)))
     }

@@ -9,7 +9,8 @@ use crate::swarm::reason::{
 };
 use crate::timeline::limits::SETTLED;
 
-/// The exit code after SIGKILL, with which the kernel enforces a memory limit.
+/// The exit code of a process that received SIGKILL. The kernel sends this signal when a container exceeds its memory
+/// limit.
 const KILLED: i64 = 137;
 
 #[derive(Clone, Copy, Default)]

@@ -39,7 +39,8 @@ struct Tally {
     activity: Activity,
     /// The newest log record for each event, kept as an example to quote.
     newest: BTreeMap<Event, Record>,
-    /// The number of events that have asked for a place in `newest`, by category.
+    /// For each category, how often an event that was not yet in `newest` has been seen. The count enforces the limit
+    /// `HELD`.
     held: BTreeMap<Event, usize>,
     /// The IP addresses that appeared in any record of each event in `newest`.
     calls: BTreeMap<Event, Calls>,
@@ -101,8 +102,8 @@ impl Tally {
         }
     }
 
-    /// True if an example of the event may be kept in `newest`. A new event takes one of the limited places in its
-    /// category.
+    /// True if `newest` already has an example of the event, or has room for one. A new event counts against the limit
+    /// of its category.
     fn holds(&mut self, event: Event) -> bool {
         if self.newest.contains_key(&event) {
             return true;

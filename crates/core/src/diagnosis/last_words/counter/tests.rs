@@ -102,8 +102,12 @@ fn the_start_and_the_previous_revision_decide() {
 proptest! {
     #![proptest_config(ProptestConfig::with_cases(48))]
 
-    /// Requests decide the verdict wherever there are any, so a worker gets only health checks as extra traffic. An old
-    /// error that affects a small share of the traffic does not count as a problem.
+    /// Checks that an error's verdict does not depend on the amount of traffic, the number of replicas or harmless log
+    /// lines.
+    ///
+    /// A worker gets only health checks as extra traffic, because a service with other requests is judged by its
+    /// responses. A worker with an old error gets no extra traffic, because an old error with a small share does not
+    /// count as a problem.
     #[test]
     fn traffic_replicas_and_harmless_lines_change_no_verdict(
         story in 0..stories().len(),

@@ -33,7 +33,8 @@ const SECOND: Duration = Duration::from_secs(1);
 /// The interval between checks for events while an operator is typing, because key presses take priority.
 const DELAYED: Duration = Duration::from_secs(5);
 
-/// How often pinnace records that it is still watching. This is slightly shorter than the tick of an idle console.
+/// How often pinnace records that it is still watching. This is slightly shorter than the interval at which an idle
+/// console wakes up.
 const WATCHED: Duration = Duration::from_secs(50);
 
 /// How long to wait before repeating the query for the cause of a lasting failure.
@@ -45,8 +46,8 @@ pub const IN_USE: Duration = Duration::from_secs(15 * 60);
 /// How long after the last key press even a quiet cluster is polled every few seconds.
 const READ_CLOSELY: Duration = Duration::from_secs(2 * 60);
 
-/// A write or a check that is due, for the caller to carry out. Releases go to the swarm, and everything else to this
-/// machine.
+/// A write or a check that is due, for the caller to carry out. Releases are stored in the swarm, and everything else
+/// on this machine.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Recording {
     /// Log these events, which pinnace did not cause.
@@ -67,9 +68,9 @@ pub enum Recording {
 pub struct Recorder {
     /// Tracks whether the registries of the cluster's images are reachable.
     pub registries: RegistryWatch,
-    /// When external deploys were last checked for.
+    /// The time of the last check for external deploys.
     looked: Option<Time>,
-    /// When events were last checked for.
+    /// The time of the last check for events.
     events_looked: Option<Time>,
     /// When pinnace last recorded that it is watching the cluster.
     watched: Option<Time>,
