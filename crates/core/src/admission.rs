@@ -99,7 +99,7 @@ pub struct Consent {
     pub reason: String,
 }
 
-/// An unmet requirement that prevents a write. Multiple needs are reported in the order of these variants.
+/// An unmet requirement that prevents a write. Several needs are reported in the order of these variants.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Need {
     /// The configuration has an error, so its write protections cannot be trusted and all writes are refused.
@@ -140,10 +140,10 @@ pub enum Need {
     /// An error applies to the whole plan, not to particular services.
     #[error("an error blocks the plan")]
     PlanBlocked,
-    /// The number of steps whose image no registry has verified.
+    /// The plan has this many steps whose image no registry has verified.
     #[error("accept the unverified {images} of {0} {units} first", images = plural(*.0, "image"), units = plural(*.0, "service"))]
     Unverified(usize),
-    /// The number of warnings that are not acknowledged yet.
+    /// The plan has this many warnings that are not acknowledged yet.
     #[error("acknowledge {0} {noun} first", noun = plural(*.0, "warning"))]
     Warnings(usize),
     /// A rollback would start an older database server on data that a newer version has written. The operator
@@ -157,8 +157,8 @@ pub enum Need {
 }
 
 impl Need {
-    /// True if the console prompts for this need after the operator presses the key. Any other need makes the key
-    /// unavailable.
+    /// True if the console asks the operator to meet this need when a plan is applied. Any other need disables the key
+    /// that applies the plan.
     pub fn is_question(&self) -> bool {
         matches!(self, Self::ClusterName(_) | Self::Reason(_) | Self::Partial { .. } | Self::DataChanged { .. })
     }
@@ -283,8 +283,10 @@ impl Guard<'_> {
         self.settings.locked_by.clone().map(Need::Locked).or(is_read_only.then_some(Need::ReadOnly))
     }
 
-    /// Returns the need that prevents a journal write outside a change, such as a repair or the record of an external
-    /// deploy. No reason is required, because such a write cannot store one.
+    /// Returns the unmet need for a journal write outside a change, such as a repair or the record of an external
+    /// deploy. `named` is the cluster name that the operator confirmed.
+    ///
+    /// A protected cluster requires no reason here, because such a write cannot store a reason.
     pub fn journal_need(self, named: Option<&str>) -> Option<Need> {
         self.read_only().or_else(|| self.name(named))
     }

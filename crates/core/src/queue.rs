@@ -111,8 +111,8 @@ impl Queue {
 
     /// Compares the queued plan at index `at` with `again`, the same plan computed just before its turn.
     ///
-    /// An update of a refresh may follow other updates of its group, so changes to the group's pins do not make the
-    /// update stale. New warnings and errors do.
+    /// In a refresh, earlier updates may have changed the pins of the same group, so different pins do not make the
+    /// plan stale. New warnings and errors do.
     pub fn freshness(&self, at: usize, again: &PlanDraft, world: &World) -> Freshness {
         let shown = &self.entries[at].plan;
         if !shown.refresh {

@@ -49,13 +49,12 @@ pub struct Finding {
     /// plan if the list is empty.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub services: Vec<String>,
-    /// Whether the operator has overridden the error. `None` unless the finding belongs to a plan and is only a guess
-    /// from names.
+    /// Set if this is a plan's error that is only a guess from names, which the operator may override with `--allow`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub guess: Option<Guess>,
 }
 
-/// Whether the operator has overridden an error that is only a guess.
+/// The state of an error that is only a guess, and that the operator may therefore override.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Guess {
@@ -92,8 +91,8 @@ impl Finding {
         self
     }
 
-    /// Sets a hint that mentions a service, usually in a command. `words` receives the service's name, or the
-    /// placeholder `SERVICE` unless the finding applies to exactly one service.
+    /// Sets a hint that mentions a service, usually in a command. `words` receives the service's name if the finding
+    /// applies to exactly one service, and the placeholder `SERVICE` otherwise.
     pub(crate) fn service_hint<H: Into<Hint>>(self, words: impl Fn(&str) -> H) -> Self {
         match &self.services[..] {
             [only] => Self { hint: words(only).into(), shared_hint: Some(words("SERVICE").into()), ..self },

@@ -107,8 +107,8 @@ pub fn may_be_shortened(tag: &str) -> bool {
     ids_in(tag).next().is_some()
 }
 
-/// True if the tag has a version by which it can be ordered among other tags. A date or counter next to a commit does
-/// not count, because the next number may come from another branch.
+/// True if the tag has a version that orders it among other tags. A single number next to a commit id, such as a date
+/// or a counter, is not a version, because a higher number may come from another branch.
 pub(crate) fn names_version(tag: &str) -> bool {
     Release::parse(tag).is_some_and(|release| release.version.numbers().len() > 1 || commit_in(tag).is_none())
 }
@@ -125,8 +125,10 @@ enum Word {
 }
 
 impl CommitForm {
-    /// Returns the form of a tag that has a commit and no version. One in 27 short commit ids contains no letter, and
-    /// such a tag is recognized by comparing it with the other `listed` tags.
+    /// Returns the form of a tag that has a commit id and no version.
+    ///
+    /// One in 27 short commit ids contains no letter, and so looks like a number. Such a tag is recognized if it has
+    /// the same form as another commit tag in `listed`.
     pub(crate) fn of(tag: &str, listed: &[String]) -> Option<Self> {
         if commit_in(tag).is_some() {
             return Self::own(tag);

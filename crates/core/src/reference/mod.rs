@@ -201,7 +201,7 @@ impl ImageRef {
         self.tag.as_deref().unwrap_or("latest")
     }
 
-    /// Returns the identifier to request from the registry: the digest if there is one, else the tag.
+    /// Returns the identifier to request from the registry: the digest, or the tag if the reference has no digest.
     pub fn wanted(&self) -> &str {
         self.digest.as_ref().map_or_else(|| self.tag_or_latest(), Digest::as_str)
     }
@@ -312,8 +312,8 @@ pub(crate) fn with_short_digest(text: &str) -> Option<(&str, &str)> {
     ((4..=64).contains(&start.len()) && is_hex(start) && Digest::parse(digest).is_none()).then_some((name, start))
 }
 
-/// True if `shown` is one of the names under which pinnace displays `image`, alone or before a short digest. These
-/// names are the tag, the repository, the last part of the path, or either of the last two with the tag.
+/// True if pinnace may display `image` as `shown`, alone or before a short digest. For `ghcr.io/acme/api:1.6`, the
+/// accepted names are `1.6`, `api`, `api:1.6`, `ghcr.io/acme/api` and `ghcr.io/acme/api:1.6`.
 pub(crate) fn is_shown_as(image: &str, shown: &str) -> bool {
     let Ok(image) = ImageRef::parse(image) else { return false };
     [image.repository(), image.name()].contains(&shown) || image.is_tagged_as(shown)

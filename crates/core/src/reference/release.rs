@@ -36,7 +36,8 @@ const PREVIEWS: [&str; 14] = [
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Shape {
     has_v: bool,
-    /// How many numbers the version has: 2 for `16.4`. `None` if a build number makes the tag exact regardless.
+    /// How many numbers the version has: 2 for `16.4`. `None` if the tag has a build number, which identifies the
+    /// release however short the version is.
     pub precision: Option<usize>,
     pub variant: Vec<String>,
     /// For each build counter in the tag, the counter's prefix and how many numbers the counter has.

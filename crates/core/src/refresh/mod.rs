@@ -46,7 +46,8 @@ const PULLS: u64 = 4;
 
 #[derive(Clone, Debug, Default)]
 pub struct Refresh {
-    /// The available updates for each service, under the combined labels of all services that are updated together.
+    /// The available updates for each service. Services that are updated together share the strictest limits in their
+    /// update labels.
     pub rows: Vec<Outdated>,
     /// The new image for each service that will be updated.
     pub chosen: BTreeMap<ServiceId, String>,
@@ -121,7 +122,8 @@ impl<'a> Chooser<'a> {
         }
     }
 
-    /// Returns why `service` must not be updated to `offer`. An objection skips all services in `unit`.
+    /// Returns the reason, if any, why `service` must not be updated to `offer`. The refresh then skips all services in
+    /// `unit`, because they are updated together.
     fn objection(
         &mut self,
         unit: &[&'a Service],
@@ -216,7 +218,7 @@ impl<'a> Chooser<'a> {
         }
     }
 
-    /// Adds remarks about the newer images that a service does not get, and about lookups that failed.
+    /// Adds remarks about the newer images that were skipped for a service, and about lookups that failed.
     fn remark_on(&mut self, service: &'a Service, row: &Outdated, first_of_unit: &Service) {
         let (unit, level) = (&[service], self.level);
         let taken = row.allowed(level).map(|offer| offer.level);
@@ -279,8 +281,8 @@ fn by_hand(service: &str, offer: &Offer) -> Hint {
     Command::Apply(service.to_owned(), vec![Flag::Pin(offer.tag.clone())]) + " updates it anyway"
 }
 
-/// Returns why pinnace could not tell whether an update of these services works: a service is unhealthy, or no
-/// long-running service is up.
+/// Returns the reason, if any, why an update of these services could not be verified: a service is already unhealthy,
+/// or no long-running service is up.
 fn why_unjudged(world: &World, unit: &[&Service]) -> Option<String> {
     let is_at_rest = |state| matches!(state, HealthState::Ok | HealthState::Finished | HealthState::Stopped);
     if let Some(service) = unit.iter().find(|service| !is_at_rest(world.state(&service.id))) {

@@ -39,7 +39,7 @@ pub struct Remark {
     pub services: Vec<String>,
     pub text: String,
     pub hint: Hint,
-    /// True if the remark only repeats that a build was rolled back in these services.
+    /// True if the remark is only a reminder that a build was rolled back in these services.
     pub(super) is_reminder: bool,
 }
 

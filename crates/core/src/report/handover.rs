@@ -112,8 +112,8 @@ pub fn services<'a>(world: &'a World, only: Only<'a>) -> impl Iterator<Item = &'
     world.services.values().filter(is_meant)
 }
 
-/// Returns the queries for the journal records of the changes in `period`. Without its record, only the summary of a
-/// change is known.
+/// Returns the queries for the journal records of the changes in `period`. Until a change's record is read, only the
+/// change's summary is known.
 pub fn queries(world: &World, period: Period) -> BTreeSet<FactQuery> {
     let is_recent = |entry: &&ChangeEntry| HistoryEntry::Change(entry).at() >= Some(period.since);
     world.histories().flat_map(|history| unread(history, history.newest_first().filter(is_recent))).collect()
@@ -153,8 +153,8 @@ pub fn charted_stacks(world: &World, only: Only<'_>) -> Vec<GroupKey> {
     groups
 }
 
-/// Lists the services that need no attention, but got new tasks or a new spec during `period` and so may have crashed.
-/// The most recent comes first.
+/// Lists the services that look fine but may have crashed during `period`, because they got new tasks or a new spec.
+/// The most recently restarted service comes first.
 pub fn restarted<'a>(world: &'a World, only: Only<'a>, period: Period) -> Vec<&'a Service> {
     let last =
         |service: &Service| world.running_tasks(&service.id).map(|task| task.created).fold(service.updated, Ord::max);
@@ -492,8 +492,8 @@ fn went_back(entry: &HistoryEntry<'_>) -> bool {
     }
 }
 
-/// Names the steps that a change rolled back, such as `; rolled back: api`. The change may never have reached its other
-/// steps.
+/// Returns a suffix that names the steps that a change rolled back, such as `; rolled back: api`. Naming the steps
+/// matters because the change may never have started its other steps.
 fn steps_back(entry: &HistoryEntry<'_>) -> String {
     let Some((change, record)) = entry.change().and_then(|change| Some((change, change.record.as_ref()?))) else {
         return String::new();
@@ -503,7 +503,8 @@ fn steps_back(entry: &HistoryEntry<'_>) -> String {
     if back.is_empty() { String::new() } else { clean(&format!("; rolled back: {}", join_names(&back, ITEMS))) }
 }
 
-/// Names the images that a rollback replaced, because no other record of their deploy may be left.
+/// Returns a suffix that names the images that a rollback replaced, such as `; replaced 2.8.1`. The rollback may be the
+/// only remaining record that these images were deployed.
 fn describe_replaced_images(entry: &HistoryEntry<'_>) -> String {
     let Some(plan) = entry.change().and_then(|change| Some(&change.record.as_ref()?.plan)) else {
         return String::new();

@@ -28,8 +28,8 @@ impl Incident<'_, '_> {
 
 /// Groups the reports that show a problem into incidents, keeping the order of the blamed services.
 ///
-/// If a service fails because of another service that has no such report, the failing service gets an incident of its
-/// own.
+/// A service that fails because of another service joins that service's incident. If no report shows a problem for the
+/// other service, the failing service gets its own incident.
 pub fn incidents<'r, 'a>(world: &World, reports: &'r [ServiceReport<'a>]) -> Vec<Incident<'r, 'a>> {
     let wrong: Vec<&ServiceReport<'a>> = reports.iter().filter(|report| report.is_wrong()).collect();
     let mut victims = Vec::new();

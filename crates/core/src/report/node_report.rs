@@ -158,7 +158,7 @@ fn dependents(world: &World, node: &Node, now: Time) -> Vec<NodeDependent> {
     found.into_values().collect()
 }
 
-/// Lists the replicated services that are missing tasks because no task has replaced their task on this node, as
+/// Lists the replicated services that had a task on this node and have no replacement for that task yet, as
 /// `(name, running, desired)`.
 fn short(world: &World, node: &Node, tasks: &[Task], by_change: bool) -> Vec<(String, u64, u64)> {
     let short = |id: &ServiceId| {
@@ -209,8 +209,8 @@ fn reserved(world: &World, node: &Node) -> Vec<String> {
 // The rest of this file follows the tasks that left a drained or down node: where their replacements run, and which
 // services have lost redundancy.
 
-/// The time within which a drain stops all tasks of a node. A task that ended longer than this before the node's last
-/// task was stopped for another reason.
+/// The time within which a drain stops all tasks of a node. A task that ended more than this long before the node's
+/// last task is assumed to have stopped for another reason.
 const TOGETHER: Duration = Duration::from_secs(120);
 
 /// A task that left a node because the node was drained or went down.
@@ -275,8 +275,10 @@ fn left<'a>(world: &World, node: &Node, tasks: &'a [Task], since: Option<Time>) 
     newest.into_values().filter(left).filter(|task| !was_updated(world, task, at)).collect()
 }
 
-/// True if an update replaced the task before its node was drained or went down, which happened no later than `left`.
-/// In that case, the next task in the slot is older than `left` and has a different template.
+/// True if the task ended because of a service update, not because its node was drained or went down. The evidence is
+/// that the next task in the slot has a different template, and was created before `left`.
+///
+/// `left` is the latest time at which the drain or outage can have begun.
 fn was_updated(world: &World, task: &Task, left: Option<Time>) -> bool {
     let history = world.tasks(&task.service);
     // Only the service's task history includes the rest of the task's template.

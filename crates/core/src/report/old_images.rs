@@ -96,8 +96,8 @@ impl PruneRule {
         self.spared.contains(&image.id) || image.references().any(|name| self.spared.contains(&identity(&name)))
     }
 
-    /// Selects the removable images from `own`, the images of one node. The caller must still exclude images that were
-    /// built on the node.
+    /// Selects the removable images from `own`, which lists the images on one node. The caller must still exclude
+    /// images that were built on the node.
     pub fn old_images<'a>(&self, own: &'a [NodeImage], of_all_nodes: &[&NodeImage]) -> Vec<&'a NodeImage> {
         let mut newest_spared: BTreeMap<String, Time> = BTreeMap::new();
         for image in of_all_nodes.iter().filter(|image| self.is_spared(image)) {

@@ -252,8 +252,8 @@ fn explain<'a>(
         .or_else(|| automatic_rollback(service, now))
 }
 
-/// Explains a failure by the diagnosis's first suspect. Returns `None` if there is no suspect, or if the service's own
-/// error is more informative.
+/// Explains a failure by naming the most likely cause in the diagnosis. Returns `None` if no cause is suspected, or if
+/// the service's own error is more informative.
 fn cause_elsewhere(diagnosis: &Diagnosis) -> Option<Explanation> {
     let (first, others) = diagnosis.suspects.split_first()?;
     let proven = others.iter().find(|other| other.is_certain);
@@ -318,8 +318,8 @@ impl LastChange {
 
     /// Returns when the service's spec last really changed.
     ///
-    /// `docker stack deploy` updates every service of a stack, even unchanged services. For those, the creation time of
-    /// the oldest task with the current spec is used.
+    /// `docker stack deploy` updates every service of a stack, even unchanged services. For an unchanged service, the
+    /// result is the creation time of the oldest task with the current spec.
     pub fn time(world: &World, service: &Service) -> Option<Time> {
         if !service.is_untouched_by_last_write() {
             return service.last_update();

@@ -36,7 +36,7 @@ pub struct ClusterAccent {
 }
 
 impl ClusterAccent {
-    /// True if the accent's pattern matches either of a cluster's two names.
+    /// True if the accent's pattern matches either of `names`, which are the cluster's name and its displayed title.
     pub fn is_for(&self, names: [&str; 2]) -> bool {
         names.iter().any(|name| self.cluster.matches(name))
     }

@@ -15,8 +15,8 @@ impl Settings {
     }
 }
 
-/// Parses one `[[control_plane]]` table. Any mistake rejects the whole table, because a table that lost its `cluster`
-/// key would apply to all clusters.
+/// Parses one `[[control_plane]]` table. Any mistake rejects the whole table, because ignoring an invalid `cluster` key
+/// would apply the table to all clusters.
 pub(super) fn read(entry: &TomlEntry<'_>) -> Result<ControlPlaneSettings, ConfigWarning> {
     let mut settings = ControlPlaneSettings::default();
     for part in entry.table()? {

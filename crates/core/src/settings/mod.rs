@@ -27,13 +27,10 @@ use crate::text::source_text::WARNINGS;
 pub use crate::text::source_text::{ConfigWarning, SourceText};
 use crate::text::toml_entry::{TomlEntry, keep, read_each};
 
-/// The default of [`Settings::settle_seconds`].
 const SETTLE_SECONDS: u32 = 10;
 
-/// The default of [`Settings::stuck_seconds`].
 const STUCK_SECONDS: u32 = 120;
 
-/// The default of [`Settings::probe_image`].
 const PROBE_IMAGE: &str = "busybox:1.37";
 /// The default address of a node's Docker Engine, used by [`Settings::shell_host`].
 pub(crate) const NODE_HOST: &str = "ssh://{hostname}";
@@ -200,7 +197,7 @@ impl Default for Settings {
 
 impl Settings {
     /// Returns the address template of a node's Docker Engine, for shells and for commands that the user runs by hand.
-    /// Falls back to `ssh://{hostname}`, which pinnace never connects to unless asked.
+    /// The default is `ssh://{hostname}`. pinnace connects to the default address only when the user asks.
     pub fn shell_host(&self) -> &str {
         self.node_host.as_deref().unwrap_or(NODE_HOST)
     }

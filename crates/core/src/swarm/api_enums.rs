@@ -58,7 +58,7 @@ words! {
 words! {
     /// The state of a node's connection to the managers.
     NodeState {
-        /// The node sends its heartbeats.
+        /// The managers receive the node's heartbeats.
         Ready = "ready",
         /// The heartbeat failed: tasks that the node reported as running may have ended.
         Down = "down",
@@ -83,7 +83,7 @@ words! {
         Preparing = "preparing",
         /// The container is prepared, and waits to be started.
         Ready = "ready",
-        /// The container starts, or its health check has not passed yet.
+        /// The container is starting, or its health check has not passed yet.
         Starting = "starting",
         /// The container runs, and is healthy if it has a health check.
         Running = "running",
@@ -97,7 +97,7 @@ words! {
         Rejected = "rejected",
         /// The task is about to be removed, with its service or by scaling down.
         Remove = "remove",
-        /// The node of the task was down for too long.
+        /// The task's node was down for too long.
         Orphaned = "orphaned",
     }
 }
@@ -126,8 +126,8 @@ impl TaskState {
 }
 
 words! {
-    /// The state that Docker reports for a rollout. It can mislead, so always judge it together with the spec and the
-    /// tasks.
+    /// The state that Docker reports for a rollout. The state can be misleading, so always check the spec and the tasks
+    /// too.
     UpdateState {
         /// The rollout is in progress, or waits for a task that may never start.
         Updating = "updating",
@@ -139,7 +139,7 @@ words! {
         RollbackStarted = "rollback_started",
         /// The engine's rollback failed as well, and is paused.
         RollbackPaused = "rollback_paused",
-        /// The engine rolled back: the update failed.
+        /// The update failed, and the engine has finished rolling it back.
         RollbackCompleted = "rollback_completed",
     }
 }

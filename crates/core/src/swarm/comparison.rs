@@ -10,7 +10,7 @@ use crate::time::Time;
 /// The longest time over which log lines are counted.
 const WINDOW: Duration = Duration::from_secs(300);
 
-/// Log lines from this many milliseconds after a new task's start are not counted.
+/// Log lines are not counted during this many milliseconds after a new task starts.
 const START_MILLIS: i64 = 2000;
 
 /// Returns the message for a rollout that updated more tasks than the planned number of canaries.

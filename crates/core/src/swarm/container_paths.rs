@@ -82,7 +82,8 @@ pub struct DirectorySetting {
 }
 
 impl DirectorySetting {
-    /// Finds the settings among environment variables (`NAME=value`) and the words of a command, in their order.
+    /// Finds the data directory settings in environment variables (`NAME=value`) and in the words of a command, in
+    /// order of appearance.
     pub fn find_all<'a>(variables: impl Iterator<Item = &'a str>, command: impl Iterator<Item = &'a str>) -> Vec<Self> {
         let words: Vec<&str> = command.flat_map(str::split_whitespace).collect();
         let options = words.iter().enumerate().filter_map(|(at, word)| match word.split_once('=') {
@@ -108,7 +109,7 @@ pub enum MountKind {
     /// Swarm removes an anonymous volume with its task.
     Anonymous,
     Tmpfs,
-    /// The task writes no files there.
+    /// The task cannot write to the mount.
     ReadOnly,
 }
 

@@ -19,8 +19,8 @@ pub struct WritableMount {
 }
 
 impl WritableMount {
-    /// True if the two tasks would mount the same source. The engine expands templates such as `{{.Task.Slot}}` in the
-    /// source, which can give each task its own.
+    /// True if the two tasks would mount the same source. The engine expands templates such as `{{.Task.Slot}}`, which
+    /// can give each task a different source.
     pub(crate) fn is_shared_by(&self, tasks: TaskPair) -> bool {
         let has = |field: &str| self.source.split("{{").skip(1).any(|template| template.contains(field));
         let is_own = has(".Task.ID") || has(".Task.Name") || (tasks == TaskPair::Replicas && has(".Task.Slot"));
@@ -45,8 +45,8 @@ pub(crate) struct Database<'a> {
     service: &'a Service,
     /// The product that the image name suggests or, failing that, the product that a mount target suggests.
     product: Option<&'static Product>,
-    /// True if the image, an environment variable or a label identifies the database. False if only a mount target
-    /// suggests it.
+    /// True if the image, an environment variable or a label identifies the database. False if the only evidence is a
+    /// mount target.
     is_server: bool,
 }
 
@@ -178,8 +178,7 @@ impl<'a> Database<'a> {
         self.is_certain() || MemberRole::of(self.service) != MemberRole::Unknown
     }
 
-    /// True if both databases are the same product, as far as that is known. This alone does not mean that they form a
-    /// cluster.
+    /// True if both databases appear to be the same product. Two such databases do not necessarily form a cluster.
     pub(crate) fn is_same_product(&self, other: &Self) -> bool {
         match (self.product, other.product) {
             (Some(one), Some(other)) => one.name == other.name,

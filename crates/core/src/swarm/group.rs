@@ -14,9 +14,9 @@ use crate::text::hash::hex;
 pub const DATABASE: &str = "pgedge.database.id";
 /// The label with the component of a pgEdge service: `postgres` or `service`.
 pub const COMPONENT: &str = "pgedge.component";
-/// The label on a pgEdge instance with the name of its db node.
+/// The label that holds the name of a pgEdge instance's db node.
 pub const DB_NODE: &str = "pgedge.node.name";
-/// The label on a pgEdge instance with the id of its host.
+/// The label that holds the id of a pgEdge instance's host.
 pub const HOST: &str = "pgedge.host.id";
 /// The label on a supporting service of a pgEdge database. Its value is the service's id in the database's spec.
 pub(crate) const SERVICE_ID: &str = "pgedge.service.id";

@@ -16,8 +16,8 @@ pub enum HealthCheck {
 }
 
 impl HealthCheck {
-    /// Returns `Disabled` if a task that lived for `life` ended before this check could have failed it. Otherwise
-    /// returns the check unchanged.
+    /// Returns the health check as it affected a task that lived for `life`. The result is `Disabled` if the task ended
+    /// before the check could have marked it unhealthy.
     pub(crate) fn after(self, life: Duration) -> Self {
         match self {
             Self::Defined { fails_after } if life < fails_after => Self::Disabled,

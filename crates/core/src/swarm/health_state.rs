@@ -10,14 +10,14 @@ pub enum HealthState {
     CrashLoop,
     /// Tasks that should keep running exit with code 0, and are restarted.
     Restarting,
-    /// The service was removed, but the journal still has a change to it.
+    /// The service was removed, but a change in the journal still refers to the service.
     Missing,
     /// Tasks are missing because a node that runs them is down.
     NodeDown,
     /// The rollout, or the engine's rollback, is paused after a failure; some tasks run, and none is in a crash loop.
     Paused,
-    /// The task runs, but does not work as a database member. For example, it does not stream, or its cluster has no
-    /// primary.
+    /// The task is running, but does not work as a database member. For example, a replica is not streaming, or the
+    /// cluster has no primary.
     Degraded,
     /// Some desired tasks are not running yet.
     Pending,

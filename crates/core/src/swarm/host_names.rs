@@ -1,7 +1,8 @@
 //! Finds the words in a spec or a log line that may be host names. The words are kept only as short hashes, because the
 //! value of an environment variable may be secret.
 
-/// An environment variable with one of these parts in its name is not searched for hosts, unless its value is a URL.
+/// An environment variable whose name contains one of these strings is not searched for hosts, unless its value is a
+/// URL.
 const NO_HOST: [&str; 5] = ["PASS", "SECRET", "TOKEN", "_KEY", "USER"];
 /// The maximum number of words that are kept from one spec or log line.
 const MOST: usize = 256;

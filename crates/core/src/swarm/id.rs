@@ -74,7 +74,7 @@ id_type! {
     ChangeId
 }
 
-/// Returns the display name of a change, such as `shop#3`. The group is quoted where a shell would need that.
+/// Returns the display name of a change, such as `shop#3`. The group's name is quoted for a shell if necessary.
 pub fn change_name(group: &str, number: u64) -> String {
     format!("{}#{number}", crate::text::sanitize::quoted(group))
 }

@@ -19,10 +19,10 @@ const NAMESPACE: &str = "pinnace";
 
 struct Known {
     label: &'static str,
-    /// How many typos still count as this label. Short labels allow fewer, because two typos turn `role` into another
-    /// word.
+    /// The maximum number of typos in a key that is taken for this label. Short labels allow fewer typos, because two
+    /// typos turn `role` into another word.
     slips: usize,
-    /// Words that users may try in place of this label. They only select the "did you mean" hint.
+    /// Words that users may try in place of this label. The words are used only for the "did you mean" hint.
     guesses: &'static [&'static str],
 }
 
@@ -68,8 +68,8 @@ pub struct LabelMistake {
     pub problem: Problem,
     /// True if the label may have been meant to limit updates, so that a refresh skips the service.
     pub holds_updates: bool,
-    /// True if plans should warn about the label: it was meant to guard every change, as a probe does, and no other
-    /// finding reports it.
+    /// True if plans should warn about the label. This is the case if the label was meant to guard every change, as a
+    /// probe does, and no other finding reports the mistake.
     pub warns_in_plans: bool,
 }
 

@@ -16,7 +16,8 @@ fn are_linked(left: &Service, right: &Service) -> bool {
     left.id != right.id && (names(left, right) || names(right, left))
 }
 
-/// Returns the services in `alike` that belong to the same cluster as `service`.
+/// Returns the services in `alike` that may belong to the same database cluster as `service`, judging by their networks
+/// and by the host names in their specs.
 pub(crate) fn cluster_members<'a>(service: &Service, alike: impl Iterator<Item = &'a Service>) -> Vec<&'a Service> {
     let reachable: Vec<&Service> = alike.filter(|other| may_connect(service, other)).collect();
     let mut unlinked = reachable.clone();

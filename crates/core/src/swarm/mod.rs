@@ -118,13 +118,13 @@ pub struct Node {
     pub engine_labels: BTreeMap<String, String>,
     /// The architecture, resources and plugins that the node reports.
     pub offer: NodeDescription,
-    /// The hash of the node's spec without availability and role. It covers the node's labels and name.
+    /// The hash of the node's spec without availability and role. The hash covers the node's labels and name.
     pub rest: UntouchedHash,
-    /// When the managers last wrote the node object. They do so after an edit, and when the node's engine connects.
+    /// When the managers last wrote the node object, which happens after an edit and when the node's engine connects.
     pub written: Option<Time>,
     /// The offset that converted `written` from the managers' clock to the local clock.
     pub clock_offset: ClockOffset,
-    /// Docker's `Version.Index`, which an update of the node has to name.
+    /// Docker's `Version.Index`, which must be sent with each update of the node.
     pub index: u64,
 }
 
@@ -134,8 +134,8 @@ impl Node {
         self.state == NodeState::Ready && self.availability == Availability::Active
     }
 
-    /// Returns one word for the node's condition: its availability if it is ready (`drained`), or else its state
-    /// (`down`).
+    /// Returns one word for the node's condition. For a ready node this is the availability, such as `drained`, and
+    /// otherwise the state, such as `down`.
     pub(crate) fn standing(&self) -> &str {
         if self.state == NodeState::Ready { self.availability.label() } else { self.state.as_str() }
     }
@@ -188,7 +188,7 @@ pub struct UpdatePolicy {
     pub delay: Duration,
     /// What Docker does when a new task fails.
     pub on_failure: FailureAction,
-    /// How long after a new task's start its failure counts against the update.
+    /// How long Docker monitors a new task after its start. A failure within this time counts against the update.
     pub monitor: Duration,
     /// The tolerated share of failed tasks, from 0 to 1.
     pub max_failure_ratio: f64,
@@ -224,7 +224,8 @@ pub struct RollbackPolicy {
     pub delay: Duration,
     /// What Docker does when a restored task fails: pause or continue.
     pub on_failure: FailureAction,
-    /// How long after a restored task's start its failure counts against the rollback.
+    /// How long Docker monitors a restored task after its start. A failure within this time counts against the
+    /// rollback.
     pub monitor: Duration,
     pub start_first: bool,
 }
@@ -266,7 +267,7 @@ pub struct UpdateStatus {
     pub state: UpdateState,
     /// The engine's message; after a failure it names the failed task.
     pub message: String,
-    /// When the rollout began; `None` if the engine does not report that.
+    /// When the rollout began, if the engine reports the time.
     pub started: Option<Time>,
     /// When the rollout completed; `None` until then.
     pub completed: Option<Time>,
@@ -274,8 +275,8 @@ pub struct UpdateStatus {
 
 /// One editable field of a service spec, with its current value.
 ///
-/// If a parent of the field is absent or `null`, `path` points to the highest such parent. Restoring the field then
-/// removes exactly that parent.
+/// If a parent object of the field is absent or `null`, `path` points to the outermost such parent. Undoing an edit
+/// then removes the parent too, which restores the spec exactly.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct SpecField {
     /// The field's JSON pointer in the spec.
@@ -295,9 +296,9 @@ pub struct EditableFields {
     pub platforms: SpecField,
     /// The force counter, at `/TaskTemplate/ForceUpdate`; a higher value restarts the tasks.
     pub force: SpecField,
-    /// The whole update policy, at `/UpdateConfig`. It is edited only to set the order `start-first`.
+    /// The whole update policy, at `/UpdateConfig`. pinnace edits this field only to set the order `start-first`.
     ///
-    /// `None` in a previous spec and in a task: the policy is not part of what ran, so it must not be restored.
+    /// `None` in a previous spec and in a task, because the policy does not affect what runs and must not be restored.
     pub update: Option<SpecField>,
 }
 
@@ -333,12 +334,13 @@ pub struct Service {
     pub id: ServiceId,
     /// The service's name, with the stack's prefix where it has one.
     pub name: String,
-    /// Docker's `Version.Index`, which every update has to name. The engine also increments it without an edit.
+    /// Docker's `Version.Index`, which must be sent with each update. The engine also increments the index without an
+    /// edit.
     pub index: u64,
     pub created: Option<Time>,
     /// The time at which the engine last wrote the service, for whatever reason.
     pub updated: Option<Time>,
-    /// The labels of the service; container labels are not among them.
+    /// The service's labels, excluding container labels.
     pub labels: BTreeMap<String, String>,
     pub editable_fields: EditableFields,
     /// The hash of the spec without the image, the platforms and the force counter.
@@ -350,13 +352,13 @@ pub struct Service {
     /// How the previous spec differs from the current spec, apart from the editable fields. Empty without a previous
     /// spec.
     pub previous_differs: Vec<SpecDifference>,
-    /// The hash of the previous spec's task template; `None` unless that template differs in more than its editable
-    /// fields.
+    /// The hash of the previous spec's task template. `None` if only the editable fields differ from the current
+    /// template, or if there is no previous spec.
     pub previous_template: Option<UntouchedHash>,
     /// The current and the previous spec, split into parts.
     ///
-    /// `None` if the specs differ only in the editable fields, the replicas and the policies. That is true of most
-    /// services, and saves work when thousands are read for the first screen.
+    /// `None` if the specs differ only in the editable fields, the replicas and the policies. Most services are like
+    /// that, so skipping the split speeds up the first screen in a swarm with thousands of services.
     pub compared: Option<Box<ComparedSpecs>>,
     /// The placement rules of the previous spec; `None` unless they differ from the current rules.
     pub previous_placement: Option<Box<PlacementRules>>,
@@ -399,7 +401,8 @@ pub struct Service {
     pub update: Option<UpdateStatus>,
     /// The offset that converted the service's times from the managers' clock to the local clock.
     pub clock_offset: ClockOffset,
-    /// The number of tasks that the engine counts as running, whatever their nodes and images.
+    /// The number of running tasks, as the engine counts it. The engine ignores the state of their nodes and which
+    /// image they run.
     pub running: Option<u64>,
     /// The desired number of tasks, as the engine counts it.
     pub desired: Option<u64>,
@@ -579,8 +582,8 @@ impl Service {
         self.previous.as_ref().is_some_and(|previous| previous.force_count() != self.editable_fields.force_count())
     }
 
-    /// True if the last update was probably made by `docker stack deploy`, which also writes the image into a label and
-    /// never forces. The label counts only if that very update changed it.
+    /// True if the last update was probably made by `docker stack deploy`. The evidence is that the update wrote the
+    /// current image into the label `com.docker.stack.image`, and did not change the force counter.
     pub(crate) fn is_stack_deployed(&self) -> bool {
         let is_written =
             |part: &SpecDifference| part.path == "/Labels" && part.names.iter().any(|name| name == STACK_IMAGE);

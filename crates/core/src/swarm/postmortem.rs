@@ -14,15 +14,15 @@ pub struct Postmortem {
     pub task: String,
     pub created: Option<Time>,
     pub node: Option<NodeId>,
-    /// The most telling part of the task's log. `Ok(None)` if the task logged nothing; `Err` explains why the log
-    /// cannot be read.
+    /// The part of the task's log that best explains a failure. `Ok(None)` if the task logged nothing. `Err` explains
+    /// why the log cannot be read.
     pub last_words: Result<Option<LastWords>, String>,
     /// The first error in the task's log, if a health check may have stopped the task.
     pub first_error: Option<LastWords>,
     /// The last lines of the task's log, with secrets masked.
     pub output: Vec<OutputLine>,
-    /// Whether the container was killed for lack of memory. `None` if the container cannot be inspected, which only its
-    /// own node's engine can do.
+    /// Whether the container was killed for lack of memory. `None` if the container could not be inspected, because
+    /// only the engine on the task's node can inspect it.
     pub was_out_of_memory: Option<bool>,
     pub stale_volume: Option<StaleVolume>,
     /// Patroni's attempts to start PostgreSQL in the task. Has the default value unless the task runs Patroni.
@@ -45,7 +45,8 @@ pub struct StaleVolume {
     pub is_certain: bool,
 }
 
-/// The most telling line of a task's log, with its context and what it refers to. Secrets are masked.
+/// The line of a task's log that best explains a failure, with the surrounding lines and the hosts and environment
+/// variables that the line mentions. Secrets are masked.
 #[derive(Clone, Default, PartialEq, Eq, derive_more::Debug)]
 #[debug("..")]
 pub struct LastWords {
@@ -136,9 +137,9 @@ pub(crate) enum Topic {
     Disk,
     /// A fault of the node, other than memory or disk space.
     Machine,
-    /// A mistake in the image or the spec, which every task of that revision runs into.
+    /// A mistake in the image or the spec, which affects every task of the revision.
     Defect,
-    /// An error in the program itself, which its data may trigger at any time.
+    /// A bug in the program itself, which input data may trigger at any time.
     OwnError,
     OtherError,
     #[default]
@@ -152,8 +153,8 @@ impl Topic {
 
     /// True if no other service can have caused the error.
     ///
-    /// The topics are listed this way round because programs have too many ways to report the failure of another
-    /// service.
+    /// This lists the local topics, instead of excluding the remote topics, because programs have too many ways to
+    /// report the failure of another service.
     pub(crate) fn is_own(self) -> bool {
         matches!(self, Self::Memory | Self::Disk | Self::Machine | Self::Defect | Self::OwnError)
     }

@@ -22,9 +22,9 @@ pub struct Probe {
     pub port: u16,
     /// The path of an HTTP request; `None` for a TCP connection.
     pub path: Option<String>,
-    /// The host-mode port on the task's node that leads to the probed port; `None` if there is none.
+    /// The host-mode port that publishes the probed port on the task's node, if any.
     pub published: Option<u16>,
-    /// What an HTTP request sends as `Host`, in place of the task's address.
+    /// The `Host` header to send instead of the task's address.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub host: Option<String>,
 }
@@ -33,8 +33,8 @@ impl Probe {
     /// How long a task that has started may keep failing the probe before it counts as failed.
     pub const GRACE: Duration = Duration::from_secs(10);
 
-    /// True if a task has failed the probe for good: it returned a bad status in enough consecutive `rounds`, or has
-    /// returned bad statuses for [`Self::GRACE`].
+    /// True if a task has definitely failed the probe. `rounds` counts the consecutive rounds with a bad status, and
+    /// `wrong_for` is how long the bad statuses have lasted. Either `CLEAR` rounds or [`Self::GRACE`] is enough.
     pub(crate) fn has_failed(rounds: u32, wrong_for: Duration) -> bool {
         rounds >= CLEAR || wrong_for >= Self::GRACE
     }
@@ -45,7 +45,7 @@ impl Probe {
         Some(Self { published: probe.host_port(service).and_then(|port| port.published), ..probe })
     }
 
-    /// Returns the entry by which a service publishes the probed port in host mode.
+    /// Returns the service's port entry that publishes the probed port in host mode, if any.
     pub(crate) fn host_port<'a>(&self, service: &'a Service) -> Option<&'a PublishedPort> {
         service.names.ports.iter().find(|port| port.mode == PublishMode::Host && port.leads_to_tcp(self.port))
     }
@@ -113,11 +113,11 @@ impl ProbeAnswer {
         matches!(self, Self::Status(200..400) | Self::Connects)
     }
 
-    /// True if this bad response means that the probe has failed for good, after `rounds` consecutive rounds and
-    /// `failing_for` without a pass.
+    /// True if this bad response means that the task has definitely failed the probe. `rounds` counts the consecutive
+    /// bad rounds, and `failing_for` is how long the probe has been failing.
     ///
     /// A server that is still starting responds with 503 or not at all, which is tolerated for `start_time`. Pass
-    /// `None` if the task has passed before.
+    /// `None` if the task has passed the probe before.
     pub fn is_final(self, rounds: u32, failing_for: Duration, start_time: Option<Duration>) -> bool {
         if matches!(self, Self::Silent | Self::Status(503)) {
             failing_for >= start_time.unwrap_or(Probe::GRACE)

@@ -24,10 +24,10 @@ pub enum Reason {
     DiskFull,
     /// The node no longer satisfies the task's placement constraints.
     Evicted,
-    /// The engine aborted the start because of its own race condition. This happens with containerd's image store if
-    /// the desired state changes at that moment, and on a busy node while secrets are mounted.
+    /// The engine aborted the start because of a race condition in the engine. This happens with containerd's image
+    /// store if the task's desired state changes during the start, and on a busy node while secrets are mounted.
     StartCancelled,
-    /// The engine crashed, and did not find the container again.
+    /// The engine crashed, and could not find the container after restarting.
     ContainerLost,
     /// The task has no error, or an error that pinnace does not recognize.
     Other,
@@ -188,7 +188,7 @@ const FAILED_PULL: [&str; 31] = [
     "failed to prepare extraction snapshot",
 ];
 
-/// True if the error says that a node could not pull an image, so that asking the registry may explain the failure.
+/// True if the error says that a node could not pull an image. A registry lookup may explain such a failure.
 fn is_failed_pull(error: &str) -> bool {
     let lower = error.to_lowercase();
     // A request to a registry or its token service that failed: `Get "https://r.example/v2/": dial tcp …`.

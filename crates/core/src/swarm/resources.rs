@@ -121,7 +121,7 @@ pub struct Shortage {
 /// A plugin of an engine, by type and name: `Volume`, `local`.
 pub type EnginePlugin = (String, String);
 
-/// What a node offers to tasks, as it reports itself.
+/// The architecture, resources and plugins that a node reports.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct NodeDescription {
     /// The architecture in the kernel's spelling (`x86_64`, `armv7l`).
@@ -148,7 +148,8 @@ pub struct TaskNeeds {
     /// True if the task writes to a stack's volume that is known to be a local folder on each node, rather than a
     /// network share.
     pub has_stack_volume: bool,
-    /// The names of the cluster volumes (CSI) that the task mounts. Which nodes can mount them is not known here.
+    /// The names of the cluster volumes (CSI) that the task mounts. pinnace does not know which nodes can mount these
+    /// volumes.
     pub cluster_volumes: Vec<String>,
     /// True if the service has placement preferences, so that its tasks are spread by label rather than evenly over the
     /// nodes.

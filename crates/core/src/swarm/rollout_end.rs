@@ -9,19 +9,21 @@ use crate::time::Time;
 /// A rollout without outdated tasks counts as finished this long after its monitor period, whatever Docker reports. If
 /// the leader is lost, Docker never clears `updating`.
 pub(crate) const LATE: Duration = Duration::from_secs(10);
-/// How long it may take until the end of a task is reported.
+/// The longest expected delay between the end of a task and Docker's report of that end.
 const REPORTED: Duration = Duration::from_secs(3);
 
-/// Returns for how long after a new task's start Docker counts its end as a failed update. Docker extends the monitor
-/// period beyond the update delay (observed on 28.5).
+/// Returns how long Docker monitors a new task. If the task ends within this time, the update counts as failed.
+///
+/// Docker extends the monitor period so that it is longer than the update delay (observed on 28.5).
 pub(crate) fn monitor_time(policy: &UpdatePolicy) -> Duration {
     if policy.delay >= policy.monitor { policy.delay + Duration::from_secs(1) } else { policy.monitor }
 }
 
 /// Returns how long the last new task must run before a rollout counts as finished, even if Docker reports `updating`.
 ///
-/// Docker also waits for the update delay after the last batch, but replaces no more tasks unless one ends. A short
-/// delay is included, so that Docker's rollout ends before pinnace's change does.
+/// Docker waits for the update delay even after the last batch, but replaces no more tasks during that wait unless a
+/// task ends. The result therefore leaves out a long update delay. A short update delay is included, so that Docker's
+/// rollout ends before pinnace's change does.
 pub(crate) fn watch_time(policy: &UpdatePolicy) -> Duration {
     policy.monitor + if policy.delay > LATE { REPORTED } else { policy.delay + LATE }
 }

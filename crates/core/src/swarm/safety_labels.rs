@@ -25,14 +25,14 @@ pub(super) const SHARED: &str = "shared";
 pub(crate) const WORKLOAD_LABEL: &str = "pinnace.workload";
 const WORKLOADS: [&str; 3] = ["server", "job", "periodic"];
 
-/// The label that limits the updates that a refresh takes by itself: `hold`, `digest`, `patch` or `minor`.
+/// The label that limits a service's automatic updates in a refresh: `hold`, `digest`, `patch` or `minor`.
 pub(crate) const UPDATE_LABEL: &str = "pinnace.update";
 pub(crate) const MIN_AGE_LABEL: &str = "pinnace.min-age";
 pub(crate) const HOLD: &str = "hold";
 pub(super) const UPDATE_LIMITS: [&str; 4] = [HOLD, "digest", "patch", "minor"];
 
 pub(super) const GANTRY_EXCLUDED: &str = "gantry.services.excluded";
-/// The labels and values by which other updaters are told to leave a service alone.
+/// The labels and values that tell other update tools to skip a service.
 pub const EXCLUSIONS: [(&str, &str); 3] = [
     (GANTRY_EXCLUDED, "true"),
     ("com.centurylinklabs.watchtower.enable", "false"),
@@ -95,8 +95,8 @@ impl Service {
         self.safety_label(BACKUP_LABEL).is_some_and(|command| !command.trim().is_empty())
     }
 
-    /// Returns the command in `label`, such as `pinnace.ready`. Returns `None` if the command is empty, or unless the
-    /// service is replicated with at most one task, as a cluster member has to be.
+    /// Returns the command in `label`, such as `pinnace.ready`. Returns `None` if the command is empty, or if the
+    /// service cannot be a cluster member. A member must be a replicated service with at most one replica.
     pub(crate) fn member_command(&self, label: &str) -> Option<&str> {
         let command = self.safety_label(label)?.trim();
         (!command.is_empty() && matches!(self.mode, ServiceMode::Replicated(0 | 1))).then_some(command)

@@ -21,7 +21,8 @@ impl SecretKind {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct SecretReference {
     pub kind: SecretKind,
-    /// Docker resolves the reference by this id, so a new secret with the name of a removed secret does not replace it.
+    /// The id by which Docker resolves the reference. Recreating a removed secret under the same name therefore does
+    /// not repair the reference.
     pub id: String,
     /// The name that the secret or config had when the spec was written.
     pub name: String,

@@ -57,8 +57,8 @@ impl ServiceFilter {
         }
     }
 
-    /// True if a service passes the filters. As in Docker, it has to match every label filter, and at least one filter
-    /// of each other kind.
+    /// True if a service passes the filters. As in Docker, the service has to match every label filter, and at least
+    /// one filter of each other kind.
     pub fn select(filters: &[Self], service: &Service) -> bool {
         filters.iter().all(|filter| {
             let is_alternative = |other: &&Self| {

@@ -8,7 +8,8 @@ use crate::swarm::container_paths::{DirectorySetting, MountPoint};
 use crate::swarm::host_names::HostNames;
 use crate::swarm::secret_reference::SecretReference;
 
-/// A list of names in one allocation, because each of thousands of services has dozens.
+/// A list of names in a single allocation. This saves memory, because a swarm can have thousands of services with
+/// dozens of names each.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct NameList(Box<str>);
 
@@ -31,8 +32,8 @@ impl FromIterator<String> for NameList {
     }
 }
 
-/// The names of what a service's tasks connect to and receive. The values of environment variables, secrets and configs
-/// are never kept.
+/// The ports, mounts, networks, secrets, configs and environment variables that a service's spec names. The values of
+/// environment variables, secrets and configs are never kept.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct SpecNames {
     pub ports: Vec<PublishedPort>,

@@ -63,7 +63,7 @@ impl Fingerprint {
 pub struct SpecPart {
     pub key: PartKey,
     pub fingerprint: Fingerprint,
-    /// The secrets, configs, networks, volumes and plain settings that the part refers to. None of these is
+    /// The secrets, configs, networks, volumes and plain settings that the part refers to. The references hold nothing
     /// confidential.
     pub references: Vec<PartReference>,
     pub secrecy: Secrecy,
@@ -93,8 +93,8 @@ impl Secrecy {
 /// An object or a plain setting that a part of a spec refers to.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum PartReference {
-    /// A secret or a config. Docker resolves it by id, so a new object with the name of a removed one does not replace
-    /// it.
+    /// A secret or a config. Docker resolves the reference by id, so recreating a removed object under the same name
+    /// does not repair the reference.
     File { kind: SecretKind, id: String, name: String },
     /// A network, by its id.
     Network(String),
@@ -124,8 +124,8 @@ impl SpecPart {
     }
 }
 
-/// The hash of all parts inside a task template, or of all parts outside it. The hash is stored, so its computation
-/// must not change.
+/// The hash of either all parts inside a task template or all parts outside the template. The hash is stored, so its
+/// computation must not change.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PartsHash(String);
 

@@ -13,7 +13,7 @@ use super::{
 };
 use crate::time::Time;
 
-/// How often Docker replaces a task that ends or is stopped with its node, according to the restart policy.
+/// The restart policy's limit on how many times Docker replaces a task that ends or is stopped with its node.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct RestartLimit {
     /// The maximum number of replacements in one slot; 0 for the restart condition `none`.
@@ -37,7 +37,7 @@ pub struct Task {
     pub editable_fields: Arc<EditableFields>,
     /// The resources that the task reserves on its node; `None` if it reserves nothing.
     pub reserved: Option<Arc<Resources>>,
-    /// `None` if the restart policy always replaces the task.
+    /// The limit on restarts. `None` if the restart policy always replaces the task.
     pub restart_limit: Option<Arc<RestartLimit>>,
     /// The hash of the task's template without the editable fields; `None` until the service's task history is read.
     pub rest: Option<Arc<UntouchedHash>>,
@@ -74,10 +74,10 @@ impl Task {
         self.state == TaskState::Rejected && self.reason() == Reason::Evicted
     }
 
-    /// How long Docker waits for a task to stop before it starts the next task (61 s on 28.5).
+    /// How long Docker waits for a task to stop before starting the next task (measured as 61 s on 28.5).
     ///
-    /// A rollback waits this long even for a task that has no node. An update ends such a task at once, because it
-    /// raises the version of the spec.
+    /// A rollback waits this long even for a task that has no node. An update raises the spec's version, which ends
+    /// such a task at once.
     pub(crate) const AWAITED_STOP: Duration = Duration::from_secs(60);
 
     /// True if the task is pending because no node accepts it.
@@ -128,8 +128,8 @@ impl Task {
         }
     }
 
-    /// True if the task ended with an error that reflects on its image, spec or node. False if the engine only evicted
-    /// or lost the task, or aborted its start.
+    /// True if the task ended with an error that its image, spec or node is to blame for. False if the engine only
+    /// evicted or lost the task, or aborted its start.
     pub fn failed(&self) -> bool {
         self.state.is_failure() && !self.reason().is_displacement()
     }
@@ -175,8 +175,8 @@ impl Task {
         self.state > TaskState::Pending && !self.state.is_over()
     }
 
-    /// True if a container was created for the task, which proves that the node had the image. It does not prove that
-    /// the container ran.
+    /// True if a container was created for the task, which proves that the node had the image. The container may never
+    /// have run.
     pub(crate) fn had_its_image(&self) -> bool {
         matches!(self.state, TaskState::Ready | TaskState::Starting | TaskState::Running) || self.exit_code.is_some()
     }

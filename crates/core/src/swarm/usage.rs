@@ -25,7 +25,8 @@ const THROTTLED: u64 = 25;
 const MEMORY_FULL: u64 = 90;
 const DISK_FULL: u64 = 95;
 
-/// The tasks to measure through the engines of their nodes. A running sampler adds measurements of all other tasks.
+/// A request to measure tasks through the Docker Engines on their nodes. If a usage sampler is running, the answer
+/// covers all other tasks too.
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct UsageQuery {
     /// The short ids of the containers to measure, by node.
@@ -36,7 +37,7 @@ pub struct UsageQuery {
     pub connected: NodeId,
     /// The time between the two readings from which CPU usage is computed.
     pub window: Duration,
-    /// The number of earlier measurements. It makes a repeated query differ from the previous query.
+    /// The number of earlier measurements. This makes each repeated query distinct, so that the query is sent again.
     pub round: u64,
 }
 
@@ -71,8 +72,8 @@ pub struct NodeUsage {
     /// The CPU usage as a percentage of all of the node's CPUs together.
     pub cpu_percent: Option<u64>,
     pub memory_bytes: Option<Share>,
-    /// The usage of the filesystem with Docker's images or of the filesystem with Docker's other data, whichever is
-    /// fuller.
+    /// The disk usage of the fuller of two filesystems: the one with Docker's images, and the one with Docker's other
+    /// data.
     pub disk_bytes: Option<Share>,
     pub inodes: Option<Share>,
 }

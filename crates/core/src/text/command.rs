@@ -35,7 +35,7 @@ pub enum Command {
     Inspect(String),
     Check(String),
     Pins(String),
-    /// Prints what to change in a stack file or in the spec of a database.
+    /// Prints the edits to a stack file or a database's spec that would make a change permanent.
     PermanentFix(String),
     WriteStackFile(String),
     Deploy,

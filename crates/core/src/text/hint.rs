@@ -67,8 +67,9 @@ impl Hint {
             + ")"
     }
 
-    /// Starts a hint about making a change permanent, which the caller completes. The hint says "afterwards" because
-    /// `pinnace pins --permanent` knows the lines to edit only once the change is made.
+    /// Returns the start of a hint about making a change permanent: "afterwards, COMMAND gives". The caller appends the
+    /// rest. The hint says "afterwards" because `pinnace pins --permanent` knows the lines to edit only once the change
+    /// is made.
     pub(crate) fn permanent_fix(target: &str) -> Self {
         "afterwards, " + Command::PermanentFix(target.to_owned()) + " gives"
     }

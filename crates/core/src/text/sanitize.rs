@@ -11,8 +11,8 @@ use unicode_width::UnicodeWidthChar as _;
 
 use crate::text::size::size;
 
-/// The maximum number of zero-width characters, such as accents, that are kept after one character. A terminal receives
-/// all of them for a single cell.
+/// The maximum number of zero-width characters, such as accents, that are kept after one character. Without a limit, a
+/// terminal could receive any amount of text for a single cell.
 const MARKS: usize = 4;
 
 /// Returns `text` as one line that is safe to display. Escape sequences, control characters and invisible characters
@@ -21,8 +21,8 @@ pub fn clean(text: &str) -> String {
     if is_printable_ascii(text) { text.to_owned() } else { strip(text, false, |_, _| {}).into_owned() }
 }
 
-/// True if `text` is all printable ASCII, so each byte takes one terminal cell. Nearly all text is, and then needs no
-/// Unicode tables.
+/// True if `text` is all printable ASCII, so each byte takes one terminal cell. This is a fast path that spares nearly
+/// all text the Unicode tables.
 pub fn is_printable_ascii(text: &str) -> bool {
     let mut rest = text.as_bytes();
     while let [b' '..=b'~', after @ ..] = rest {

@@ -141,8 +141,7 @@ pub struct StatusService {
     /// changed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub changed: Option<StatusChanged>,
-    /// What was deployed again after being rolled back. Absent if nothing came back, or if the operator accepted the
-    /// return.
+    /// What was deployed again after being rolled back. Absent if nothing was, or if the operator accepted that deploy.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub returned: Option<StatusReturned>,
     /// The image that the service is pinned to. Absent unless the service has drifted from that pin.
@@ -265,7 +264,8 @@ pub struct StatusCrashes {
     pub count: u64,
     /// The number of seconds from the start of the first crashed task to the end of the last.
     pub seconds: u64,
-    /// The mean time between two crashes in the same slot, in seconds; `null` for a single crash, or if the times differ much.
+    /// The mean time between two crashes in the same slot, in seconds. `null` for a single crash, or if the intervals
+    /// vary widely.
     pub every_seconds: Option<u64>,
     /// The distinct exit codes of the crashed tasks.
     pub exits: Vec<i64>,

@@ -16,9 +16,9 @@ const FAST_ANSWERS: u32 = 3;
 /// Whether the latest API calls to a cluster were slow, or failed to write.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct CallHealth {
-    /// The first write that the managers did not accept; `None` again once a later write is accepted.
+    /// The first write that the managers did not accept. Cleared once a later write is accepted.
     pub failed_write: Option<FailedWrite>,
-    /// `None` unless responses are currently slow.
+    /// The current period of slow responses, if any.
     pub slow: Option<SlowAnswers>,
 }
 

@@ -44,7 +44,7 @@ pub struct Root {
     pub undo: Option<Undo>,
 }
 
-/// The action on a service that made other services fail, and that can be undone.
+/// An action on a service that made other services fail, and that can be undone.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Undo {
     Deploy,

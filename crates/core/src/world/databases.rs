@@ -12,7 +12,8 @@ use crate::swarm::databases::{DatabaseQuery, DatabaseReport, Effort, Respondent}
 use crate::swarm::{GroupKey, GroupKind, Service, ServiceId};
 use crate::time::Time;
 
-/// For this long, a survey from an exec or a job is preferred to a newer survey from logs that agrees with it.
+/// How long a Patroni survey from an exec or a job is kept instead of a newer survey from logs, provided that both
+/// surveys agree.
 const KEPT: Duration = Duration::from_secs(300);
 /// How often a watched database is queried.
 const WATCH: Duration = Duration::from_secs(60);
@@ -111,7 +112,8 @@ impl World {
         is_known.then(|| DatabaseQuery { group: group.clone(), effort, to })
     }
 
-    /// Returns the queries for all databases. For watching, Patroni is skipped where a control plane responds.
+    /// Returns the queries for all databases. With `Effort::Watch`, Patroni is queried only if the database has no
+    /// control plane that responds.
     pub fn database_queries(&self, effort: Effort, facts: &Facts) -> Vec<DatabaseQuery> {
         let mut queries = Vec::new();
         for group in self.database_groups() {

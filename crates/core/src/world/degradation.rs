@@ -71,8 +71,8 @@ impl Degradation {
     }
 }
 
-/// A leader that cannot reach a majority of the managers. It serves reads for a few more seconds, and accepts no
-/// changes. That leader cannot know whether the other managers continue without it.
+/// A leader that cannot reach a majority of the managers. Such a leader serves reads for a few more seconds and accepts
+/// no changes. The leader cannot know whether the other managers still have a quorum.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct CutOff {
     leader: String,

@@ -64,8 +64,10 @@ impl FormerServices {
         }
     }
 
-    /// True if a service is old enough that a list arriving now must contain it, unless it was removed. That list was
-    /// requested after the previous list had arrived.
+    /// True if the service's absence from a new list of services proves that the service was removed.
+    ///
+    /// A new list is requested after the previous list arrives, so it must contain every remaining service that was
+    /// created before then. A younger service may be absent only because it is too new.
     pub(super) fn is_missed(&self, service: &Service) -> bool {
         let created = service.created.zip(self.listed);
         created.is_some_and(|(created, listed)| listed.since(created) > TOLERANCE)
@@ -108,8 +110,9 @@ impl FormerServices {
     }
 }
 
-/// Reconstructs the state of a service between two readings, if it was updated more than once. That shows when Docker's
-/// previous spec has a different image or number of replicas than the first reading.
+/// Reconstructs the state that a service had between the readings `former` and `next`, if the service was updated more
+/// than once. Several updates are detected when Docker's previous spec has a different image or number of replicas than
+/// `former`.
 fn between(former: &Service, next: &Service) -> Option<Service> {
     let editable_fields = next.previous.clone()?;
     let replicas =

@@ -23,8 +23,8 @@ pub(super) struct HealthTable {
     failed_images: BTreeMap<String, u64>,
     /// The services whose tasks fail or keep exiting, or whose rollout is paused after a failure.
     crashing: BTreeSet<ServiceId>,
-    /// The services that need attention (`false`, sorted first), and the other services whose tasks failed recently
-    /// (`true`).
+    /// The services that need attention, and the other services whose tasks failed recently. The flag is `false` for
+    /// services that need attention, so that they sort first.
     failing: BTreeSet<(bool, ServiceId)>,
     /// The number of missing services in each group. Groups without missing services have no entry.
     missing: BTreeMap<GroupKey, usize>,

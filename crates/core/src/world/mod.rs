@@ -77,7 +77,7 @@ pub struct World {
     /// Whether recent API calls were slow, or failed to write.
     calls: CallHealth,
     pub engine: EngineInfo,
-    /// The ids of other swarms that one of the cluster's configured addresses turned out to lead to.
+    /// The ids of unexpected swarms that were found at the cluster's configured addresses.
     pub refused_swarms: BTreeSet<String>,
     /// The time of the newest observation of nodes, services or tasks; `None` before the first.
     pub heard: Option<Time>,
@@ -122,7 +122,7 @@ pub struct World {
     service_events: service_events::ServiceEvents,
     /// True if a service was added, removed or moved to another group since `groups` was last built.
     groups_are_old: bool,
-    /// Where the periodic reassessment of services stands: when it last ran, and the last service that it visited.
+    /// The progress of the periodic reassessment: when it last ran, and the last service that it visited.
     assessed_for_time: Option<(Time, ServiceId)>,
 }
 
@@ -241,8 +241,8 @@ impl World {
         groups
     }
 
-    /// True if pinnace is connected to the leader. Only then can the age of a heartbeat be trusted: the leader dates
-    /// heartbeats, but the local clock is corrected against the connected manager.
+    /// True if pinnace is connected to the leader. Only then is the age of a heartbeat reliable, because heartbeats are
+    /// timestamped by the leader, while the clock offset is measured against the connected manager.
     fn is_at_leader(&self) -> bool {
         self.nodes.get(&self.engine.node).is_some_and(|node| node.leader)
     }
@@ -383,8 +383,8 @@ impl World {
         self.health(service).map_or(HealthState::Unknown, |health| health.state)
     }
 
-    /// Returns the known tasks of a service: only the tasks that should run at first, and all tasks once its task
-    /// history is read.
+    /// Returns the known tasks of a service. Until the service's task history is read, these are only the tasks whose
+    /// desired state is `running`.
     pub fn tasks(&self, service: &ServiceId) -> &[Task] {
         self.tasks.get(service).map_or(&[], |known| &known.tasks)
     }
@@ -479,8 +479,8 @@ impl World {
         &self.unwatched
     }
 
-    /// Finds the services that a group has lost, as the steps of its newest readable change whose service no longer
-    /// exists. Empty if the group has no services at all.
+    /// Finds the services that were removed from a group. Returns the steps of the group's newest readable change whose
+    /// services no longer exist. Empty if the group has no services at all.
     pub fn missing(&self, group: &GroupKey) -> Vec<(&ChangeEntry, &Step)> {
         let newest = self.history(group).newest_first().find_map(|entry| Some((entry, entry.record.as_ref()?)));
         let Some((entry, record)) = newest else { return Vec::new() };
@@ -493,8 +493,8 @@ impl World {
     /// Returns the pin document that is in force for a group. `Err` holds the id of a change whose record must be read
     /// first.
     ///
-    /// The journal outlives a stack, but the pins do not. They expire once no service is left from the time when they
-    /// were set.
+    /// A stack's pins expire once all of its services are newer than the pins. A stack that is removed and deployed
+    /// again therefore keeps its journal, but loses its pins.
     pub fn pins(&self, group: &GroupKey) -> Result<Option<&str>, &ChangeId> {
         let history = self.history(group);
         let set = history.in_force().and_then(|entry| entry.ticket.written).filter(|_| self.services_read);

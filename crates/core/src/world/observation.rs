@@ -22,7 +22,7 @@ pub enum Observation {
     RefusedSwarm(String),
     Network {
         id: String,
-        /// `None` if the network no longer exists.
+        /// The network's name. `None` if the network no longer exists.
         name: Option<String>,
     },
     /// The service events that the engine remembers, oldest first. Empty if the engine does not report them.
@@ -68,8 +68,7 @@ pub enum Observation {
         node: NodeId,
         tasks: Vec<Task>,
     },
-    /// Events that no change by pinnace explains. The events from this machine's log arrive first, and new events
-    /// follow.
+    /// Events that pinnace did not cause. The events from this machine's log arrive first, and new events follow.
     Events(Vec<ExternalEvent>),
     /// All periods in which this machine did not watch the cluster, oldest first.
     Unwatched(Vec<UnwatchedTime>),
@@ -78,7 +77,8 @@ pub enum Observation {
     /// The releases of the group with this hash may have changed.
     ReleasesChanged(String),
     ReleaseLoss(Option<crate::journal::ReleaseLoss>),
-    /// The releases of a group, in response to the query with this `epoch`. They are ignored if the epoch is outdated.
+    /// The releases of a group, in response to the query with this `epoch`. The releases are ignored if the epoch is
+    /// outdated.
     Releases {
         group: GroupKey,
         epoch: u64,
@@ -94,7 +94,7 @@ pub enum Observation {
     Overdue(Box<ChangeTicket>),
     Record {
         change: ChangeId,
-        /// `None` if the change has no record.
+        /// The change's record. `None` if the change has no record.
         record: Option<Box<ChangeRecord>>,
     },
     UnreadableRecord {
@@ -113,8 +113,7 @@ pub enum Observation {
 }
 
 impl Observation {
-    /// Converts a newly learned fact into an observation. Only database reports are both, so any other fact gives
-    /// `None`.
+    /// Converts a database report from a fact into an observation. Returns `None` for any other fact.
     pub fn of_fact(learned: &crate::image::registry::FactUpdate) -> Option<Self> {
         let crate::image::registry::FactUpdate::Database(query, report, _) = learned else { return None };
         Some(Self::Database(query.group.clone(), std::sync::Arc::clone(report)))

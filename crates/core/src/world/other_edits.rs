@@ -46,8 +46,8 @@ impl World {
         has_template && (copy.outer.is_none() || outer.is_none() || copy.outer == outer)
     }
 
-    /// Returns the edit, other than of the image, since which a service has not run well; `None` if the service is
-    /// healthy or has no such edit.
+    /// Returns the edit that may explain why a service is not running well: a change to the task template, other than
+    /// the image. `None` if the service is healthy or has no such edit.
     pub fn other_edit(&self, service: &Service) -> Option<OtherEdit> {
         if !self.is_unsettled(service) {
             return None;
@@ -59,8 +59,8 @@ impl World {
         (is_forgotten || !parts.is_empty()).then_some(OtherEdit { parts })
     }
 
-    /// Returns how the service's template differs from that of the newest of `tasks`. The list is empty if any of the
-    /// tasks has the current template. Returns `None` if the templates are unknown.
+    /// Returns how the service's current template differs from the template of the newest task in `tasks`. The list is
+    /// empty if any of the tasks has the current template. Returns `None` if the templates are unknown.
     fn edits_since<'a>(&self, service: &Service, tasks: impl Iterator<Item = &'a Task>) -> Option<Vec<SpecDifference>> {
         let present = self.template(service)?;
         let templates = tasks.filter_map(|task| Some((task.parts.as_ref()?, task.created)));
@@ -68,8 +68,8 @@ impl World {
         Some(nearest.differences(present))
     }
 
-    /// Returns how a service's template was edited since an earlier image ran. Returns `None` if that image has also
-    /// run with the current template, or if Docker does not show which template it had.
+    /// Returns how a service's template was edited since the earlier `image` ran. Returns `None` if the image has also
+    /// run with the current template, or if the image's template is unknown.
     pub(crate) fn edit_since(&self, service: &Service, image: &str) -> Option<OtherEdit> {
         let has_run = |task: &&Task| same(image, &task.image) && !task.failed() && task.had_its_image();
         let is_previous = service.previous.as_ref().is_some_and(|previous| same(&previous.image, image));
@@ -83,8 +83,10 @@ impl World {
         self.timeline(service).survivors().count()
     }
 
-    /// True if the service's last image change was applied despite a warning about another edit, did not succeed, and
-    /// left that edit in the spec. That change made Docker forget the spec from before the edit.
+    /// True if the service's last image change was applied despite an `other-edit` warning and did not succeed, and the
+    /// edit that the warning described is still in the spec.
+    ///
+    /// The image change overwrote Docker's previous spec, so the warning may be the only evidence of that edit.
     pub(crate) fn has_warned_of_edit(&self, service: &Service) -> bool {
         let Some(last) = self.history(&GroupKey::of(service)).updates_of(&service.id).next() else { return false };
         let has_image = same(&last.image.from.image, service.image()) || same(&last.image.to.image, service.image());

@@ -95,7 +95,7 @@ impl<'a> Rejections<'a> {
         self
     }
 
-    /// Lists the host names of the nodes that lack the same thing, such as `node-2, node-3`.
+    /// Lists the host names of the nodes that rejected a task because of `lack`, such as `node-2, node-3`.
     pub(crate) fn hosts(&self, lack: Lack<'_>) -> String {
         let alike = self.0.iter().filter(|rejection| rejection.lack == lack);
         clean(&join_names(&alike.map(|rejection| &rejection.node.hostname).collect::<Vec<_>>(), 3))

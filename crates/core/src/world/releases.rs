@@ -15,8 +15,8 @@ pub(super) struct ReleaseTable {
     pub loss: Option<ReleaseLoss>,
     /// How many times a release was seen to be written or removed.
     pub config_events: u64,
-    /// How many times all groups were invalidated at once. Adding a group's own count from `groups` gives the group's
-    /// epoch.
+    /// How many times the releases of all groups were invalidated at once. A group's epoch is this count plus the
+    /// group's own count in `groups`.
     outdated: u64,
     groups: BTreeMap<GroupKey, u64>,
     read: BTreeMap<GroupKey, (u64, Arc<GroupReleases>)>,

@@ -46,7 +46,8 @@ pub(crate) struct RunningLog {
     /// When the service was last updated, as of the latest log reading.
     pub updated: Option<Time>,
     pub baseline: Option<Box<Baseline>>,
-    /// When older log lines were searched: those from the start of the revision, and those from an hour earlier.
+    /// When the older parts of the log were searched, if ever. The search covers the start of the revision, and the
+    /// lines from an hour earlier.
     searched: Option<Time>,
     /// True if sampling has skipped lines that can still be read.
     pub has_gaps: bool,
@@ -178,8 +179,8 @@ impl RunningLog {
         self.errors.sort_by_key(|error| !error.goes_on());
     }
 
-    /// Returns what an ongoing error proves about earlier revisions. The list of failing revisions ends with the last
-    /// revision that worked.
+    /// Returns how the earlier revisions ran, newest first, back to the last revision that worked. Empty unless an
+    /// error is ongoing, and either began with the current deploy or follows a revision that also logged errors.
     fn earlier_runs(&self) -> &[EarlierRun] {
         let runs = self.baseline.as_ref().map_or(&[][..], |baseline| &baseline.earlier_runs);
         match self.ongoing().map(ErrorOnset::of) {
@@ -304,7 +305,7 @@ impl World {
     }
 
     /// True if a service keeps logging an error that began with its current revision, or with an earlier revision that
-    /// the current one failed to fix.
+    /// the current revision did not fix.
     pub(crate) fn logs_errors_since_deploy(&self, service: &ServiceId) -> bool {
         let Some(log) = self.running_log(service) else { return false };
         match log.ongoing().map(ErrorOnset::of) {

@@ -86,10 +86,11 @@ pub fn target(world: &World, name: &str) -> Result<(GroupKey, Scope), NameMatchE
     Ok((group, scope))
 }
 
-/// Recovers from the error for the name `nodes` by selecting the group of node changes. For commands that work on
-/// changes.
+/// Turns the error for the name `nodes` into the group of node changes. Commands that work on changes use this to
+/// accept that name.
 ///
 /// # Errors
+///
 /// Returns any other error unchanged.
 pub fn or_nodes(error: NameMatchError) -> Result<(GroupKey, Scope), NameMatchError> {
     if error == NameMatchError::Nodes { Ok((GroupKey::nodes(), Scope::Group)) } else { Err(error) }
@@ -222,8 +223,10 @@ fn unknown(world: &World, name: &str) -> NameMatchError {
     NameMatchError::Unknown { name: name.to_owned(), known, nearest: None }
 }
 
-/// Finds the group or service whose full or short name `typed` may be a typo of. If `typed` names a group, only that
-/// group is searched. A short name that several services share is returned as it is.
+/// Finds the group or service that a mistyped name probably stands for. If `typed` has the form `group/name`, only that
+/// group is searched.
+///
+/// Returns a service's full name, unless the match is a short name that several services share.
 fn nearest_name(world: &World, typed: &str) -> Option<String> {
     let (within, typed) = typed.rsplit_once('/').map_or((None, typed), |(left, name)| (group(world, left).ok(), name));
     let mut meanings = BTreeMap::new();

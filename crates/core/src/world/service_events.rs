@@ -45,7 +45,7 @@ impl ServiceEvent {
 #[derive(Clone, Debug, Default)]
 pub(super) struct ServiceEvents {
     all: Vec<ServiceEvent>,
-    /// The events as the engine last reported them; `None` until it is asked.
+    /// The engine's event history, as last read. `None` until the history is first read.
     remembered: Option<Vec<ServiceEvent>>,
 }
 

@@ -141,7 +141,7 @@ impl World {
         ids
     }
 
-    /// Stores all tasks of one node, replacing the node that was read before.
+    /// Stores all tasks of one node. Only one node's tasks are kept at a time.
     pub(super) fn apply_on_node(&mut self, node: NodeId, mut tasks: Vec<Task>, now: Time) {
         tasks.sort_by(|task, other| task.service.cmp(&other.service));
         for tasks in tasks.chunk_by_mut(|task, other| task.service == other.service) {

@@ -58,8 +58,8 @@ impl UsageTable {
 }
 
 impl World {
-    /// Returns the usage query for up to `most` running tasks of these services. Tasks on other nodes are included only
-    /// with `has_node_host`, which means that their engines can be reached.
+    /// Returns the usage query for up to `most` running tasks of these services. Tasks on other nodes than the
+    /// connected node are included only if `has_node_host` says that their engines can be reached.
     pub fn usage_query<'a>(
         &self,
         services: impl IntoIterator<Item = &'a Service>,

@@ -14,8 +14,8 @@ pub struct VanishedGroup {
     pub group: GroupKey,
     /// The group's unfinished changes. The caller must keep the whole group if one of these tickets has a live owner.
     pub unfinished: Vec<ChangeTicket>,
-    /// The journal entries in the order in which to remove them: tickets first, oldest first. An interrupted removal
-    /// then leaves no ticket without its record, and brings no older pins into force.
+    /// The journal entries in the order of removal: tickets first, from oldest to newest. With this order, an
+    /// interrupted removal never leaves a ticket without its record, and never puts older pins back in force.
     pub entries: Vec<FaultyEntry>,
 }
 

@@ -45,7 +45,6 @@ impl Glob {
         if self.is_path { glob_match(&self.pattern, text) } else { glob_match(&self.pattern, text.replace('/', PLAIN)) }
     }
 
-    /// Returns the pattern as it was written.
     pub fn as_str(&self) -> &str {
         &self.text
     }

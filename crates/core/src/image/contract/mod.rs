@@ -62,7 +62,7 @@ pub struct Contract {
     pub user: Option<UserRule>,
     /// The name of the base image must match one of these patterns. An empty list allows any base image.
     pub bases: Vec<Glob>,
-    /// Checking these rules requires downloading the image's layers.
+    /// The rules for the image's files. Checking these rules requires downloading the image's layers.
     pub files: FileRules,
 }
 

@@ -86,7 +86,7 @@ pub(crate) fn is_layered_on(about: &ImageInfo, base: &ImageRef, facts: &Facts) -
 /// Why a comparison with a base image has no result.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Undecided {
-    /// The comparison is impossible. Holds the reason.
+    /// The comparison is impossible, for this reason.
     Why(String),
     /// The comparison needs the answer to this query first.
     Want(FactQuery),

@@ -31,7 +31,8 @@ const PAUSE: Duration = Duration::from_secs(10);
 struct AskedLog {
     at: Time,
     after: Option<Time>,
-    /// The number of task logs requested if this was the service's routine turn to be read, or 0 for any other request.
+    /// The number of task logs that the request covers, if the request is part of the routine rounds through all
+    /// services. Otherwise 0.
     routine_logs: usize,
 }
 
@@ -73,7 +74,7 @@ pub struct Facts {
     /// the image.
     had: BTreeMap<String, Time>,
     allowances: BTreeMap<String, RateLimit>,
-    /// The registry hosts that have answered at least once, which reveals whether they limit pulls.
+    /// The registry hosts that have answered at least once. The first answer reveals whether a registry limits pulls.
     heard: BTreeSet<String>,
     /// The registry hosts that have rejected a request because of their rate limit.
     exhausted: BTreeSet<String>,
@@ -189,8 +190,8 @@ impl Facts {
         self.entries.get(query)?.answer.as_ref()
     }
 
-    /// Returns the `repository:tag` references whose builds may be known. The cost depends on the number of stored
-    /// answers, not on the number of tags in the repository.
+    /// Returns the `repository:tag` references in `repository` that were looked up successfully, so their build times
+    /// may be known. The cost depends on the number of stored answers, not on the number of tags in the repository.
     pub(crate) fn dated_in(&self, repository: &str) -> BTreeSet<&str> {
         let mut dated = BTreeSet::new();
         for kind in [FactQuery::Date, FactQuery::Image, FactQuery::Local] {
@@ -547,7 +548,8 @@ impl Facts {
         self.postmortems.values().filter(|asked| asked.routine_logs == 0 && now.since(asked.at) < PAUSE).count()
     }
 
-    /// For each service whose routine log reading was requested after `time`, yields the number of task logs requested.
+    /// Iterates over the routine log requests that were sent after `time`, and yields the number of task logs in each
+    /// request.
     pub(crate) fn turns_after(&self, time: Time) -> impl Iterator<Item = usize> {
         let turns = self.postmortems.values().filter(move |asked| asked.routine_logs > 0 && asked.at > time);
         turns.map(|asked| asked.routine_logs)
@@ -618,8 +620,8 @@ impl Facts {
         self.allowances.get(host).copied()
     }
 
-    /// Returns when a registry that has stopped responding last confirmed the image. `None` if the registry is
-    /// responding, or never confirmed the image.
+    /// Returns when the registry last confirmed that it has the image. `None` unless the registry has since stopped
+    /// responding.
     pub fn had(&self, reference: &str) -> Option<Time> {
         self.had.get(reference).copied()
     }

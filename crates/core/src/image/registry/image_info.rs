@@ -41,7 +41,7 @@ pub struct ImageInfo {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct IndexEntry {
     pub digest: Digest,
-    /// The platform; `None` for attestations, and if the index does not name it.
+    /// The image's platform. `None` for an attestation, or if the index gives no platform.
     pub platform: Option<Platform>,
     /// The variant of the architecture, such as `v8`; may be empty.
     #[serde(default)]
@@ -49,7 +49,7 @@ pub struct IndexEntry {
     /// The kind of an entry that is not an image, such as `attestation-manifest`; empty for an image.
     #[serde(default)]
     pub kind: String,
-    /// The digest of the image that an attestation is about, if the index names it.
+    /// For an attestation, the digest of the attested image, if the index gives that digest.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub subject: Option<Digest>,
 }
@@ -106,7 +106,6 @@ pub struct BuildStep {
     /// The step's command as the builder recorded it. The values of environment variables and build arguments are left
     /// out, because they may hold secrets.
     pub by: String,
-    /// True if the build step created no layer.
     pub empty: bool,
 }
 
@@ -124,8 +123,8 @@ impl ImageInfo {
         self.layers.iter().map(|layer| layer.size).sum()
     }
 
-    /// Returns an annotation, or else the label with the same key: builders write either (OCI image-spec,
-    /// annotations). A blank value counts as absent.
+    /// Returns the annotation with this key, or else the label with this key, because builders write either (OCI
+    /// image-spec, annotations). A blank value counts as absent.
     pub fn note(&self, key: &str) -> Option<&str> {
         let found = self.annotations.get(key).or_else(|| self.config.labels.get(key));
         found.map(String::as_str).filter(|text| !text.trim().is_empty())

@@ -8,7 +8,8 @@ use super::image_info::BASE_NAME;
 use super::{Build, FactQuery, Facts, ImageInfo, is_answered};
 use crate::reference::{Digest, ImageRef};
 
-/// How much later than a base image's last build step the time in the base image's label may be.
+/// If an image's build time is at most this long after a build step of its base image, the time counts as inherited
+/// from the base image.
 const SAME_BUILD: Duration = Duration::from_secs(3600);
 
 /// True if the image's build time is really the build time of its base image.

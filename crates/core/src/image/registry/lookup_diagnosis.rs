@@ -31,8 +31,8 @@ pub fn refusal(image: &ImageRef, why: &LookupError) -> LookupDiagnosis {
 
 /// Builds the finding for a failed image lookup. The finding is normally an error, which blocks the step.
 ///
-/// The finding is only a warning if the image already `ran` here and pinnace lacks credentials or is rate-limited,
-/// because the service pulls with its own credentials.
+/// `ran` is true if the image has already run here. In that case, missing credentials or a rate limit only cause a
+/// warning, because the service pulls with its own credentials.
 pub fn failure(image: &ImageRef, why: &LookupError, ran: bool) -> FindingWithoutSubject {
     let LookupDiagnosis { code, cause, hint } = refusal(image, why);
     let verdict = if code == Code::Broken { "cannot be pulled" } else { "could not be verified" };

@@ -103,7 +103,6 @@ impl<T> Fact<T> {
         }
     }
 
-    /// True if the query has finished, whether it succeeded or failed.
     pub fn answered(&self) -> bool {
         matches!(self, Self::Known { .. } | Self::Failed { .. })
     }
@@ -163,7 +162,7 @@ pub struct Tags {
     pub names: Vec<String>,
     /// True if the registry has more tags than were read.
     pub cut: bool,
-    /// The commit tags whose builds this machine has read before, each with its build.
+    /// The commit tags whose build metadata this machine has read before, each with that metadata.
     #[serde(skip)]
     pub dated: Vec<(String, Build)>,
     /// Commit tags with no known build time that have appeared since this machine first listed the repository.

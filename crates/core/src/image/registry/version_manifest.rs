@@ -74,7 +74,7 @@ pub struct VersionManifest {
     pub origin: VersionManifestOrigin,
     /// The date of the manifest: the time of the download, of the file's last change, or of the built-in list.
     pub at: Option<Time>,
-    /// The reason why the manifest could not be refreshed, if an older one is used.
+    /// Why the manifest could not be refreshed, if this is an older copy.
     #[serde(default)]
     pub problem: Option<String>,
 }
@@ -136,10 +136,11 @@ impl VersionManifest {
         })
     }
 
-    /// Parses a manifest. Images that name no registry get the prefix `host` (`ghcr.io/pgedge`).
+    /// Parses a manifest. Images that name no registry get the prefix `host`, such as `ghcr.io/pgedge`.
     ///
     /// # Errors
-    /// The first mistake, in the control plane's words.
+    ///
+    /// The first mistake, with the message that pgEdge's control plane would give.
     pub fn parse(
         text: &str,
         host: &str,

@@ -43,7 +43,7 @@ impl Product {
     }
 }
 
-/// Keeps only the directories that match, unless none does.
+/// Removes the directories that do not match. If no directory matches, all directories are kept.
 fn prefer(directories: &mut Vec<String>, matches: impl Fn(&Path) -> bool) {
     if directories.iter().any(|directory| matches(Path::new(directory))) {
         directories.retain(|directory| matches(Path::new(directory)));

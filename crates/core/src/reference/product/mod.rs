@@ -85,8 +85,8 @@ enum Refusal {
     AnyUpdate,
     /// An update to another minor version within this major version cannot be rolled back.
     MinorOf(u64),
-    /// No update can be rolled back, except a patch update from one of these versions or from a later patch of the same
-    /// series.
+    /// Updates cannot be rolled back. The exception is a patch update that starts from one of these versions, or from a
+    /// later patch of the same series.
     ExceptPatchesFrom(&'static [[u64; 3]]),
 }
 
@@ -150,8 +150,8 @@ impl Product {
         has_new_dump || self.data_step.as_ref().is_some_and(|step| step.is_one_way(old, new))
     }
 
-    /// True if the version affects only the format of the product's dump file, as with Redis. Without a volume, such a
-    /// product is a cache.
+    /// True if the product stores its data in a dump file with a versioned format, as Redis does. Without a volume,
+    /// such a product is a cache.
     pub(crate) fn has_dump_formats(&self) -> bool {
         !self.dump_formats.is_empty()
     }

@@ -225,8 +225,9 @@ pub(super) fn failures<'a>(
     events
 }
 
-/// Chooses which of a service's errors to list: the recurring error behind the service's state, and errors that began
-/// or ended during the chart. If a client's errors point to the service, older errors count too.
+/// Chooses which of a service's errors the chart lists: the recurring error that counts against the service, and errors
+/// that began or ended during the chart's period. Errors that began earlier are included if a client's error names the
+/// service.
 fn telling_errors<'a>(
     world: &'a World,
     service: &'a Service,

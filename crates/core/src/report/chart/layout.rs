@@ -18,8 +18,8 @@ const BAR_LENGTHS: [usize; 4] = [1, 2, 3, 6];
 const BARS: [char; 5] = ['▁', '▂', '▃', '▄', '▅'];
 /// The number of time slices that the "last minute" column sums up: one minute, plus the slice that has just begun.
 const LAST_MINUTE: usize = 7;
-/// The basic width for service and node names, from which the layout derives its limits. `SUMMARY_WIDTHS` holds the
-/// short and the long width of the last column.
+/// The column width below which service and node names are not truncated, unless even the coarsest bars leave less
+/// room. `SUMMARY_WIDTHS` holds the short and the long width of the last column.
 const SHORTEST_NAME: usize = 10;
 const SUMMARY_WIDTHS: [usize; 2] = [15, 24];
 /// The maximum number of characters to quote from an error message.

@@ -32,11 +32,11 @@ pub struct Chart {
     /// When the logs were read, which is within the chart's last time slice.
     pub until: Time,
     pub slice_seconds: u64,
-    /// Sorted by service name.
+    /// The chart's rows, sorted by service name.
     pub services: Vec<ChartRow>,
     /// The names of the services that have no row because the stack is too large.
     pub left_out: Vec<String>,
-    /// Sorted by time, oldest first.
+    /// The events, oldest first.
     pub events: Vec<ChartEvent>,
     /// False until the stack's logs have been read.
     #[serde(skip)]

@@ -13,8 +13,8 @@ use crate::world::World;
 
 /// The maximum number of services that get a row in a chart.
 const ROWS: usize = 16;
-/// How often the console reads new log lines for a chart. Also the longest that one stack's pending read can delay the
-/// read for another stack.
+/// How often the console reads new log lines for a chart. A pending read for one stack also delays the read for another
+/// stack by at most this long.
 const RENEWED: Duration = Duration::from_secs(10);
 
 /// Splits a stack's services into `(charted, left out)`. Failing and recently updated services are charted first. The

@@ -53,7 +53,8 @@ pub struct ChartSlice {
     pub crashes: usize,
 }
 
-/// Whether the logs of a time slice were read. A bar of several slices takes the greatest of their states.
+/// Whether the logs of a time slice were read. When a bar covers several slices, the variant that is declared last
+/// wins.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum SliceState {

@@ -40,7 +40,8 @@ pub(super) fn match_image(subject: &SearchSubject, text: &str, facts: &Facts) ->
     done.unwrap_or_else(|open| open)
 }
 
-/// Both variants hold the result of a comparison. `Err` lets a comparison end early with `?`.
+/// The result of a comparison, in both `Ok` and `Err`. The `Err` variant only exists so that `?` can end a comparison
+/// early.
 type MatchResult = Result<ImageMatch, ImageMatch>;
 
 fn decided(is_match: bool, detail: &str) -> ImageMatch {

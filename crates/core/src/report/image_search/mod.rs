@@ -66,7 +66,7 @@ pub enum NewerBuild {
     Exists,
     /// The tag still points to the same build.
     None,
-    /// The registry or the reference gives no answer. Holds the reason.
+    /// The registry or the reference does not reveal whether a newer build exists, for this reason.
     Unknown(String),
 }
 
@@ -80,7 +80,7 @@ impl NewerBuild {
     }
 }
 
-/// An image of a service for which the search cannot decide whether it matches.
+/// A service's image that could not be compared with the search term.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct UndecidedImage {
     /// Why the image could not be compared, as a message for the user.
@@ -247,7 +247,7 @@ pub enum SearchSubject {
     Package {
         /// The package's name, as the package manager spells it.
         name: String,
-        /// `None` matches any version.
+        /// The package's version. `None` matches any version.
         version: Option<String>,
     },
 }

@@ -29,16 +29,16 @@ pub enum LineTone {
 pub struct LabelledLine {
     /// The label in front of the text. Empty if the line has no label, or continues the previous line.
     pub key: String,
-    /// Contains no control characters.
+    /// The line's text, which contains no control characters.
     pub text: Hint,
     pub tone: LineTone,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Section {
-    /// For example, `image` or `layers (linux/amd64)`.
+    /// The section's heading, such as `image` or `layers (linux/amd64)`.
     pub title: String,
-    /// Never empty.
+    /// A section always has at least one line.
     pub lines: Vec<LabelledLine>,
 }
 

@@ -47,8 +47,10 @@ impl EndedChange<'_> {
         Vec::from_iter((!db_nodes.is_empty()).then(|| hint.into()))
     }
 
-    /// Lists the db nodes that a direct change moved to a different PostgreSQL version than the rest of the database.
-    /// The control plane writes the running versions into the spec.
+    /// Lists the db nodes that a change upgraded to another PostgreSQL version without going through the control plane.
+    /// Empty if the change upgraded the whole database.
+    ///
+    /// These db nodes matter because the control plane writes the running versions into the spec.
     fn upgraded_alone(&self) -> Vec<&String> {
         let version = |image: &str| Some(PgEdgeTag::parse(ImageRef::parse(image).ok()?.tag.as_deref()?)?.postgres);
         let mut upgraded = BTreeSet::new();

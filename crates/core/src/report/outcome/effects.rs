@@ -6,8 +6,8 @@ use super::NAMED;
 use crate::change::{NewsKind, ServiceEffect};
 use crate::text::{clean, grouped_as_met, join_names};
 
-/// Describes the effects of a change, merging services with the same text into one line. Bad news comes last, except
-/// that a service's recovery still follows its bad news.
+/// Describes the effects of a change, merging services with the same text into one line. Bad news comes last, but the
+/// lines of one service keep their order, so a recovery still follows the failure.
 pub fn effect_lines(
     effects: &BTreeMap<String, ServiceEffect>,
     named: impl Fn(&str) -> String,

@@ -108,7 +108,7 @@ impl Offer {
     }
 }
 
-/// The available updates for one service, and the reasons why others are unknown or were skipped.
+/// The available updates for one service, and the reasons why further updates are unknown or were skipped.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Outdated {
     pub service: ServiceId,
@@ -271,8 +271,8 @@ impl Survey {
 }
 
 impl Outdated {
-    /// Returns the reason why newer versions are unknown. This includes a tag without a version number, such as
-    /// `latest`, which otherwise counts as checked.
+    /// Returns why it is unknown whether newer versions exist. Unlike the field `unknown`, this also gives a reason for
+    /// a tag without a version number, such as `latest`.
     pub(crate) fn why_no_versions(&self) -> Option<&str> {
         let has_word = ImageRef::parse(&self.image).is_ok_and(|image| image.tag.as_deref().is_some_and(is_word));
         self.unknown.as_deref().or(has_word.then_some("the tag has no version number"))
@@ -369,8 +369,8 @@ impl Outdated {
 
     /// Iterates over the offers up to level `most` that do not put data at risk, largest first.
     ///
-    /// A floating tag asks for whichever version it points to, so `most` does not limit a new digest. New major
-    /// versions behind such a tag are still excluded.
+    /// `most` does not limit a new digest for a floating tag, because using such a tag means accepting whichever
+    /// version it points to. A new major version behind a floating tag is still excluded.
     fn safe_offers(&self, most: Level) -> impl Iterator<Item = &Offer> {
         self.offers
             .iter()

@@ -57,8 +57,8 @@ impl Outdated {
         self.passed_over.push(PassedOver { offer: offer.clone(), obstacle, text });
     }
 
-    /// Clears the offer's build time if the image only inherited that time. Applies only if a label requires a minimum
-    /// age.
+    /// Clears the offer's build time if that time was inherited from the base image. Does nothing unless a label
+    /// requires a minimum age.
     pub(super) fn clear_inherited_date(&mut self, offer: &mut Offer, facts: &Facts) {
         let about = || facts.image_info(&ImageRef::parse(&offer.image).ok()?.by_digest(offer.digest.as_ref()?)).known();
         let Some(about) = self.rule.min_age.and_then(|_| about()) else { return };
@@ -122,8 +122,8 @@ fn youth(rule: &UpdateRule, offer: &Offer, world: &World) -> Option<String> {
     (own < least).then(|| format!("is {has} old, but `{MIN_AGE_LABEL}` requires {needs}"))
 }
 
-/// Formats an age in the largest unit that expresses `limit` exactly, so that a build that is too recent never looks
-/// old enough.
+/// Formats the age `time` in the largest unit that expresses `limit` exactly, so that a build that is too recent never
+/// looks old enough. For example, with a limit of 36 hours, an age of 30 hours is `30h` instead of `1d`.
 fn in_unit_of(limit: Duration, time: Duration) -> String {
     let units: [(u64, &str); 3] = [(86_400, "d"), (3600, "h"), (60, "m")];
     let (unit, sign) = units.into_iter().find(|(unit, _)| limit.as_secs().is_multiple_of(*unit)).unwrap_or((1, "s"));

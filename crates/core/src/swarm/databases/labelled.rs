@@ -68,9 +68,10 @@ pub enum Clearance {
     Broken(String),
     /// The step of this other, failing member has to run first.
     First(ServiceId),
-    /// Wait: a member that was ready after its restart is no longer ready, as described.
+    /// The step has to wait, because a member that was ready after its restart is no longer ready. The text describes
+    /// that member.
     Relapsed(String),
-    /// Wait: other members are not ready, as described.
+    /// The step has to wait, because other members are not ready. The text describes those members.
     Lacks(String),
 }
 

@@ -18,7 +18,7 @@ pub struct Situation {
     pub is_drain: bool,
     /// True if the member stops because its service is scaled to 0.
     pub is_scale: bool,
-    /// True once a switchover was requested, so that the member may be between two roles.
+    /// True once a switchover was requested. The member may then be between two roles.
     pub has_switched: bool,
     /// True once the change has waited long enough to rule out a brief disturbance, such as an election.
     pub has_lasted: bool,

@@ -21,7 +21,7 @@ pub enum LogOrigin {
     /// The container's standard output, or its terminal.
     Out,
     Err,
-    /// A message from the engine itself, which explains why it cannot read a log.
+    /// A message from the Docker Engine that explains why a log cannot be read.
     Engine,
 }
 

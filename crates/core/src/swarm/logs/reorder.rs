@@ -9,13 +9,14 @@ use crate::time::Time;
 /// How long a log line waits for earlier lines from other tasks.
 pub const WINDOW: Duration = Duration::from_secs(2);
 
-/// True if a line with the time `at` is too old to be sorted in, after a line with the time `newest`.
+/// True if a line with the time `at` arrived too late to be put in order, because a line with the much later time
+/// `newest` has already arrived.
 pub fn is_late(at: Time, newest: Time) -> bool {
     newest.since(at) > WINDOW
 }
 
-/// Delays log lines so that earlier lines from other tasks can overtake them. It serves outputs that cannot insert a
-/// line afterwards.
+/// Delays log lines so that earlier lines from other tasks can overtake them. The buffer is for outputs that cannot
+/// insert a line afterwards.
 #[derive(Debug)]
 pub struct ReorderBuffer<T> {
     /// The buffered lines, sorted by timestamp.

@@ -128,7 +128,7 @@ fn named(color: u16) -> Option<Tint> {
     }
 }
 
-/// Maps one of the 256 terminal colours to a tint. They consist of 16 named colours, a 6×6×6 cube, and greys.
+/// Maps one of the 256 terminal colours to a tint. The palette consists of 16 named colours, a 6×6×6 cube, and greys.
 fn indexed(color: u16) -> Option<Tint> {
     match color {
         0..=15 => named(color),

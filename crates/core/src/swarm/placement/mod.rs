@@ -26,8 +26,8 @@ pub(crate) fn satisfies(node: &Node, service: &Service) -> bool {
     service.constraints.iter().all(|text| constraint::holds(node, text))
 }
 
-/// Returns a service's constraints that no node satisfies. If a constraint is only misspelled, it comes with a spelling
-/// that some node does satisfy.
+/// Returns the service's constraints that no node satisfies. A constraint that is only misspelled is paired with a
+/// corrected spelling that some node satisfies.
 pub(crate) fn unsatisfiable_constraints<'a>(
     service: &'a Service,
     nodes: &BTreeMap<NodeId, Node>,
@@ -186,7 +186,7 @@ impl<'a> NodeLoads<'a> {
         }
     }
 
-    /// Counts a service's tasks on a node, without tasks that are stopping.
+    /// Counts a service's tasks on a node, excluding tasks that are stopping.
     pub(crate) fn tasks(&self, node: &Node, service: &Service) -> u64 {
         let own = self.0.get(&node.id).and_then(|load| load.services.get(&service.id));
         own.map_or(0, |own| own.tasks)
@@ -260,7 +260,7 @@ impl<'a> NodeLoads<'a> {
         self.0.get(&node.id).map(|load| &load.reserved)
     }
 
-    /// Returns the resources that no task reserves on a node; `None` if the node reports none.
+    /// Returns a node's unreserved resources. `None` if the node does not report its resources.
     pub(crate) fn free(&self, node: &Node) -> Option<Resources> {
         let mut free = node.offer.resources.clone()?;
         if let Some(load) = self.0.get(&node.id) {
@@ -286,7 +286,7 @@ impl<'a> NodeLoads<'a> {
     }
 }
 
-/// True if a node's engine lacks a plugin. An engine that lists no plugin of that type gets the benefit of the doubt.
+/// True if a node's engine lacks a plugin. False if the engine lists no plugins of that type at all.
 fn lacks(node: &Node, (kind, name): &EnginePlugin) -> bool {
     let Some(plugins) = &node.offer.plugins else { return false };
     let mut of_kind = plugins.iter().filter(|(own, _)| own == kind).peekable();

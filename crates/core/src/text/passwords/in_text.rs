@@ -93,7 +93,7 @@ fn is_no_secret(value: &str) -> bool {
         || NO_VALUE.contains(&&*value.to_lowercase())
 }
 
-/// True if a variable's name suggests a secret and the value could be one.
+/// True if an environment variable's name suggests a secret, and its value could be a secret.
 pub(crate) fn is_secret_name(name: &str, value: &str) -> bool {
     suggests_secret(name) && may_be_secret(value)
 }

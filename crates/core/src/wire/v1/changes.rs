@@ -23,7 +23,7 @@ pub struct ChangeOutput<'a> {
     pub checked: Vec<StepCheck<'a>>,
     pub failures: Vec<StepFailure<'a>>,
     pub notes: Vec<StepNote<'a>>,
-    /// The phases that each step went through in its latest direction, either forward or rolling back.
+    /// The phases that each step went through. For a step that was rolled back, these are the phases of the rollback.
     pub steps: Vec<StepTime<'a>>,
     /// For a held change, how the canary's tasks compare with the old tasks.
     pub comparison: Option<&'a Comparison>,

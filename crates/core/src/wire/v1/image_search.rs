@@ -57,7 +57,7 @@ pub struct FoundImage {
     pub by: Option<String>,
     /// The id of the change that deployed the image.
     pub change: Option<ChangeId>,
-    /// Whether the image's tag points to a newer build by now: `yes`, `no` or `unknown`.
+    /// Whether the image's tag points to a newer build in the registry: `yes`, `no` or `unknown`.
     pub newer_build: String,
     /// The reason why `newer_build` is `unknown`.
     #[serde(default, skip_serializing_if = "Option::is_none")]

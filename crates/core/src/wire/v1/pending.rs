@@ -121,7 +121,7 @@ pub struct StatusCondition {
     /// The operator who put the node in this condition. Absent if unknown.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub by: Option<String>,
-    /// The reason that the operator gave; absent without one.
+    /// The reason that the operator gave. Absent if no reason was given.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub reason: Option<String>,
 }

@@ -43,8 +43,8 @@ enum Coverage {
 }
 
 impl FileSystem<'_> {
-    /// Determines whether the files in a directory persist. They go to the innermost mount or volume that contains the
-    /// directory.
+    /// Determines whether the files in a directory persist, which depends on the innermost mount or volume that
+    /// contains the directory.
     fn coverage(&self, directory: &HashedPath) -> Coverage {
         let mounts = self.mounts.iter().filter_map(|mount| Some((directory.levels_below(&mount.target)?, mount)));
         let volumes = self.volumes.iter().filter_map(|volume| Some((directory.levels_below(volume)?, *volume)));
@@ -147,8 +147,8 @@ fn in_force<'a>(product: &Product, settings: &'a [DirectorySetting]) -> Option<&
 
 /// True if the image's declared volumes can matter for a program that is not a known database.
 ///
-/// They do not matter for several tasks without a data mount, which are stateless by design. Nor do they matter if the
-/// spec points the program to a mount, because the image's default then no longer applies.
+/// The volumes do not matter for a service with several tasks and no data mount, which is stateless by design. They
+/// also do not matter if the spec points the program to a mount, because the image's default directory is then unused.
 pub(super) fn may_rely_on_volumes(service: &Service) -> bool {
     match data_mounts(service).next() {
         None => matches!(service.mode, ServiceMode::Replicated(0 | 1)),

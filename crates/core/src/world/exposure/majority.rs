@@ -30,7 +30,8 @@ impl Ballot {
 pub(crate) struct Voters<'a> {
     pub ballot: Ballot,
     pub services: Vec<&'a Service>,
-    /// The number of voting members. A service at 0 replicas counts as one, because the other members still expect it.
+    /// The number of voting members. A service with 0 replicas counts as one member, because the other members still
+    /// expect its vote.
     pub members: u64,
     pub running: u64,
 }

@@ -108,7 +108,8 @@ impl<'a> Exposure<'a> {
     }
 
     /// True if the service is a cache that replicates with no other service. A stack may have several independent
-    /// caches. A config, or names that differ only by a number, count as signs of replication.
+    /// caches. Two caches are assumed to replicate if either uses a Docker config, or if their names differ only by a
+    /// number.
     fn is_lone_cache(self, database: Database<'_>) -> bool {
         let is_clustered = |service: &Service| {
             service.names.command.clustering.is_some()
@@ -133,7 +134,7 @@ impl<'a> Exposure<'a> {
         }
     }
 
-    /// True if the nodes may share the service's data, so that it is only a guess that a moved task misses the data.
+    /// True if the nodes may share the service's data, so a task that moves to another node may still find the data.
     ///
     /// This applies to a service that is not a database, and that either runs on several `hosts` already or writes only
     /// to mounts that may be on a file server.
@@ -149,8 +150,8 @@ impl<'a> Exposure<'a> {
         nodes.filter_map(|id| Some(self.world.nodes.get(id)?.hostname.as_str())).collect()
     }
 
-    /// Detects that a task has moved away from its local data, which is on the node where the slot's oldest known task
-    /// wrote it.
+    /// Detects that a task runs on a different node than its local data. The data is assumed to be on the node of the
+    /// slot's oldest known task that could have written data.
     pub(crate) fn move_from_data(self) -> Option<Move<'a>> {
         if self.local_data().is_empty() || !matches!(self.service.mode, ServiceMode::Replicated(_)) {
             return None;
@@ -184,8 +185,8 @@ impl<'a> Exposure<'a> {
         self.world.candidates(self.service).len() > 1
     }
 
-    /// Returns the replicas of a service that is labelled as a primary; empty for any other service. Patroni's roles
-    /// are read at each step instead.
+    /// Returns the replicas of a service that is labelled as a primary. Empty for any other service, including Patroni
+    /// members without the label, whose roles are read at each step instead.
     pub(crate) fn followers(self) -> Vec<&'a Service> {
         let is_primary = |service: &Service| MemberRole::of(service) == MemberRole::Primary;
         if !is_primary(self.service) {

@@ -20,13 +20,14 @@ const UNASKED: usize = 1000;
 pub enum DateReach {
     None,
     Sample,
-    /// Read as many build times as is free: up to 1,000, but only a sample from Docker Hub.
+    /// Read up to 1,000 build times, or only a sample from Docker Hub, whose mirrors hide that each lookup counts as a
+    /// pull.
     #[default]
     Usual,
     All,
 }
 
-/// How many of a repository's commit tags have had their build read, out of all that are listed.
+/// How many commit tags a repository lists, and for how many of those tags the build metadata has been read.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Coverage {
     pub read: usize,
@@ -101,8 +102,8 @@ impl CommitTags {
         found
     }
 
-    /// Returns how many of the commit tags have been read, or `None` once all have been. Tags whose image is damaged
-    /// count as finished, because their build time will never arrive.
+    /// Counts the commit tags whose build metadata has been read. Returns `None` if nothing is left to read. A tag
+    /// whose image is damaged is not left to read, because its build time will never arrive.
     pub fn coverage(&self, facts: &Facts) -> Option<Coverage> {
         let (read, listed) = (self.read(facts).len(), self.references.len());
         let is_damaged = |text: &&String| facts.date(text).failed().is_some_and(|why| !why.may_succeed_later());

@@ -65,13 +65,14 @@ pub struct TagCandidate {
     pub build: Option<Build>,
     /// A guess at whether the tag can move to another image, with the reason for the guess.
     pub constancy: TagMutability,
-    /// A tag of this image that pointed to a different image when the services were deployed with the tag.
+    /// A tag of this image that has moved: the services were deployed with the tag while it pointed to a different
+    /// image.
     pub moved_tag: Option<String>,
-    /// The version manifest's proposal, if the image is one.
+    /// Set if the version manifest proposes this image.
     pub proposed: Option<ProposedImage>,
     /// Whether the image runs, ran or failed in the services. `None` if the services never had the image.
     pub here: Option<ImageRunState>,
-    /// True if the registry lists the tag; `None` if that is not known, and for an image of another repository.
+    /// True if the registry lists the tag. `None` if unknown, or if the image is in another repository.
     pub listed: Option<bool>,
     /// True if the image is not in the repository whose tags are being listed.
     pub is_elsewhere: bool,

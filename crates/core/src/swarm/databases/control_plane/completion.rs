@@ -99,7 +99,7 @@ fn rounded_memory(part: &Value) -> Option<&str> {
     part["memory"].as_str().filter(|memory| memory.parse::<u64>().is_err())
 }
 
-/// True if the size `exact` may have been rounded to the text `read`, which has two or three significant digits.
+/// True if `read`, a size that was rounded to two or three significant digits, could stand for `exact` bytes.
 fn is_about(read: &str, exact: Option<u64>) -> bool {
     bytes(read).zip(exact).is_some_and(|(read, exact)| read.abs_diff(exact) <= read / 16)
 }

@@ -37,7 +37,7 @@ pub struct Subscription {
     pub to: String,
 }
 
-/// The replication that has to work again after an instance restarts, before the next instance stops.
+/// The replication that must recover after an instance restarts, before the next instance may stop.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ReplicationRule {
     pub database: String,
@@ -65,8 +65,8 @@ fn brief(error: &str) -> String {
 }
 
 impl Instance {
-    /// Resets the state of an instance whose host is unreachable to `unknown`. The control plane does that only for an
-    /// instance that was available.
+    /// Resets the state of an instance whose host is unreachable to `unknown`. The control plane itself resets the
+    /// state only if the instance was available.
     pub(super) fn silenced(self) -> Self {
         Self { state: "unknown".to_owned(), role: String::new(), error: None, providers: Vec::new(), ..self }
     }
@@ -185,8 +185,8 @@ impl ManagedDatabase {
         describe_down(&self.down())
     }
 
-    /// Returns why an instance needs attention, if it does. `is_starting` returns true for a db node that has just
-    /// restarted, and so gets time to recover.
+    /// Returns the reason, if any, why an instance needs attention. `is_starting` must return true for a db node that
+    /// has just restarted, which gives that db node time to recover.
     pub(crate) fn trouble(&self, instance: &Instance, is_starting: impl Fn(&str) -> bool) -> Option<InstanceTrouble> {
         let own = &instance.db_node;
         if is_starting(own) {

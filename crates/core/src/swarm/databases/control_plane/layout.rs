@@ -12,7 +12,7 @@ use crate::text::sanitize::clean;
 /// The images and versions in a pgEdge database's spec, for the database, its db nodes and its supporting services.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ImageLayout {
-    /// The database's image; without one, the control plane's manifest decides.
+    /// The database's image pin. If this is `None`, the control plane takes the image from its version manifest.
     pub image: Option<String>,
     pub postgres_version: String,
     pub spock_version: String,
@@ -64,7 +64,7 @@ impl ImageLayout {
     }
 
     /// Sets the image pin and the version of one db node, with as few overrides as possible. An existing version
-    /// override stays, because omitting it would keep its stored value.
+    /// override is never removed, because the control plane keeps the stored version if a request omits it.
     pub(crate) fn set_node(&mut self, name: &str, image: Option<&str>, version: &str) {
         let Some(node) = self.nodes.get_mut(name) else { return };
         node.has_options = node.has_other_options || image != self.image.as_deref();
@@ -98,8 +98,8 @@ impl ImageLayout {
         }
     }
 
-    /// Returns a db node's version override if it is older than the database's version, and the db node has no image
-    /// pin that explains it.
+    /// Returns the version override that holds a db node at an older version than the database. `None` if there is no
+    /// such override, or if the db node has its own image pin.
     pub fn holding_version(&self, name: &str) -> Option<&str> {
         let own = self.nodes.get(name).filter(|node| node.image.is_none())?.postgres_version.as_deref()?;
         (Version::parse(own)? < Version::parse(&self.postgres_version)?).then_some(own)

@@ -58,8 +58,8 @@ pub struct ManagedDatabase {
     pub tasks: Vec<String>,
     /// The id of the control plane task that is updating the database, if any.
     pub(crate) open_update: Option<String>,
-    /// The ids of the instances at which an update failed, as far as known. `None` unless an update has failed since
-    /// the last completed update.
+    /// The ids of the instances on which an update is known to have failed. `None` if no update has failed since the
+    /// last completed update.
     pub(crate) failed: Option<Vec<String>>,
     /// The db nodes in the order of the spec, which is also the order in which the control plane updates them.
     pub(crate) order: Vec<String>,
@@ -73,8 +73,8 @@ pub struct ManagedDatabase {
     pub(crate) upgrades: Vec<String>,
     /// Descriptions of the values that the control plane may have omitted or rounded when it returned the spec.
     pub(crate) losses: Vec<String>,
-    /// What the operator's spec file restores of the omitted or rounded values, or why the file is unusable. `None`
-    /// without a file.
+    /// The omitted or rounded values that were restored from the operator's spec file, or why the file is unusable.
+    /// `None` without a file.
     pub(crate) completion: Option<Result<completion::SpecCompletion, String>>,
 }
 
@@ -103,8 +103,8 @@ fn is_at_least(version: &str, least: &[u64]) -> bool {
     Version::at_start(version.trim_start_matches('v')).is_some_and(|(version, _)| version.numbers() >= least)
 }
 
-/// True if a control plane preserves the secrets that an update omits, as 0.11 and later do. `version` is its response
-/// to the version request.
+/// True if a control plane preserves the secrets that an update omits, as 0.11 and later do. `version` is the control
+/// plane's response to a version request.
 pub fn keeps_secrets(version: &Value) -> bool {
     is_at_least(&text(&version["version"]), &[0, 11])
 }
@@ -213,8 +213,8 @@ impl Delegation {
         lines.map(|line| format!("{how}: {line}")).collect()
     }
 
-    /// True if a service has an image that this request may have given it. Without a pin, the control plane chooses the
-    /// build, so any image passes except those that the spec had before.
+    /// True if the service's current image could be the result of this request. If the request pins no image for the
+    /// service, the control plane chooses the build, so any image that the previous spec did not pin is accepted.
     pub fn allows(&self, service: &Service) -> bool {
         match self.after.pin(service) {
             Some(pin) => gives(pin, service.image()),

@@ -11,7 +11,7 @@ pub struct ControlPlaneSettings {
     pub ca: Option<String>,
     pub cert: Option<String>,
     pub key: Option<String>,
-    /// Whether pin edits go through the control plane by default; `None` if the configuration does not say.
+    /// Whether pin edits go through the control plane by default. `None` if the option is not set.
     pub is_default: Option<bool>,
     /// The folder with the operator's complete database specs, each in a file `DATABASE.json`.
     pub specs: Option<String>,

@@ -13,8 +13,8 @@ use crate::text::hash::sorted_hash;
 const OPTIONS: &str = "orchestrator_opts";
 const VERSION: &str = "postgres_version";
 
-/// A database's spec as read from the control plane. It does not implement `Debug`, because a completed spec holds
-/// secrets.
+/// A database's spec as read from the control plane. The type does not implement `Debug`, because the spec may hold
+/// secrets from the operator's spec file.
 #[derive(Clone)]
 pub struct DatabaseSpec {
     pub(super) spec: Value,

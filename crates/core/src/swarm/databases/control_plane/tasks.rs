@@ -53,10 +53,10 @@ pub fn names_instance(message: &str, instance: &str) -> bool {
     message.split("::").skip(1).any(|rest| rest.split(|letter| !is_part(letter)).next() == Some(instance))
 }
 
-/// Returns the instances at which an update has failed since the last completed update; `None` if no update has failed.
+/// Returns the instances on which an update has failed since the last completed update. `None` if no update has failed.
 ///
-/// Whatever its spec says, the next task first redeploys what those instances had at the failure. The exception is the
-/// first instance in the spec.
+/// The control plane's next task starts by redeploying what these instances had at the time of the failure, regardless
+/// of the new spec. Only the first instance in the spec is exempt.
 pub(super) fn failed_instances(tasks: &Value, instances: &[Instance]) -> Option<Vec<String>> {
     let since = updates(tasks).take_while(|task| task["status"] != "completed");
     let errors: Vec<String> =

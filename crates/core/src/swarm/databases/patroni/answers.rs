@@ -17,7 +17,7 @@ use crate::time::Time;
 
 const JUST_STARTED: Duration = Duration::from_secs(15);
 
-/// One member's response to `/patroni`. For one member of each cluster, it also has `/cluster`, `/config` and
+/// One member's response to `/patroni`. One reply per cluster also includes the responses to `/cluster`, `/config` and
 /// `/history`.
 #[derive(Clone, Debug, Default, Deserialize)]
 #[serde(default)]
@@ -124,9 +124,10 @@ impl Seen {
     }
 }
 
-/// Sorts the services into clusters, by db node or else by Patroni's scope.
+/// Groups the services into clusters, by db node or else by Patroni's scope.
 ///
-/// A member that has neither joins the cluster that lists it, or else the cluster with the most similar service names.
+/// A member without a db node or scope joins the cluster that lists the member, or else the cluster with the most
+/// similar service names.
 pub fn survey(seen: &[Seen], source: Source, silence: Option<String>, at: Time) -> Survey {
     let mut scopes = grouped(seen.iter().filter_map(|seen| Some((seen.cluster()?, seen))));
     for one in seen.iter().filter(|seen| seen.cluster().is_none()) {
@@ -277,8 +278,8 @@ impl ClusterView<'_> {
         }
     }
 
-    /// Returns whether a replica has diverged, by continuing on a timeline after the primary left it; `None` if that is
-    /// unknown.
+    /// True if a replica has diverged: it is on a later timeline than the primary, or has replayed past the point where
+    /// the primary left the replica's timeline. `None` if unknown.
     fn is_ahead(&self, replica: &Reply) -> Option<bool> {
         let timeline = replica.patroni["timeline"].as_u64()?;
         if timeline > self.primary?.patroni["timeline"].as_u64()? {

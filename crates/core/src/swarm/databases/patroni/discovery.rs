@@ -83,7 +83,7 @@ pub(crate) enum Doubt {
     Citus,
 }
 
-/// A cheap first test for whether a service may run Patroni. It runs on thousands of services.
+/// True if a service may run Patroni. This is only a cheap first test, because it runs on thousands of services.
 pub(crate) fn may_be_member(service: &Service) -> bool {
     let names = ["patroni", "spilo", "postgres"];
     if service.label(DATABASE).is_some() {
@@ -129,8 +129,8 @@ fn usual_access(service: &Service) -> Access {
     Access { port: service.names.command.health_port.unwrap_or(PGEDGE_PORT), ..Access::default() }
 }
 
-/// Returns a short name that is unique among the members. A pgEdge instance cannot use the name of its db node, which
-/// all instances there share.
+/// Returns a short name that is unique among the members. A pgEdge instance cannot be named after its db node, because
+/// a db node can have several instances.
 fn title(service: &Service) -> String {
     let (Some(database), true) = (service.label(DATABASE), is_postgres(service)) else { return member_of(service) };
     let prefixes = [format!("postgres-{database}-"), format!("{}_", service.label(STACK).unwrap_or_default())];

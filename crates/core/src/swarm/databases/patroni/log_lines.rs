@@ -4,8 +4,8 @@ use serde_json::Value;
 
 use crate::time::Time;
 
-/// The beginnings of Patroni's messages about leadership. They identify the message in a JSON log, where fields can be
-/// renamed and PostgreSQL's statements may quote anything.
+/// The prefixes of Patroni's messages about leadership. In a JSON log, the message is found by its prefix, because
+/// fields can be renamed and PostgreSQL's statements may quote any text.
 const BEGINNINGS: [&str; 6] =
     ["no action", "Lock owner: ", "promoted self to", "PAUSE: ", FAILSAFE, "acquired session lock"];
 const FAILSAFE: &str = "continue to run as a leader because failsafe mode is enabled";

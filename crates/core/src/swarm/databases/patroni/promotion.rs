@@ -6,7 +6,7 @@ use std::time::Duration;
 use super::{MemberState, PatroniCluster};
 use crate::swarm::id::ServiceId;
 
-/// How long the new primary has to work before the old one is touched: three rounds of Patroni's loop.
+/// How long the new primary must work before the old primary is stopped. This is three rounds of Patroni's loop.
 pub const NEW_PRIMARY: Duration = Duration::from_secs(30);
 /// How many readings may find the new primary unresponsive before it counts as failed.
 const LAPSES: u32 = 3;

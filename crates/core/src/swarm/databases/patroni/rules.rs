@@ -39,8 +39,8 @@ pub struct MemberRule {
     /// True if the member may be stopped while Patroni cannot reach its DCS and is in failsafe mode.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub allows_no_dcs: bool,
-    /// For a step that scales to 0, the number of members that are already at 0 when the step runs. Patroni lists them
-    /// until their keys expire.
+    /// For a step that scales to 0, the number of members that are already at 0 when the step runs. Patroni still lists
+    /// such members until their keys in the DCS expire.
     #[serde(default)]
     pub stopped: usize,
 }
@@ -57,8 +57,8 @@ impl MemberRule {
 #[serde(rename_all = "kebab-case")]
 #[strum(serialize_all = "kebab-case")]
 pub enum PlannedRole {
-    /// The member that led last, in a cluster where no member takes writes. It has the newest rows, so it must be up
-    /// before another member is promoted.
+    /// The most recent leader of a cluster in which no member accepts writes. This member has the newest rows, so it
+    /// must be up before another member is promoted.
     #[strum(serialize = "last primary")]
     LastPrimary,
     Broken,
@@ -112,7 +112,8 @@ pub enum StopDecision {
 pub enum MemberCheck {
     /// The member has recovered. The text describes the evidence.
     Passed(&'static str),
-    /// The member has not recovered yet. The problem says what is missing, and what to do if that lasts.
+    /// The member has not recovered yet. The problem describes what is missing, and what to do if the member does not
+    /// recover.
     Waits(Problem),
 }
 
@@ -273,9 +274,9 @@ impl PatroniCluster {
         StopDecision::Blocked(Code::NoReplicaStreams, self.not_whole(why))
     }
 
-    /// Checks whether a restarted member has recovered. The primary has to list it as streaming, and it has to reach
-    /// `mark`, the WAL position that the primary showed just before. Health endpoints and equal timelines prove
-    /// neither.
+    /// Checks whether a restarted member has recovered. The primary must list the member as streaming, and the member
+    /// must reach `mark`, a WAL position that the primary reported just before. Health endpoints and equal timelines
+    /// are not used, because they prove neither condition.
     pub fn gate(&self, service: &ServiceId, mark: Option<u64>) -> MemberCheck {
         let logs = self.member(service).map_or_else(|| "check the PostgreSQL log".into(), Member::where_to_look);
         let waits = |why: &str, hint: Hint| MemberCheck::Waits(Problem::new(why, hint));

@@ -47,7 +47,7 @@ impl ServerStarts {
     }
 
     /// True once PostgreSQL has failed to start twice, which takes 10 to 25 s after the first failure. A single failure
-    /// may only precede a rewind.
+    /// is not enough, because Patroni may still repair the data with `pg_rewind`.
     pub fn keeps_failing(self) -> bool {
         self.failed() > 1
     }

@@ -13,7 +13,7 @@ pub struct Survey {
     pub source: Source,
     /// Empty if no service turned out to be a Patroni member.
     pub clusters: Vec<PatroniCluster>,
-    /// Why Patroni did not answer; `None` if it did, or if it was not asked.
+    /// Why Patroni did not respond. `None` if Patroni responded or was not queried.
     pub silence: Option<String>,
 }
 
@@ -117,7 +117,8 @@ pub struct Member {
     pub priority: i64,
     /// True if the member replays WAL from the archive instead of streaming.
     pub is_nostream: bool,
-    /// True if the member was seen to replay WAL later than it receives it. Patroni's API does not show that setting.
+    /// True if the member was seen to replay WAL with a delay. Patroni's API does not show whether a delay is
+    /// configured.
     pub is_delayed: bool,
     /// True if the member has replayed WAL that is not in the primary's history.
     pub has_diverged: bool,
@@ -132,8 +133,8 @@ impl Survey {
         self.clusters.iter().flat_map(|cluster| &cluster.members)
     }
 
-    /// True if this survey is still plausible, given a later survey from `logs` alone: both have the same tasks and the
-    /// same primary.
+    /// True if `logs`, a later survey that is based only on logs, shows the same tasks and the same primary. This
+    /// survey is then still plausible.
     pub(crate) fn agrees_with(&self, logs: &Self) -> bool {
         logs.members().all(|now| {
             let then = now.service.as_ref().and_then(|service| self.find(service));
@@ -201,8 +202,8 @@ impl Member {
         self.state == MemberState::Primary
     }
 
-    /// True if the member is the primary, is streaming, or runs as a replica that need not stream. That includes a
-    /// delayed replica, which replays all of its WAL before it reconnects.
+    /// True if the member is the primary, is streaming, or runs as a replica that need not stream. A delayed replica
+    /// need not stream, because it replays all of its WAL before it reconnects.
     pub(crate) fn works(&self) -> bool {
         let need_not_stream = (self.is_nostream || self.is_delayed) && !self.has_diverged;
         self.is_primary() || self.streams == Some(true) || (need_not_stream && self.state == MemberState::Replica)
