@@ -64,7 +64,7 @@ impl FormerServices {
         }
     }
 
-    /// True if the service's absence from a new list of services proves that the service was removed.
+    /// True if the service is old enough that its absence from a new list of services counts as a removal.
     ///
     /// A new list is requested after the previous list arrives, so it must contain every remaining service that was
     /// created before then. A younger service may be absent only because it is too new.

@@ -113,7 +113,8 @@ pub fn running_services(world: &World, services: &[ServiceId], naming: Naming) -
     (!servers.is_empty()).then(|| clean(&describe_servers(servers).join("; ")))
 }
 
-/// Service names, grouped by `(state is not ok, description of the image and state)`.
+/// Service names, grouped by two values: whether their state is anything but `ok`, and the description of their image
+/// and state.
 type Servers = BTreeMap<(bool, String), Vec<String>>;
 
 fn describe_servers(servers: Servers) -> Vec<String> {
