@@ -56,8 +56,8 @@ impl BackgroundActivity {
         Self { dice: Rng::new(seed), once, always, next: 0 }
     }
 
-    /// Returns the simulated time until the next change: 20 to 60 seconds at first, and 140 to 180 once the changes
-    /// repeat.
+    /// Returns the simulated time until the next change: 20 to 60 seconds at first, and 140 to 180 seconds once the
+    /// changes repeat.
     ///
     /// With shorter intervals, the services would lose tasks so often that pinnace would report a problem.
     pub fn rest(&mut self) -> Duration {

@@ -50,9 +50,9 @@ pub struct Options {
 /// An error that keeps the simulator from starting: a bad scenario or address. The exit code is 2.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct CommandError {
-    /// The cause and its subject.
+    /// What went wrong, and with which file or address.
     pub message: String,
-    /// The next step, in the imperative.
+    /// What the user should do about the error, such as `correct the scenario`.
     pub hint: String,
 }
 
@@ -101,10 +101,10 @@ pub async fn run(options: &Options, read: FileReader) -> Result<(), CommandError
     Ok(())
 }
 
-/// The reader of a scenario and of the files that it includes.
+/// A function that reads a scenario file, or a file that the scenario includes.
 pub type FileReader = fn(&Path) -> std::io::Result<String>;
 
-/// Builds the world that the options describe; returns it with the faults still to be scheduled.
+/// Builds the world that the options describe. Also returns the scenario's faults, which the caller must schedule.
 fn made(options: &Options, read: FileReader) -> Result<(World, Vec<PlannedFault>), CommandError> {
     let Some(path) = &options.scenario else {
         let tasks = options.tasks.unwrap_or(options.services);

@@ -103,7 +103,7 @@ fn of_database(world: &mut World, asked: &HttpRequest, id: &str, path: &[&str]) 
     Ok(json!({ "task": begun, "database": database(world, id, false) }))
 }
 
-/// Validates a posted database spec, and fills in the omitted values that the control plane keeps from the stored spec.
+/// Validates a posted database spec. Like the real control plane, copies certain omitted values from the stored spec.
 fn updated(world: &World, stored: &Value, mut spec: Value) -> Answer {
     let plane = world.control_plane.clone().unwrap_or_default();
     if spec["database_name"] != stored["database_name"] || list(&spec["nodes"]).is_empty() {

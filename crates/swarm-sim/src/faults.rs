@@ -77,7 +77,6 @@ pub enum Fault {
         /// One of `down`, `frozen`, `up`, `active`, `pause`, `drain`, `crashing`, `full`, `no-network`, `isolated`, `repaired`.
         to: String,
     },
-    /// The managers elect another leader.
     Elect {
         /// Name or id of the new leader.
         node: String,
@@ -111,7 +110,6 @@ fn twenty() -> f64 {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Misbehaviour {
-    /// The registry works normally again.
     Fine,
     /// Connections are refused.
     Down,
@@ -143,7 +141,6 @@ pub struct PlannedFault {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum SwarmMembership {
     Worker,
-    /// An engine outside of any swarm.
     Inactive,
     /// A manager of a locked swarm.
     Locked,

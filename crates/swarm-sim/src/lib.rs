@@ -69,7 +69,7 @@ pub struct Sim {
 struct TaskState {
     world: World,
     faults: Faults,
-    /// The simulated time of the next timer, until which the background task `drive` sleeps.
+    /// The simulated time of the next timer. The background task `drive` sleeps until then.
     awaited: Option<Nanos>,
 }
 

@@ -11,15 +11,16 @@ pub(crate) fn copy(model: &mut Model, text: &str, effects: &mut Vec<Effect>) {
     copy_named(model, text, text, "", effects);
 }
 
-/// Sends a text to the clipboard, and shows a notice that calls the text `what`. Control sequences are removed, because
-/// a terminal would execute them when the text is pasted.
+/// Sends a text to the clipboard, and shows a notice. `what` names the text in the notice, such as `the report`.
+/// Control sequences are removed, because a terminal would execute them when the text is pasted.
 pub(crate) fn copy_named(model: &mut Model, text: &str, what: &str, hint: &str, effects: &mut Vec<Effect>) {
     model.say(Severity::Info, format!("sent to the terminal's clipboard: {what}"), hint);
     model.last_copy = model.notice.clone().map(|notice| (notice, what.to_owned()));
     effects.push(Effect::Copy(sanitize::lines(text)));
 }
 
-/// Adds the path of the file that holds the copied text to the copy's notice, if the notice is still shown.
+/// Updates the "copied" notice with the path of the file in which the text was also saved. Does nothing if the notice
+/// is no longer shown.
 pub(crate) fn note_file(model: &mut Model, path: &str) {
     let Some((sent, what)) = model.last_copy.take() else { return };
     let Some(mut notice) = model.notice.take_if(|notice| *notice == sent) else { return };

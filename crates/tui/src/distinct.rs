@@ -7,8 +7,8 @@ use crate::wrap::{end, middle, width};
 
 const SEPARATORS: [char; 6] = ['-', '_', '.', '/', ':', ' '];
 
-/// The longest prefix and suffix that several names share, in whole words. Every name has at least one character
-/// between them.
+/// The longest prefix and suffix that several names share, in whole words. The prefix and suffix never cover a whole
+/// name, so at least one character remains when both are removed.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct SharedEnds {
     prefix: String,

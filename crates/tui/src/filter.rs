@@ -110,14 +110,16 @@ impl FleetFilter {
             .map(|term| term.wanted.as_str())
     }
 
-    /// Returns the name after `cluster:`, in lower case, and the filter's text without that word; `None` if no cluster is named.
+    /// Returns the cluster name of the `cluster:` term in lower case, and the filter's text without that term. Returns
+    /// `None` if the filter names no cluster.
     pub(crate) fn split_cluster(&self) -> Option<(&str, String)> {
         let term = self.terms.iter().find(|term| term.field == FilterQualifier::Cluster && !term.inverse)?;
         let is_rest = |word: &&str| !word.starts_with("cluster:");
         Some((&term.wanted, self.typed.split_whitespace().filter(is_rest).collect::<Vec<_>>().join(" ")))
     }
 
-    /// True if a cluster satisfies all `cluster:` terms. A term may match either of the cluster's two names.
+    /// True if a cluster satisfies all `cluster:` terms. A term may match either of `names`, which come from
+    /// `ClusterState::names`.
     pub(crate) fn passes_cluster(&self, names: [&str; 2]) -> bool {
         let of_clusters = self.terms.iter().filter(|term| term.field == FilterQualifier::Cluster);
         of_clusters.into_iter().all(|term| names.iter().any(|name| has(name, &term.wanted)) != term.inverse)
@@ -237,7 +239,7 @@ impl TextFilter {
         Self { typed: text.to_owned(), inverse: false, wanted: text.to_lowercase() }
     }
 
-    /// Returns the text that a line must contain, in lower case; empty if the filter is inverse.
+    /// Returns the text that a line must contain, in lower case. Returns an empty string if the filter starts with `!`.
     pub(crate) fn wanted(&self) -> &str {
         if self.inverse { "" } else { &self.wanted }
     }

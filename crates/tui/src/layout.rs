@@ -93,8 +93,8 @@ impl Lists {
         if size.width >= self.width.saturating_add(self.beside) { self.width } else { 0 }
     }
 
-    /// Returns the width that a screen can rely on. This width never shrinks as the terminal grows, so a screen loses
-    /// no columns when the cluster and node lists appear.
+    /// Returns the width for which a screen should choose its columns. This width never shrinks as the terminal grows,
+    /// so a screen loses no columns when the cluster and node lists appear.
     pub(crate) fn assured_in(self, size: TerminalSize) -> u16 {
         match self.width_in(size) {
             0 => size.width.min(self.beside),
@@ -157,8 +157,8 @@ pub struct Panes {
 }
 
 impl Panes {
-    /// Gives the table the lines that its rows need, and the pane the rest. If space is short, each keeps at least a
-    /// third.
+    /// Gives the table the lines that its rows need, and the pane the rest. If space is short, the table and the pane
+    /// each keep at least a third.
     pub(crate) fn new(outer: Rect, rows: usize, pane_lines: usize) -> Self {
         let mut pane = outer.inner(Margin::new(1, 1));
         let shared = pane.height.saturating_sub(1);

@@ -60,7 +60,7 @@ pub(crate) fn to_next(scroll: &mut ListState, marked: &[bool], page: usize, forw
     }
 }
 
-/// Returns the item after or before `now`, wrapping around.
+/// Returns the item that follows `now` in `all`, or precedes it if `forward` is false. Wraps around at the ends.
 pub(crate) fn neighbour<T: Copy + PartialEq>(all: &[T], now: T, forward: bool) -> T {
     let at = all.iter().position(|choice| *choice == now).unwrap_or(0);
     all[(at + if forward { 1 } else { all.len() - 1 }) % all.len()]

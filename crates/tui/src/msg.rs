@@ -85,7 +85,6 @@ pub enum Msg {
     },
     /// The last log lines of a task, or the reason why they cannot be read.
     TaskLog {
-        /// The task's id.
         task: String,
         lines: Result<Vec<LogEntry>, String>,
     },
@@ -138,14 +137,12 @@ pub enum Msg {
     /// Sent before the change's first [`Msg::ChangeEvent`].
     ChangeStarted {
         cluster: ClusterId,
-        /// The plan's id.
         plan: String,
         change: ChangeId,
     },
     /// A plan could not be applied, or a change could not be taken over. No update was sent to Docker.
     ChangeRefused {
         cluster: ClusterId,
-        /// The plan's id.
         plan: String,
         why: String,
         /// What the operator can do about the refusal.
@@ -226,7 +223,6 @@ pub enum Effect {
     /// Reads the last log lines of a task; answered by [`Msg::TaskLog`].
     ReadTaskLog {
         cluster: ClusterId,
-        /// The task's id.
         task: String,
     },
     /// Keeps reading the last log lines of exactly these tasks. Answered by [`Msg::TaskOutput`]. The first read is

@@ -116,8 +116,8 @@ pub enum ActionToConfirm {
 }
 
 impl ActionToConfirm {
-    /// True if `action` answers the question with yes. `Open` always does, and so does the key of the decision being
-    /// confirmed.
+    /// True if `action` answers the question with yes. `Open` confirms every question. A decision about a change, such
+    /// as "roll back", is also confirmed by pressing the same key again.
     pub(crate) fn is_confirmed_by(self, action: Action) -> bool {
         let order = match self {
             Self::OperatorCommand(OperatorCommand::Continue) => Some(Action::ResumeContinue),
@@ -166,7 +166,8 @@ pub enum ImagePurpose {
     Update {
         /// Other pins to set to the same tag.
         others: Vec<PinTarget>,
-        /// The service to update, if there is only one. The list then also offers rollbacks to its earlier revisions.
+        /// The service to update, or `None` if several services are updated. For a single service, the image list also
+        /// offers rollbacks to earlier revisions.
         service: Option<ServiceId>,
     },
     /// Plans a rollback of the service to the chosen image. The list also offers whole revisions.

@@ -69,8 +69,8 @@ pub fn end(text: &str, most: usize) -> String {
     kept
 }
 
-/// Truncates a text to at most `most` cells, replacing the middle with `…`. This suits image references, which differ
-/// at both ends.
+/// Truncates a text to at most `most` cells, replacing the middle with `…`. Use this for image references, in which
+/// both ends matter.
 pub fn middle(text: &str, most: usize) -> String {
     if width(text) <= most {
         return text.to_owned();

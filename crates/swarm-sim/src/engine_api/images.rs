@@ -7,7 +7,7 @@ use serde_json::json;
 use super::{EngineCall, HandlerResult};
 use crate::world::{ApiError, World};
 
-/// The simulator keeps no layers on its nodes, so every image has this size.
+/// The size that is reported for every image, in bytes. Simulated nodes store no layers to measure.
 const SIZE: u64 = 48_000_000;
 
 /// Lists the images that the node has pulled. As in containerd's image store, an image's id is its digest.

@@ -33,8 +33,10 @@ use super::world::{ApiError, ConfigOrSecret, DelayedWrite, World};
 /// An HTTP status with a JSON body, or the error that the engine returns.
 type HandlerResult = Result<(u16, String), ApiError>;
 
-/// A request to an engine. `minor` is the request's API version and `engine` is the engine's highest version, both as
-/// the number after `1.`. `node` names the node that receives the request.
+/// A request to the engine of the node named `node`.
+///
+/// `minor` is the request's API version, and `engine` is the highest version that the engine supports. For both, 45
+/// means API 1.45.
 struct EngineCall {
     asked: HttpRequest,
     minor: u32,

@@ -127,7 +127,7 @@ pub async fn answer(sim: Arc<Sim>, name: Option<&str>, asked: HttpRequest) -> Re
     Ok(sim.with(|world| place.serve(world, &host, &asked)))
 }
 
-/// Returns a response with the status of `whole`, but whose body ends early with a connection reset.
+/// Returns a response that has the same status as `whole`, and a body that ends early with a connection reset.
 fn cut(whole: &Response<Body>) -> Response<Body> {
     let (send, body) = stream();
     let _ = send.send(Ok(Bytes::from_static(b"{")));

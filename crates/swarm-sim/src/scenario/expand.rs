@@ -157,7 +157,7 @@ fn service(entry: Value, templates: &Templates, values: &Values) -> Result<Vec<V
     each.into_iter().map(one).collect()
 }
 
-/// Returns an entry merged over the template that its `like` key names. A template can name another template in turn.
+/// Merges an entry over the template that the entry's `like` key names. A template can have a `like` key too.
 fn laid(entry: Value, kind: &str, templates: &Templates) -> Result<Table, String> {
     let Value::Table(mut entry) = entry else { return Err(format!("{kind}: is no table")) };
     for _ in 0..=templates.len() {

@@ -130,7 +130,6 @@ pub(super) struct ImageText {
 }
 
 impl ImageText {
-    /// Returns when the scenario pushes the image.
     pub(super) fn when(&self) -> StepTime<'_> {
         StepTime::of(self.at.as_ref(), self.later)
     }
@@ -228,7 +227,6 @@ pub(super) struct TagText {
 }
 
 impl TagText {
-    /// Returns when the scenario sets the tag.
     pub(super) fn when(&self) -> StepTime<'_> {
         StepTime::of(self.at.as_ref(), self.later)
     }
@@ -269,7 +267,8 @@ impl RemovedManifestText {
     }
 }
 
-/// An `[[engine_sees]]` entry, which gives the engines a different result for an image than other registry clients get.
+/// An `[[engine_sees]]` entry. For one image, the Docker engines get a different answer from the registry than other
+/// clients do.
 #[derive(Clone, Debug, Default, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub(super) struct SeesText {

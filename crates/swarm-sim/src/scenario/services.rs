@@ -139,7 +139,6 @@ pub(super) struct ChangeText {
     /// When the change is made. `None` means when the simulation starts.
     pub(super) at: Option<MomentText>,
     service: Option<String>,
-    /// The service's new image.
     image: Option<String>,
     /// If true, the image's digest is added to the image reference.
     pinned: bool,

@@ -43,8 +43,8 @@ impl<'a> StepTime<'a> {
         at.map_or(Self::Start, Self::At)
     }
 
-    /// Returns the time `at` if one is given. Otherwise the step runs before the services are created or, with `later`,
-    /// when the simulation starts.
+    /// Returns the time `at` if it is set. Otherwise the step runs when the simulation starts if `later` is true, and
+    /// before the services are created if not.
     pub(super) fn of(at: Option<&'a MomentText>, later: bool) -> Self {
         if later { Self::past(at) } else { at.map_or(Self::First, Self::At) }
     }

@@ -5,9 +5,9 @@ use super::model::{Container, Id, NodeDefect, NodeState, Task, TaskState};
 use super::time::{MILLI, Nanos, SECOND};
 use super::{Timer, World};
 
-/// How long after a stop request a task is reported as stopped, if the container exits on the stop signal.
+/// The time from a stop request until the task is reported as stopped, if the container exits on the stop signal.
 const STOP: Nanos = 3 * SECOND;
-/// How long after a stop request a task is reported as stopped, if the task never started.
+/// The time from a stop request until the task is reported as stopped, if the task never started.
 const DROP: Nanos = 2 * SECOND;
 /// How long a task stays in the state `starting`, unless a health check delays the start.
 const START: Nanos = 150 * MILLI;

@@ -7,8 +7,8 @@ use super::model::{Id, NodeDefect, Task, TaskState};
 use super::time::{Nanos, SECOND};
 use super::{ApiError, Timer, World};
 
-/// How long a simulated program retries before crashing. This outlasts the downtime of a dependency's update, but not
-/// the default restart delay.
+/// How long a simulated program retries a connection before crashing. This is longer than a dependency's downtime
+/// during an update, but shorter than the default restart delay.
 const RETRY_TIME: Nanos = 2 * SECOND;
 
 impl World {
@@ -69,8 +69,8 @@ impl World {
             .or_else(|| self.data_error(task))
     }
 
-    /// Reacts to a task that has started or ended, by checking whether that task and all tasks with a dependency can
-    /// still run.
+    /// Called when a task has started or ended. Checks whether that task, and every task that depends on another
+    /// service, can still run.
     pub(super) fn clients_see(&mut self, id: &Id) {
         let Some(task) = self.tasks.get(id).filter(|task| task.state >= TaskState::Running) else { return };
         if super::dependencies::names_dependency(&task.spec) {

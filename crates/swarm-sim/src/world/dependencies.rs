@@ -20,7 +20,7 @@ use super::images::Behaviour;
 use super::model::{NodeDefect, Service, Task, TaskState};
 use super::spec::{Spec, list};
 
-/// Another service that a service has to reach. The tasks crash if the connection fails.
+/// A service that a client service must be able to reach. The client's tasks crash if the connection fails.
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Dependency {

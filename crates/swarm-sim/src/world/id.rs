@@ -13,7 +13,6 @@ impl Rng {
         Self(seed)
     }
 
-    /// Returns the next pseudo-random number.
     pub fn roll(&mut self) -> u64 {
         self.0 = self.0.wrapping_add(0x9e37_79b9_7f4a_7c15);
         let mut mixed = self.0;

@@ -17,8 +17,8 @@ impl World {
         Some(iteration)
     }
 
-    /// Creates a job's task, or two tasks if the current leader has lost the leadership before. Docker keeps the job
-    /// orchestrator of a former leader running, so a re-elected leader has two (moby#53632).
+    /// Creates a job's task. If the current leader has lost the leadership before, creates two tasks: Docker never
+    /// stops a former leader's job orchestrator, so a re-elected leader runs two orchestrators (moby#53632).
     fn make_job_task(&mut self, id: &Id, slot: &TaskSlot) {
         self.make_task(id, slot, TaskState::Complete);
         if self.nodes.values().any(|node| node.leader && self.former_leaders.contains(&node.id)) {

@@ -160,8 +160,8 @@ pub struct World {
     pub engine_sees: BTreeMap<String, pull::PullOverride>,
     /// Plain files that are served over HTTP, keyed by host and path.
     pub documents: BTreeMap<(String, String), model::ServedFile>,
-    /// The number of upcoming tasks that are rejected because their node aborts the start. Docker 28.5 with the
-    /// containerd image store does this when a task is updated while preparing.
+    /// How many of the next tasks are rejected because their node aborts the start. Docker 28.5 with the containerd
+    /// image store aborts a start if the task is updated while preparing.
     pub interrupted_starts: u32,
     /// Limits how many tasks can get an address on a network, keyed by network name. Networks that are not listed have
     /// no limit.
@@ -180,8 +180,8 @@ pub struct World {
     execs: BTreeMap<String, commands::Exec>,
     /// The names of the services for which the `sim-step-down` command has run, oldest first.
     pub stepped_down: Vec<String>,
-    /// The managers that have lost the leadership at some point. If such a manager leads again, job tasks are created
-    /// twice.
+    /// The managers that have lost the leadership at some point. If such a manager is elected again, job tasks are
+    /// created twice.
     former_leaders: Vec<Id>,
     pub swarm: Id,
     now: Nanos,
@@ -223,7 +223,6 @@ impl World {
         world
     }
 
-    /// Returns the current simulated time.
     pub fn now(&self) -> Nanos {
         self.now
     }

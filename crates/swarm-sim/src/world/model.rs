@@ -140,7 +140,8 @@ pub struct Task {
 }
 
 impl Task {
-    /// Returns true if the task should keep running or complete.
+    /// True if the task's desired state is `running` or earlier, or `complete`. In other words, the swarm has not asked
+    /// the task to stop.
     pub fn is_wanted(&self) -> bool {
         self.desired <= TaskState::Running || self.desired == TaskState::Complete
     }
@@ -160,7 +161,6 @@ impl Task {
         }
     }
 
-    /// Returns true if the task has not ended yet.
     pub fn is_alive(&self) -> bool {
         self.state <= TaskState::Running
     }

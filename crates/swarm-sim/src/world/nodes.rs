@@ -8,9 +8,9 @@ use super::model::{Id, Node, NodeState, TaskState};
 use super::time::{MILLI, Nanos, SECOND};
 use super::{ApiError, PendingEvent, ServiceMode, Timer, World, configs};
 
-/// How long after a node loses its network link the managers report the node as `down`.
+/// The time from the loss of a node's network link until the managers report the node as `down`.
 const MISSED: Nanos = 14_200 * MILLI;
-/// How long after a node regains its network link the managers report the node as `ready`.
+/// The time from the return of a node's network link until the managers report the node as `ready`.
 const BACK: Nanos = 3_100 * MILLI;
 
 impl World {

@@ -54,7 +54,8 @@ pub struct Patroni {
     pub leader: Option<String>,
     /// The number of times that the leadership has passed to a different member.
     pub leader_changes: u64,
-    /// The number of leader changes in which the new leader lacked rows that had already been acknowledged.
+    /// The number of leader changes that lost data, because the new leader lacked writes that had already been
+    /// acknowledged.
     pub losses: u64,
     pub is_paused: bool,
     pub is_synchronous: bool,
@@ -268,8 +269,8 @@ impl World {
         })
     }
 
-    /// Returns the Patroni member that listens at `host:port`, either on the task's own address or on a port that its
-    /// node publishes.
+    /// Returns the task of the Patroni member that listens at `host:port`. The address is either the task's own, or a
+    /// port that the task's node publishes.
     fn member_at(&self, authority: &str) -> Option<&Task> {
         let (host, port) = authority.rsplit_once(':')?;
         self.tasks

@@ -23,8 +23,8 @@ impl World {
         ports.iter().find(|published| published["PublishedPort"].as_u64() == port.parse().ok())?["TargetPort"].as_u64()
     }
 
-    /// Returns the HTTP status with which the task at `host` and `port` answers, or `None` if no task answers. A task
-    /// with `SIM_HOST` returns 400 unless `named`, the request's host name, matches.
+    /// Returns the HTTP status with which the task at `host` and `port` answers, or `None` if no task answers. `named`
+    /// is the request's host name. A task that sets `SIM_HOST` answers any other host name with status 400.
     pub fn probed(&self, host: &str, port: &str, named: Option<&str>) -> Option<u16> {
         let is_there =
             |task: &&Task| address(task).as_deref() == Some(host) || self.published_port(task, host, port).is_some();

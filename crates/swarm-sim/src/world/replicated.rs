@@ -33,8 +33,9 @@ impl World {
 
     /// Sorts slots so that the slots to keep when scaling down come first.
     ///
-    /// Each node's first slot comes first, then each node's second slot, and so on. Ties go to running slots, and then
-    /// to low slot numbers. A slot without a node, or with several tasks, comes last.
+    /// To keep the tasks evenly spread, the order is one slot from each node, then a second slot from each node, and so
+    /// on. Ties go to running slots, and then to low slot numbers. A slot without a node, or with several tasks, comes
+    /// last.
     fn sort_by_worth(&self, slots: &mut [(TaskSlot, Vec<Id>)]) {
         slots.sort_by_key(|(slot, tasks)| {
             let runs = tasks.iter().any(|id| self.tasks.get(id).is_some_and(|task| task.state == TaskState::Running));

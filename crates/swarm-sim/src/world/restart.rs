@@ -169,8 +169,8 @@ impl World {
 
     /// Returns the slots that count as replicas of a service, each with the tasks that should be running.
     ///
-    /// A slot whose newest task has ended and must not be restarted counts too, with that task, except during a
-    /// rollback.
+    /// If a slot's newest task has ended and must not be restarted, the slot is returned with that ended task. During a
+    /// rollback, such slots are left out.
     pub(super) fn replica_slots(&self, service: &Id) -> Vec<(TaskSlot, Vec<Id>)> {
         let going_back = self
             .services

@@ -25,7 +25,7 @@ impl World {
         Ok(())
     }
 
-    /// Schedules the moment at which a node's promotion or demotion takes effect.
+    /// Schedules a node's promotion or demotion to take effect after a short delay.
     pub(super) fn change_role(&mut self, id: &Id) {
         let is_manager = self.nodes.get(id).is_some_and(|node| node.role == "manager");
         self.set_timer(if is_manager { PROMOTED } else { DEMOTED }, Timer::Role(Id::clone(id)));

@@ -121,12 +121,13 @@ impl World {
         self.with_rollout(id, Self::advance);
     }
 
-    /// Ends a rollout that a newer service update has superseded. Returns true if a pending failure rolled the service
-    /// back.
+    /// Ends a rollout that a newer service update has superseded. Returns true if a task failure that the rollout had
+    /// not handled yet rolled the service back.
     ///
-    /// At this point the real engine may still act on a failure in the last batch, and the simulator always does. After
-    /// a plain update the failure has no effect, because the update status has been cleared. After a requested
-    /// rollback, the failure makes the engine swap the specs once more.
+    /// A real engine sometimes still acts on a failure in the superseded rollout's last batch, and the simulator always
+    /// does. If the newer update is a plain update, the failure has no effect, because the update status has been
+    /// cleared. If the newer update is a rollback, the failure makes the engine swap the current and previous specs
+    /// once more.
     fn cancel_rollout(&mut self, id: &Id) -> bool {
         let Some(mut rollout) = self.rollouts.remove(id) else { return false };
         let has_status = self.services.get(id).is_some_and(|service| service.update.is_some());
@@ -247,7 +248,7 @@ impl World {
         });
     }
 
-    /// Marks a rollout as completed at the end of its final monitor period, unless the rollout was stopped or
+    /// Marks a rollout as completed when its final monitor period ends. Does nothing if the rollout was stopped or
     /// superseded.
     pub(super) fn monitored(&mut self, id: &Id, number: u64) {
         let done = self.rollouts.get(id).is_some_and(|rollout| rollout.number == number && !rollout.stopped);
@@ -268,7 +269,7 @@ impl World {
         });
     }
 
-    /// Advances the rollout's workers whose new task has been allowed to start.
+    /// Advances each worker of a service's rollout if the worker's new task has been allowed to start.
     pub(super) fn rollout_moves(&mut self, service: &Id) {
         self.with_rollout(service, |world, id, rollout| {
             for worker in 0..rollout.workers.len() {

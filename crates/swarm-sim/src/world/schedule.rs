@@ -97,7 +97,7 @@ impl World {
         decided
     }
 
-    /// True if the task's service has a newer spec than the task was created from.
+    /// True if the service's spec has changed since the task was created.
     fn is_outdated(&self, id: &Id) -> bool {
         let Some(task) = self.tasks.get(id) else { return false };
         self.services.get(&task.service).is_some_and(|service| service.spec.version > task.spec.version)

@@ -209,7 +209,6 @@ impl World {
         Ok(())
     }
 
-    /// Removes a service and its tasks.
     pub fn remove_service(&mut self, name: &str) -> Result<(), ApiError> {
         let id = Id::clone(&self.find_service(name)?.id);
         if let Some(service) = self.services.remove(&id) {

@@ -30,7 +30,6 @@ impl ServiceMode {
         std::mem::discriminant(&self) == std::mem::discriminant(&other)
     }
 
-    /// Returns true for jobs, whose tasks run to completion.
     pub fn is_job(self) -> bool {
         matches!(self, Self::Job { .. } | Self::GlobalJob)
     }

@@ -65,8 +65,8 @@ fn over(state: &mut State, id: &ChangeKey, group: &str, text: &str) {
     }
 }
 
-/// Applies an event to its change, and notifies the operator if the change ends or needs an answer. Events of changes
-/// that this console does not run are ignored.
+/// Applies an event to the change that it concerns, and notifies the operator if the change ends or needs an answer.
+/// Events are ignored if this console does not run the change.
 pub(super) fn take(
     state: &mut State,
     cluster: ClusterId,

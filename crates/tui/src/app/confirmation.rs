@@ -19,8 +19,8 @@ use crate::screens::change::{self, shown};
 use crate::screens::plan::{self, PlanState, readiness};
 use crate::screens::usage;
 
-/// Starts the confirmation of an action. Asks for a protected cluster's reason and name, then for a confirmation, and
-/// then acts. Questions that are not needed are skipped.
+/// Starts the confirmation of an action. On a protected cluster, first asks for a reason and for the cluster's name.
+/// Then asks for a confirmation, and finally performs the action. Questions that are not needed are skipped.
 pub(super) fn begin(state: &mut State, what: ActionToConfirm, effects: &mut Vec<Effect>) {
     if !prompt_if_protected(state, what) {
         ask(state, what, true, effects);

@@ -104,8 +104,8 @@ fn cause_queries(state: &State, cluster: ClusterId) -> BTreeSet<FactQuery> {
     watch_queries(world, &one.facts, troubled.take(most), state.model.now)
 }
 
-/// Returns the queries for the circumstances that the diagnosis lists for the selected service. The log of a healthy
-/// service is read only while the operator is active.
+/// Returns the queries for the context that the diagnosis shows for the selected service. A healthy service is queried
+/// only if `at_keys` is true, which means that the operator pressed a key recently.
 fn circumstance_queries(state: &State, cluster: ClusterId, at_keys: bool) -> BTreeSet<FactQuery> {
     let (one, selection) = (&state.model.clusters[cluster], state.selection());
     let is_wanted = selection.cluster == cluster && one.world.link == ConnectionState::Live && !state.fleet.is_awaited;

@@ -22,7 +22,8 @@ use crate::widgets::symbols;
 use crate::wrap::width;
 
 const MOST_KEYS: usize = 10;
-/// If fewer keys than this fit into the footer, the labels drop their objects, such as the rollback target.
+/// If fewer keys than this fit into the footer, the labels are shortened. For example, `roll back to 2.8.0` becomes
+/// `roll back`.
 const MAIN_KEYS: usize = 6;
 const MARGIN: usize = 1;
 const GAP: usize = 2;
@@ -96,8 +97,8 @@ impl FooterKey {
         Some(Self { action, keys, name, object, obstacle: resolution.err() })
     }
 
-    /// True if the footer shows this key. The apply key is shown even while it is unavailable, because it is the
-    /// purpose of its screen.
+    /// True if the footer shows this key. The apply key is shown even while it is unavailable, because applying is the
+    /// purpose of the plan screen.
     fn is_shown(&self) -> bool {
         self.action == Action::Apply || self.works()
     }

@@ -141,8 +141,8 @@ impl GroupQueue {
         ChangeScreenState { batch: Arc::from(self.batch.clone()), place, ..screen }
     }
 
-    /// Shows how the queue ended. The next key clears the notice, so the last change also stores the lines that must
-    /// stay visible.
+    /// Shows a notice about how the queue ended. The next key press clears the notice, so any lines that must stay
+    /// visible are also stored in the queue's last change.
     fn report(&self, model: &mut Model) {
         let entries = self.queue.entries();
         let (severity, text, hint, lines) = if entries[0].plan.refresh || self.screens[0].goal.undoes_refresh() {
@@ -175,7 +175,7 @@ impl GroupQueue {
         }
     }
 
-    /// True if all changes succeeded. Checking the last one is enough, because an earlier failure would have stopped
+    /// True if all changes succeeded. Only the last change is checked, because an earlier failure would have stopped
     /// the queue.
     fn is_all_done(&self, model: &Model) -> bool {
         let mut changes = model.clusters[self.screens[self.current].cluster].local_changes.iter().rev();

@@ -37,7 +37,7 @@ use crate::wrap::{end, middle, width};
 /// The minimum width at which the banner shows a truncated hint, in cells.
 const LEAST_HINT: usize = 18;
 
-/// The minimum width that the banner's problem keeps when it is truncated to make room for the hint.
+/// The minimum width of the banner's problem text, in cells, when that text is truncated to make room for the hint.
 const LEAST_CAUSE: usize = 60;
 
 /// With up to this many nodes, the header shows one symbol per node. With more, it shows counts.

@@ -105,7 +105,7 @@ pub struct State {
     followed: (ClusterId, Vec<String>),
     /// True if the console is exiting because of a signal or a lost terminal, rather than the quit key.
     pub is_terminated: bool,
-    /// The requested report, while it waits for journal records and charts.
+    /// The report that the operator requested, while the journal records and charts for the report are still loading.
     handover: Option<handover::Awaited>,
 }
 
@@ -402,8 +402,8 @@ fn hint(state: &State, reason: &Unavailable, refused: Action) -> String {
     if keys.is_empty() { String::new() } else { format!("press {}", keys.join(" or ")) }
 }
 
-/// Appends the banner's full text to the details window, because a truncated banner tells the operator to press the
-/// details key.
+/// Appends the banner's full text, cause and hint to the details window. A truncated banner tells the operator to look
+/// there.
 fn add_to_details(state: &mut State) {
     let Some(banner) = problem(&state.model, state.model.active) else { return };
     let Some(Dialog::Detail(detail)) = &mut state.modal else { return };
@@ -467,7 +467,8 @@ fn copy_fix(state: &mut State, effects: &mut Vec<Effect>) {
     }
 }
 
-/// Continues with an image that the operator entered in the image list before the registry had answered.
+/// Continues with an image that the operator submitted in the image list before the registry had answered. Does nothing
+/// until the answer has arrived.
 fn follow_early_choice(state: &mut State, effects: &mut Vec<Effect>) {
     let (Some(OpenScreen::Chooser(chooser)), None) = (state.screens.last_mut(), &state.modal) else { return };
     match chooser.take_entered(&state.model) {

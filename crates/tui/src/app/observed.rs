@@ -66,8 +66,8 @@ pub(super) fn see(state: &mut State, cluster: ClusterId, seen: Vec<Observation>)
     };
 }
 
-/// Marks the rows of root causes and their victims as out of date when the causes change. An event in one group may
-/// explain a failure in another.
+/// Checks whether the root causes of failures have changed. If so, marks the rows of all services involved as out of
+/// date, because an event in one group may explain a failure in another group.
 pub(super) fn follow_causes(state: &mut State) {
     for cluster in state.model.clusters.ids() {
         let one = &mut state.model.clusters[cluster];

@@ -52,7 +52,6 @@ impl RememberedLayout {
         serde_json::from_str(text).map_err(|error| error.to_string())
     }
 
-    /// Serializes the layout as JSON.
     pub fn text(&self) -> String {
         serde_json::to_string_pretty(self).unwrap_or_default()
     }

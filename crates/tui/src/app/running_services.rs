@@ -15,8 +15,8 @@ use crate::app::stack::OpenScreen;
 use crate::model::clusters::ClusterId;
 use crate::screens::fleet;
 
-/// How long after a key press all visible services are measured. After that, only services with a concern are measured,
-/// to detect when the concern ends.
+/// The usage of all visible services is measured for this long after a key press. Later, only services with a concern
+/// are measured, to detect when the concern ends.
 const WATCHED: Duration = Duration::from_secs(60);
 /// The maximum number of services that count as visible only because their group is visible.
 const MEMBERS: usize = 48;

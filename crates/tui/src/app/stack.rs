@@ -244,16 +244,16 @@ pub(super) fn save_drafts(state: &mut State, effects: &mut Vec<Effect>) {
     }
 }
 
-/// True if the top screen, other than the main screen, has a filter or a search. `ClearFilter` clears those first, and
-/// closes the screen only if there are none.
+/// True if the top screen has a filter or a search. Always false for the main screen. `ClearFilter` closes a screen
+/// only if there is no filter or search to clear.
 pub(super) fn is_narrowed(state: &State) -> bool {
     let uses = [FooterInputPurpose::Filter, FooterInputPurpose::LogFilter, FooterInputPurpose::LogSearch];
     !state.screens.is_empty()
         && uses.into_iter().any(|what| state.top().line(what).is_some_and(|text| !text.is_empty()))
 }
 
-/// Returns the action whose key is shown for leaving the top screen: `ClearFilter` if it has a key there, and otherwise
-/// `Back`.
+/// Returns the action whose key is shown for leaving the top screen. This is `ClearFilter` if that action is bound and
+/// the top screen is not the main screen, and otherwise `Back`.
 pub(super) fn leave_action(state: &State) -> Action {
     let clears = state.model.config.keymap.keys_for(state.context(), Action::ClearFilter).is_some();
     if clears && !state.screens.is_empty() { Action::ClearFilter } else { Action::Back }

@@ -69,8 +69,10 @@ impl DirtyFlags {
     }
 }
 
-/// Applies a message and returns its direct effects. Call [`follow_up`] before the next frame. That function does the
-/// expensive work once for many messages, so that a thousand failing services do not delay a key.
+/// Applies a message and returns its direct effects.
+///
+/// Call [`follow_up`] before the next frame. `follow_up` does the expensive work once for many messages, so that a
+/// thousand failing services do not delay a key press.
 pub fn take_in(state: &mut State, mut stamped: ArrivedMsg) -> Vec<Effect> {
     state.refocus();
     // Catch up first, so that input acts on the current state. Typing in the pin editor affects only the text, so it
@@ -327,8 +329,8 @@ pub fn pace(state: &State) -> TickRate {
     }
 }
 
-/// True if the message is a key that only edits the text in the pin editor. Such keys skip the catch-up work, so that
-/// each stays cheap in a long burst.
+/// True if the message is a key that only edits the text in the pin editor. Such keys skip the follow-up work, so that
+/// fast typing stays responsive.
 pub(super) fn is_typed(state: &State, msg: &Msg) -> bool {
     let (true, KeyContext::Editor, Msg::Key(key)) = (state.pending.is_empty(), state.context(), msg) else {
         return false;
@@ -353,7 +355,8 @@ fn paste(state: &mut State, text: &str) {
     }
 }
 
-/// Handles new credentials for a registry by retrying the queries that it refused or answered with "not found".
+/// Retries the queries that a registry refused or answered with "not found", after the operator has entered new
+/// credentials.
 fn logged_in(state: &mut State, cluster: ClusterId, host: &str, user: &str) {
     let Some(one) = state.model.clusters.get_mut(cluster) else { return };
     let again = one.facts.forget_failed(host);
@@ -365,7 +368,8 @@ fn logged_in(state: &mut State, cluster: ClusterId, host: &str, user: &str) {
     state.model.say(Severity::Info, text, "the password is never written to disk");
 }
 
-/// How long key presses reuse a rollback search. The result includes an age, so it cannot be kept for long.
+/// How long a cached rollback target is reused between key presses. The target's description includes an age, which
+/// soon goes out of date.
 const KEPT: Duration = Duration::from_secs(1);
 
 /// Updates the cached rollback target of the selected service. A recent result for the same service is reused unless

@@ -122,8 +122,8 @@ impl Keymap {
         KeyMatch::None
     }
 
-    /// Lists the bindings that are active in a context: its own bindings in file order, then the inherited bindings
-    /// that it does not override.
+    /// Lists the bindings that are active in a context: first the context's own bindings in file order, then the
+    /// inherited bindings that are not overridden.
     pub fn bindings_for(&self, context: KeyContext) -> Vec<Binding<'_>> {
         self.reachable(context)
             .filter_map(|row| row.action.map(|action| Binding { context: row.context, keys: &row.keys, action }))
@@ -176,9 +176,12 @@ impl Keymap {
         self.reached_among(context, |row| !users.iter().any(|own| row.yields_to(own)))
     }
 
-    /// Finds the indexes of the entries that satisfy `counts`, from the context's own section, its inherited section
-    /// and `[global]`, in that order. An inherited entry is skipped if its keys are already bound or unbound, or would
-    /// be typed as text.
+    /// Returns the indexes of the entries that apply in a context, considering only entries for which `counts` returns
+    /// true.
+    ///
+    /// The context's own section comes first, then its inherited section, then `[global]`. An entry is skipped if an
+    /// earlier section binds or unbinds the same keys. A global entry is also skipped if its keys would be typed as
+    /// text.
     fn reached_among(&self, context: KeyContext, counts: impl Fn(&KeymapEntry) -> bool) -> Vec<usize> {
         let global = (context != KeyContext::Global).then_some(KeyContext::Global);
         let mut taken = BTreeSet::new();

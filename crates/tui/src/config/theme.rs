@@ -54,8 +54,10 @@ impl Theme {
         self.styles.get(role.into() as usize).copied().unwrap_or_default()
     }
 
-    /// Adjusts a text colour so that it is readable on a role's background. The terminal's own colours suit only its
-    /// own background, so on a fixed background they are replaced by a light or dark colour of the same hue.
+    /// Adjusts a text colour so that it is readable on a role's background.
+    ///
+    /// The terminal's ANSI colours are only meant for the terminal's own background. If the role has a fixed
+    /// background, an ANSI colour is therefore replaced by a light or dark colour of the same hue.
     pub(crate) fn legible_on(&self, role: StyleRole, text: Color) -> Color {
         let (on_dark, on_light) = match text {
             Color::Reset => (255, 16),

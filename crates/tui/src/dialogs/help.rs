@@ -12,8 +12,8 @@ use crate::widgets::line_builder::{LineBuilder, draw_lines, plain_line};
 use crate::widgets::popup::{note_hidden, popup_page, window};
 use crate::wrap::{width, wrapped};
 
-/// The help's headings in display order, each with its actions. An action is omitted if it only opens the same screen
-/// as another action.
+/// The help's headings in display order, each with its actions. Actions that only open the same screen as a listed
+/// action are left out.
 #[rustfmt::skip]
 const PURPOSES: [(&str, &[Action]); 8] = {
     [

@@ -28,7 +28,6 @@ pub struct LoginForm {
     pub user: LineInput,
     /// The password or an access token.
     pub password: SecretInput,
-    /// The field that receives typed text.
     pub field: LoginField,
     /// The validation error from the last submission. The next edit clears the error.
     pub wrong: Option<&'static str>,
@@ -153,9 +152,11 @@ fn host_of(text: &str) -> Option<String> {
     ImageRef::parse(&format!("{host}/image")).ok().filter(|image| is_host && image.host == host).map(|image| image.host)
 }
 
-/// Creates a login form with the most likely registry filled in. The first choice is a registry that refused access and
-/// has an image on the screen, then any registry that refused access, and then the registry of the selected or first
-/// image.
+/// Creates a login form with the most likely registry filled in. The candidates, in order, are:
+///
+/// 1. A registry that refused access and has an image on the screen.
+/// 2. Any registry that refused access.
+/// 3. The registry of the selected or first image.
 pub(crate) fn likely(model: &Model, selection: Selection<'_>, listed: Vec<String>) -> LoginForm {
     let Selection { cluster, image, .. } = selection;
     let selected = image.map(|image| image.text);

@@ -11,8 +11,10 @@ use crate::dialogs::picker::{PickerChoice, PickerItem, PickerState};
 use crate::widgets::line_input::LineInput;
 use crate::wrap::middle;
 
-/// Returns the list of actions for these nodes, and the list's title. The cursor starts on activate if a node is not
-/// active, on pause if the diagnosis blames the nodes, and otherwise on the first available action.
+/// Returns the list of actions for these nodes, and the list's title.
+///
+/// The cursor starts on "activate" if a node is not active, on "pause" if the diagnosis blames the nodes, and otherwise
+/// on the first available action.
 pub(crate) fn list(world: &World, nodes: &[&Node]) -> (PickerState, String) {
     let item = |action: NodeAction| PickerItem {
         pick: PickerChoice::Nodes(nodes.iter().map(|node| node.id.clone()).collect(), action),
@@ -75,7 +77,8 @@ pub(crate) fn why_not(nodes: &[&Node], action: NodeAction) -> Option<String> {
     })
 }
 
-/// Names the role or availability that makes an action unnecessary for a node, such as `a manager` for a promotion.
+/// Names the node's current role or availability, to explain why an action is unnecessary. For example, returns
+/// `a manager` for a promotion.
 fn present(node: &Node, action: NodeAction) -> String {
     match action {
         NodeAction::Promote => "a manager".to_owned(),

@@ -9,8 +9,8 @@ use pinnace_core::text::command::Flag;
 use super::Model;
 use super::clusters::ClusterId;
 
-/// Returns the limit or constraint edit that the diagnosis recommends for a service. Only the kind of a limit matters,
-/// because the operator types the value. Always `None` for a read-only cluster.
+/// Returns the edit of a resource limit or constraint that the diagnosis recommends for a service. For a limit, only
+/// the kind matters, because the operator types the value. Always returns `None` for a read-only cluster.
 pub(crate) fn advised_edit(model: &Model, cluster: ClusterId, service: &Service) -> Option<Flag> {
     let world = &model.clusters[cluster].world;
     if model.guard(cluster).read_only().is_some() {

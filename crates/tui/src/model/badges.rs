@@ -11,7 +11,7 @@ use pinnace_core::world::World;
 /// Something notable about a service besides its state.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Badge {
-    /// The service's update is paused, but its state shows something else, such as a failure.
+    /// The service's update is paused, but the state column shows something else, such as a failure.
     Paused,
     /// Another tool has redeployed an image or revision that was rolled back.
     Returned,
@@ -67,8 +67,8 @@ impl Badge {
         }
     }
 
-    /// Returns the text shown in the line below a service's row. Returns `None` for a badge that needs no immediate
-    /// action, which is shown in a column instead.
+    /// Returns the badge's text for the detail line below a service's row. Returns `None` for a badge that needs no
+    /// immediate action. Such a badge is shown in a column instead.
     pub(crate) fn news(self) -> Option<&'static str> {
         match self {
             Self::Paused => Some("update paused"),

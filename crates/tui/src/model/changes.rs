@@ -90,8 +90,8 @@ impl LocalChange {
         matches!(self.stage, ChangeStage::Claiming | ChangeStage::TakingOver { .. })
     }
 
-    /// True if this console is starting or running the change. False once the change has an outcome, even if it is
-    /// still writing its log.
+    /// True if this console is starting or running the change. False once the change has an outcome, even if the
+    /// executor is still writing the change's log.
     pub(crate) fn is_in_progress(&self) -> bool {
         self.is_starting() || (matches!(self.stage, ChangeStage::Running { .. }) && self.progress.ended.is_none())
     }
@@ -161,7 +161,6 @@ pub enum PauseMode {
 pub struct FailedTaskLog {
     /// The index of the plan step that the task belongs to.
     pub unit: usize,
-    /// The task's id.
     pub task: String,
     /// A display name made of the task's slot and node.
     pub name: String,
@@ -222,8 +221,10 @@ pub(crate) fn runs_unattended(entry: &ChangeEntry) -> bool {
     labels.state == ChangeState::Running && entry.missing_owner().is_none() && labels.question().is_none()
 }
 
-/// Describes who owns an unfinished change. The first sentence ends with `begun`, the start time in words, which may be
-/// empty. The optional second sentence is the change's open question, or advice on taking over.
+/// Describes who owns an unfinished change, in one or two sentences.
+///
+/// The first sentence names the owner, and ends with `begun`: the start time in words, or an empty string. The second
+/// sentence is the change's open question, or advice on taking over.
 pub(crate) fn holder(entry: &ChangeEntry, begun: &str) -> (String, Option<String>) {
     let by = clean(&entry.ticket.labels.by);
     let question = entry.ticket.labels.question().map(|open| clean(&open.text));

@@ -70,12 +70,12 @@ impl Clusters {
         ClusterId::numbered(&mut self.0)
     }
 
-    /// Gives all clusters that lead to the same swarm the strictest protection among them, because a swarm can have
-    /// several addresses.
+    /// Shares write protection between clusters that are the same swarm under different addresses. Each of these
+    /// clusters gets the strictest protection among them.
     ///
-    /// The configuration can name a cluster's swarm id, so that this also works while the cluster is unreachable. If
-    /// that id is outdated, the connection is refused, and the cluster's protection applies to the swarm that its
-    /// address actually leads to.
+    /// The configuration can name a cluster's swarm id, so that sharing also works while the cluster is unreachable. If
+    /// the configured id is outdated, pinnace refuses the connection. The cluster's protection then applies to the
+    /// swarm that actually answers at the cluster's address.
     pub(crate) fn share_guards(&mut self, id: ClusterId, settings: &Settings) {
         let world = &self[id].world;
         let swarms: Vec<String> = world.refused_swarms.iter().chain([&world.engine.swarm]).cloned().collect();
@@ -131,10 +131,10 @@ pub struct ClusterState {
     pub world: World,
     /// The answers to this cluster's queries, such as registry lookups.
     pub facts: Facts,
-    /// The effective write protection, including protection shared by other entries for the same swarm.
+    /// The effective write protection, including any protection shared by other clusters that are the same swarm.
     pub guard: WriteProtection,
-    /// The cluster's own write protection, before other entries for the same swarm were considered. `None` until that
-    /// happens.
+    /// The cluster's write protection before `Clusters::share_guards` first ran, or `None` if it has not run for this
+    /// cluster yet.
     pub own_guard: Option<WriteProtection>,
     /// True if the journal is stored on this machine rather than in the swarm.
     pub has_local_journal: bool,
@@ -152,7 +152,7 @@ pub struct ClusterState {
     pub causes: std::sync::Arc<pinnace_core::world::Causes>,
     /// Decides what to record about the cluster, and tracks whether its registries are reachable.
     pub recorder: Recorder,
-    /// True once the operator has opened this cluster from a list, which triggers the connection.
+    /// True once the operator has selected this cluster in the cluster list. The console then connects to the cluster.
     pub is_wanted: bool,
     /// The pinned image of each service that runs a different image. The footer needs this for every frame, so it is
     /// computed together with the cluster's rows.
@@ -174,8 +174,8 @@ impl ClusterState {
         [self.title(), &self.name]
     }
 
-    /// Adds a new change, and removes the ended changes of its group. The updates of a refresh are kept, because they
-    /// are shown together.
+    /// Adds a new change, and removes the ended changes of the same group. Changes that belong to a refresh are kept,
+    /// because they are shown together.
     pub(crate) fn begin(&mut self, mut change: LocalChange) {
         if change.stage == ChangeStage::Claiming {
             let troubled = self.world.services.keys().filter(|id| self.world.state(id).is_trouble());
@@ -256,8 +256,9 @@ pub(crate) fn forget_image(one: &mut ClusterState, image: &str, now: Time) {
     }
 }
 
-/// True if the facts about an image may be out of date. A tag expires after a minute, because it can move. A failed
-/// lookup expires after five seconds, because a retry may succeed. A known digest never expires.
+/// True if the facts about an image may be out of date. A tag's digest expires after a minute, because the tag can be
+/// pushed again. A failed lookup expires after five seconds, because a retry may succeed. Facts about a digest never
+/// expire.
 fn is_old(facts: &Facts, image: &str, now: Time) -> bool {
     match facts.image(image) {
         Fact::Known { at, .. } => digest_of(image).is_none() && now.since(*at).as_secs() >= 60,

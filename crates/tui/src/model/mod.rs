@@ -54,7 +54,7 @@ use crate::layout::TerminalSize;
 /// The part of the console's state that every screen and dialog may read.
 #[derive(Clone, Debug)]
 pub struct Model {
-    /// Never empty.
+    /// All clusters of the console. There is always at least one.
     pub clusters: Clusters,
     /// The cluster that is shown. In the list of all clusters, this is the cluster of the selected row.
     pub active: ClusterId,
@@ -80,7 +80,7 @@ pub struct Model {
     pub mouse: MouseState,
     /// The notice shown in the bottom border until the next key press.
     pub notice: Option<Notice>,
-    /// The notice of the last copy to the clipboard, and what was copied.
+    /// The notice that announced the last copy to the clipboard, and a description of the copied text.
     pub(crate) last_copy: Option<(Notice, String)>,
     /// The notices of this session, oldest first.
     pub messages: VecDeque<Notice>,
@@ -165,7 +165,6 @@ impl Model {
         reads_closely(&one.world, self.unused_for())
     }
 
-    /// Returns the active cluster.
     pub fn cluster(&self) -> &ClusterState {
         &self.clusters[self.active]
     }

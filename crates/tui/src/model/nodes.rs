@@ -39,8 +39,8 @@ impl WatchedNode {
     }
 }
 
-/// Lists a node's tasks: first the stopping tasks, then the running tasks with errors first, and then the ended tasks
-/// with the newest first. Until the node's full task list has been read, only the already known tasks are listed.
+/// Lists a node's tasks in this order: stopping tasks, running tasks (those with errors first), and ended tasks (newest
+/// first). The list may be incomplete until the node's full task list has been read.
 pub(crate) fn watched_tasks<'a>(world: &'a World, watched: &WatchedNode) -> Vec<&'a Task> {
     let mut tasks: Vec<&Task> = if let Some(tasks) = world.tasks_on_node(&watched.node, watched.opened) {
         tasks.iter().collect()
@@ -57,8 +57,10 @@ pub(crate) fn watched_tasks<'a>(world: &'a World, watched: &WatchedNode) -> Vec<
     tasks
 }
 
-/// Counts the running tasks on a node. Tasks that should stop are counted only on a drained or unresponsive node, where
-/// it matters that they remain. A node that has just come back may not have reported their end yet.
+/// Counts the running tasks on a node.
+///
+/// Tasks that should stop are counted only on a drained or unresponsive node, where the operator needs to know that
+/// tasks remain. On a node that has just come back, such tasks may already have ended without being reported.
 pub(crate) fn tasks_on(model: &Model, node: &Node) -> usize {
     let world = model.world();
     let tasks = world.services.keys().flat_map(|id| world.tasks(id));

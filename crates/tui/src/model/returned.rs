@@ -18,8 +18,10 @@ use pinnace_core::world::World;
 pub struct ReturnedServices(BTreeMap<GroupKey, GroupReturns>);
 
 impl ReturnedServices {
-    /// Rechecks the affected groups. Unless the observations were only about services, also rechecks every tracked
-    /// group, because a journal record that turns out not to exist affects no group.
+    /// Checks the `affected` groups again.
+    ///
+    /// If `is_only_services` is false, all tracked groups are checked too. A tracked group may be waiting for a journal
+    /// record, and the news that the record does not exist marks no group as affected.
     pub(crate) fn update(&mut self, world: &World, affected: &BTreeSet<GroupKey>, is_only_services: bool) {
         let known = self.0.keys().filter(|group| !is_only_services && !affected.contains(group));
         let known: Vec<GroupKey> = known.cloned().collect();

@@ -24,7 +24,7 @@ use crate::model::selection::Selection;
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct RollbackTargetSummary {
     /// The target image, in the shortest form that distinguishes it from the current image. A trailing `?` means that
-    /// it may be another tag of the same build, which the plan checks by comparing digests.
+    /// the target may be another tag of the current build. The plan checks this by comparing digests.
     pub image: String,
     /// True if an earlier rollback replaced the target image, so that returning to the image undoes that rollback.
     pub undoes_rollback: bool,
@@ -59,8 +59,8 @@ impl RollbackTargetSummary {
     }
 }
 
-/// The result of searching for the selected service's rollback target. It is cached, because the footer and several
-/// availability checks need it.
+/// The result of searching for the selected service's rollback target. The result is cached, because the footer and
+/// several availability checks need it.
 #[derive(Clone, Debug)]
 #[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 pub struct SelectedRollback {

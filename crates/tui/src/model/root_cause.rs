@@ -12,7 +12,8 @@ use crate::model::selection::Selection;
 
 pub(crate) struct RootOffer {
     pub goal: Goal,
-    /// A label for what is undone: the name of the service to blame, or `NAME's stop` if that service was stopped.
+    /// A label for what the rollback undoes. This is the name of the service to blame, or a text such as `redis's stop`
+    /// if that service was stopped.
     pub name: String,
 }
 

@@ -23,7 +23,6 @@ pub struct Selection<'a> {
     /// The part of the group that a plan for this selection covers, or `None` if no plan can be made.
     pub scope: Option<Scope>,
     pub service: Option<SelectedService>,
-    /// The task's id.
     pub task: Option<String>,
     pub image: Option<SelectedImage<'a>>,
     pub change: Option<ChangeId>,

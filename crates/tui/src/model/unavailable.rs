@@ -42,7 +42,7 @@ pub enum Unavailable {
     RunsIt,
     /// The plan has no warnings to acknowledge.
     NoWarnings,
-    /// No step of the plan rolls back to an image that the registry cannot verify.
+    /// Every rollback image in the plan could be verified in its registry, so there is nothing to accept.
     AllVerified,
     /// The plan has no step that the action applies to.
     NothingPlanned,

@@ -31,8 +31,8 @@ pub struct WidestTexts {
     pub group: usize,
     /// The width of the longest group heading, which is the group's name and kind.
     heading: usize,
-    /// The width of the longest name of a database member, without the node that follows it. `flat_instance` also
-    /// includes the database's name.
+    /// The width of the longest database member name, not counting the node name shown after it. `flat_instance` is the
+    /// same width with the database's name included.
     instance: usize,
     flat_instance: usize,
     flat_name: usize,
@@ -49,8 +49,8 @@ pub struct WidestTexts {
     drops_prefix: bool,
 }
 
-/// Formats an image for a service's row. The repository's name is omitted if `is_named` is false, as for databases, or
-/// if it repeats the service's name.
+/// Formats an image for a service's row. The repository's name is omitted if the service's name already ends with it,
+/// or if `is_named` is false, as it is for databases.
 pub(crate) fn image_label(image: &str, service: &str, is_named: bool) -> String {
     let label = |parsed: ImageRef| parsed.short(is_named && !service.ends_with(parsed.name()));
     ImageRef::parse(image).map_or_else(|_| image.to_owned(), label)

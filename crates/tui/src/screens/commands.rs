@@ -33,10 +33,12 @@ use crate::screens::{Destination, Intent, LogSubject, Resolution};
 
 /// Resolves the rollback key for a group or some of its services.
 ///
-/// No plan can be applied while the group has an unfinished change, so the key then opens that change, whose screen has
-/// the same rollback key. There are two exceptions, which open the plan anyway. If the change holds a canary, the plan
-/// itself can end the hold. If the change only concerns other services, rolling it back would affect the wrong
-/// services, so the plan waits.
+/// No plan can be applied while the group has an unfinished change. The key then opens the change's screen, where the
+/// same key rolls the change back. In two cases, the key opens a plan anyway:
+///
+/// - The change is holding a canary, and the plan itself can end the hold.
+/// - The change only concerns other services, so rolling it back would affect the wrong services. The plan waits for
+///   the change to end.
 pub(crate) fn rollback(model: &Model, selection: &Selection<'_>, (group, scope): (GroupKey, Scope)) -> Resolution {
     let cluster = selection.cluster;
     let world = &model.clusters[cluster].world;
@@ -129,7 +131,8 @@ pub(crate) fn open_activity(selection: &Selection<'_>) -> Resolution {
     Ok(Intent::Open(Destination::Activity { cluster: selection.cluster, group }))
 }
 
-/// Returns the selected group, unless the selection is a single service, only part of the group, or the nodes.
+/// Returns the selected group if the selection covers the whole group. Returns `None` for a single service, part of a
+/// group, or the nodes.
 fn whole_group<'a>(selection: &'a Selection<'_>) -> Option<&'a GroupKey> {
     let is_whole = selection.service.is_none() && selection.scope == Some(Scope::Group);
     selection.group.as_ref().filter(|group| is_whole && **group != GroupKey::nodes())
@@ -270,8 +273,8 @@ pub struct ScalableService {
     pub replicas: u64,
 }
 
-/// Returns the service that the scaling keys act on. Fails if the service has no replica count, as a global service
-/// does not.
+/// Returns the service that the scaling keys act on. Fails for a service without a replica count, such as a global
+/// service.
 pub(crate) fn scalable(model: &Model, selection: &Selection<'_>) -> Result<ScalableService, Unavailable> {
     let cluster = selection.cluster;
     let service = model.clusters[cluster].world.services.get(selection.service_id()?).ok_or(Unavailable::Gone)?;

@@ -172,7 +172,7 @@ pub(crate) trait Screen {
 /// all use this result.
 pub type Resolution = Result<Intent, Unavailable>;
 
-/// What an action does, with everything that is needed to carry it out.
+/// What an action does, with all the data that is needed to carry out the action.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Intent {
     /// Passes the action, such as a cursor motion, to the open dialog or the top screen.
@@ -182,8 +182,7 @@ pub enum Intent {
     Open(Destination),
     /// Opens the plans for these goals, one for each group.
     Plan(Vec<(ClusterId, Goal)>),
-    /// Plans a new replica count. The count goes into the plan on the screen if there is one, and otherwise into a new
-    /// plan.
+    /// Plans a new replica count. If a plan is on the screen, that plan is updated. Otherwise a new plan opens.
     Scale(ScalableService, ReplicaTarget),
     /// Asks for whatever the operator has to confirm first, then acts.
     Confirm(ActionToConfirm),
@@ -287,7 +286,6 @@ pub enum Destination {
     /// The list of available image updates in a cluster.
     Outdated(ClusterId),
     Usage(ClusterId),
-    /// The registry's details about an image.
     Image(ImageRef),
 }
 

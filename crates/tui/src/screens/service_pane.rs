@@ -163,7 +163,7 @@ fn causes(found: &Diagnosis) -> Vec<LabelledText> {
     facts
 }
 
-/// Lists the problems and states that Docker, the service's logs and its health check report.
+/// Lists the problems and states that are reported by Docker, by the service's logs and by the service's health check.
 fn reported(model: &Model, cluster: &ClusterState, service: &Service, found: &Diagnosis) -> Vec<LabelledText> {
     let world = &cluster.world;
     let mut facts = Vec::new();

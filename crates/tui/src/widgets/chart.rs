@@ -9,7 +9,8 @@ use crate::widgets::pane::Pane;
 use crate::widgets::styled_text::{StyledText, styled, text_width};
 use crate::wrap::{end, width};
 
-/// The number of lines reserved for events in a small pane, if there are that many events.
+/// The maximum number of lines that a small pane reserves for events. Events can also use any lines that the chart
+/// leaves free.
 const LEAST_EVENTS: usize = 3;
 
 pub(crate) fn role(tone: LineTone) -> StyleRole {

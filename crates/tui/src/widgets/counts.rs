@@ -32,7 +32,7 @@ impl ClusterCounts {
 }
 
 /// Summarizes a cluster by counting failing services, nodes that are down, updating or unknown services, and unfinished
-/// changes. A cluster is called healthy only if it has none of these.
+/// changes. A cluster is called healthy only if all these counts are zero.
 pub(crate) fn counts(model: &Model, cluster: ClusterId) -> ClusterCounts {
     let world = &model.clusters[cluster].world;
     if !world.has_nodes_and_services() {

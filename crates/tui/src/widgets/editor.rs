@@ -28,7 +28,7 @@ impl Editor {
         self.area.lines().join("\n")
     }
 
-    /// True if the editor's text equals `text`. Unlike a comparison with `text()`, this does not allocate.
+    /// True if the editor's text equals `text`. This avoids the allocation that `self.text() == text` would need.
     pub(crate) fn is(&self, text: &str) -> bool {
         self.size() == text.len() && self.lines().iter().map(String::as_str).eq(text.split('\n'))
     }

@@ -24,7 +24,7 @@ pub(crate) fn view(frame: &mut Frame<'_>, model: &Model, panes: &Panes, title: &
     text(frame, model, panes, pane);
 }
 
-/// Draws a pane's lines. If some lines do not fit, the bottom border shows how many.
+/// Draws a pane's lines. If some lines do not fit, the bottom border shows how many are hidden.
 pub(crate) fn text(frame: &mut Frame<'_>, model: &Model, panes: &Panes, pane: &Pane<'_>) {
     draw_lines(frame, panes.pane.inner(Margin::new(1, 0)), 0, &pane.lines);
     let hidden = pane.lines.len().saturating_sub(panes.pane_lines());

@@ -92,8 +92,9 @@ fn key_of(command: &Command, keymap: &Keymap, here: KeyContext) -> Option<Vec<(S
     Some(parts)
 }
 
-/// Rewrites the words after a key as an instruction, if the key would be the subject of a clause. For example, "`I`
-/// lists the images" becomes "press `I` to list the images". Returns the new words after the key.
+/// Helps to turn "`I` lists the images" into "press `I` to list the images". `before` and `after` are the text on
+/// either side of the key. Returns the replacement for `after`, or `None` unless the key starts a clause and is
+/// followed by "lists" or "shows".
 fn purpose(before: &[(StyleRole, String)], after: &str) -> Option<String> {
     const VERBS: [(&str, &str); 2] = [(" lists", " to list"), (" shows", " to see")];
     const CLAUSE_STARTS: [&str; 6] = [". ", "; ", ": ", ", ", ", and ", ", or "];

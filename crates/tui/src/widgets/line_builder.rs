@@ -55,8 +55,8 @@ impl<'a> LineBuilder<'a> {
         self.put(role, &left(text, cells))
     }
 
-    /// Appends spaces. They reuse the previous style if it is invisible on spaces, because each style change costs
-    /// bytes of terminal output.
+    /// Appends spaces. The spaces keep the previous style if that style is invisible on a space, because each style
+    /// change adds bytes to the terminal output.
     pub fn gap(&mut self, cells: usize) -> &mut Self {
         let shows = Modifier::UNDERLINED | Modifier::REVERSED | Modifier::CROSSED_OUT;
         let before = self.spans.last().map(|span| span.style);

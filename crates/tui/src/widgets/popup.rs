@@ -50,7 +50,7 @@ pub(crate) fn popup_page(model: &Model) -> usize {
 /// The number of items that a picker or the palette shows below its input line.
 pub(crate) const PICKS: usize = 12;
 
-/// Widens a window's content area to the borders, so that the selection bar has a cell.
+/// Widens a window's content area by one cell on each side, to make room for the selection bar.
 pub(crate) fn with_margins(inner: Rect) -> Rect {
     Rect { x: inner.x.saturating_sub(1), width: inner.width + 2, ..inner }
 }

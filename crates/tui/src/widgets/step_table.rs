@@ -34,7 +34,8 @@ pub(crate) struct StepStatus {
 }
 
 impl StepStatus {
-    /// True if the row of a planned step shows how many tasks restart, rather than an outage or `rolling`.
+    /// True if a planned step's row shows how many tasks restart. Otherwise the row warns of an outage, or says
+    /// `rolling`.
     pub(crate) fn counts_tasks(step: &Step) -> bool {
         step.impact() != Some(Impact::Down) && step.rolling_note().is_none()
     }
@@ -207,8 +208,8 @@ fn step_row(step: &Step, status: StepStatus, room: usize) -> Row {
     row
 }
 
-/// Builds the row for one setting of a rollback. The row is the same at every stage, so it never claims that the
-/// setting was restored.
+/// Builds the row for one setting that a rollback can restore. The row looks the same before, during and after the
+/// change, so it must not say that the setting was restored.
 fn part_row(part: &PlannedPart, all: &[PlannedPart], room: usize) -> Row {
     let words = all.iter().map(|part| width(&part.word)).max().unwrap_or(0);
     let fate = |part: &PlannedPart| if part.is_taken && part.obstacle.is_none() { String::new() } else { part.fate() };
@@ -239,8 +240,8 @@ pub(crate) fn effects(step: &Step, now: Time) -> Vec<String> {
     changes.chain(notes.map(|note| format!("effect   {note}"))).chain(edits).collect()
 }
 
-/// Returns a suffix that shows an edited field's new value or its removal. Empty for values other than numbers and
-/// booleans, such as the image, which is shown elsewhere.
+/// Returns a suffix for an edited field, such as `: 3` or `: removed`. Only numbers and booleans are shown. For any
+/// other new value, such as an image, the suffix is empty.
 fn in_short(edit: &SpecEdit) -> String {
     match &edit.after {
         None if edit.path.starts_with(PLACEMENT) => ": removed, because any platform is allowed".to_owned(),

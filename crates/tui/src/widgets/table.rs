@@ -19,8 +19,8 @@ use crate::wrap::width;
 const GAP: usize = 2;
 /// The total width of a table's left and right borders and their padding.
 const MARGINS: usize = 4;
-/// A soft minimum for column widths. Tag and text columns shrink to this width before names are cut, and names shrink
-/// to it before any column gets narrower.
+/// A soft minimum for column widths. Tag columns shrink to this width first, then text columns, then names. Columns get
+/// narrower only if the table still does not fit.
 const SHORT: usize = 16;
 
 /// The minimum width at which the last column is still useful.
@@ -143,8 +143,10 @@ impl Table {
         Self { rows: vec![Row::line(styled(role, why))], ..Self::default() }
     }
 
-    /// Returns each column's width in a line of `room` cells, or 0 for a hidden column. Only `assured` decides which
-    /// columns are shown and how wide the names are.
+    /// Returns each column's width in a line of `room` cells, or 0 for a hidden column.
+    ///
+    /// Which columns are shown, and how wide the names are, depends on `assured` rather than on `room`. See
+    /// `Model::assured_width`.
     fn widths(&self, room: usize, assured: usize) -> Vec<usize> {
         let wanted: Vec<usize> = (0..self.columns.len()).map(|at| self.wanted(at)).collect();
         let mut widths = wanted.clone();

@@ -18,7 +18,8 @@ impl World {
         })
     }
 
-    /// True if the service has a settled task in which PostgreSQL was able to start.
+    /// True if a task has run the service's current image for at least three seconds, and PostgreSQL was able to start
+    /// in that task.
     pub(super) fn serves(&self, service: &Service) -> bool {
         self.settled_task(service).is_some_and(|task| self.behaviour(task) != Behaviour::NoServer)
     }

@@ -79,8 +79,8 @@ pub fn version_of(image: &str) -> Option<&str> {
     Some(tag.split_once("-spock")?.0)
 }
 
-/// Removes `postgres_version` from each db node that has the same version as the database. A plain update of the spec
-/// never does this.
+/// Removes `postgres_version` from each db node that has the same version as the database, so that the db node inherits
+/// the version. A plain update of the spec never removes the field.
 pub fn inherit_versions(spec: &mut Value) {
     let shared = spec["postgres_version"].clone();
     for node in spec["nodes"].as_array_mut().into_iter().flatten().filter_map(Value::as_object_mut) {

@@ -147,8 +147,11 @@ impl World {
     /// Removes the services that the database's spec omits, and returns the other services with their target images, in
     /// update order.
     ///
-    /// The instances are updated by db node, each primary last, and the supporting services follow. A deployment that
-    /// failed earlier is repeated before all of these, unless its service comes first anyway.
+    /// The order is:
+    ///
+    /// 1. The deployments that failed earlier, unless the failed service is the first to update anyway.
+    /// 2. The instances, one db node at a time, with each db node's primary last.
+    /// 3. The supporting services.
     fn plan_task(&mut self, id: &str) -> VecDeque<(String, String)> {
         let stored = self.database(id).cloned().unwrap_or_default();
         let mut services: Vec<Service> = self.database_services(id).into_iter().cloned().collect();

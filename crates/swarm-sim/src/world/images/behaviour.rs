@@ -9,7 +9,6 @@ pub enum Behaviour {
     Run { code: i64 },
     /// The container exits on its own after a fixed time.
     Exit {
-        /// Time from start to exit.
         after: Nanos,
         code: i64,
     },
@@ -23,8 +22,9 @@ pub enum Behaviour {
     NoServer,
     /// PostgreSQL works, but its writes are not replicated to the other pgEdge db nodes.
     NoReplication,
-    /// The container stays healthy, but stops working after the given time. A Patroni primary's server crashes that
-    /// long after the promotion. A member of any other cluster leaves that long after starting.
+    /// The container stays healthy, but stops working after the given time. On a Patroni primary, PostgreSQL crashes,
+    /// and the time counts from the promotion. A member of any other cluster leaves the cluster, and the time counts
+    /// from the task's start.
     WorksFor(Nanos),
     /// The container is healthy, and answers probes with this HTTP status. With status 0, neither probes nor clients
     /// get an answer.

@@ -133,8 +133,8 @@ impl Registry {
     }
 }
 
-/// Returns the digest of the manifest for `platform`: an entry of an index, or the manifest itself if it is not an
-/// index and the platform matches.
+/// Returns the digest of the manifest for `platform`. For an index, this is the matching entry. For a single-platform
+/// image, this is the image's own digest if the platform matches.
 fn child(manifest: &Manifest, platform: &str) -> Option<String> {
     let body: Value = serde_json::from_slice(&manifest.body).ok()?;
     let Some(entries) = body["manifests"].as_array() else {

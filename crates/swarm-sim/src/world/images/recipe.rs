@@ -15,8 +15,8 @@ pub struct Recipe {
     pub behaviour: String,
     /// The platforms to build the image for, such as `linux/amd64`.
     pub platforms: Vec<String>,
-    /// The kind of index to create, `oci` or `docker`. With `None`, an OCI index is created only for several platforms
-    /// or an attestation.
+    /// The kind of index to create, `oci` or `docker`. With `None`, the image gets an OCI index if it has several
+    /// platforms or an attestation, and otherwise no index.
     pub index: Option<String>,
     /// True to build OCI manifests, and false to build Docker manifests.
     pub oci: bool,

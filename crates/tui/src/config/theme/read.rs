@@ -32,8 +32,8 @@ struct NamedColor<'a> {
 /// Builds the styles from a chain of theme files that starts with the root. The result is in the order of
 /// [`StyleRole::ALL`].
 ///
-/// The last file that defines a role defines all of it, but colour names are resolved in the merged palette. A theme
-/// that has only a palette therefore recolours the roles that it inherits.
+/// A role's whole style comes from the last file that defines the role, but colour names are resolved in the merged
+/// palette. A theme that has only a palette therefore recolours the inherited roles.
 pub(super) fn styles(layers: &[ParsedFile<'_>], warnings: &mut Vec<ConfigWarning>) -> Vec<Style> {
     let (mut palette, mut roles) = (BTreeMap::new(), BTreeMap::new());
     for section in layers.iter().flat_map(|layer| TomlEntry::all(&layer.text, &layer.table)) {

@@ -43,7 +43,6 @@ const MOST: usize = 100;
 /// typed text changes.
 #[derive(Clone, Debug, Default)]
 pub struct Palette {
-    /// The search text.
     pub line: LineInput,
     /// The cursor's index among the listed matches.
     pub at: usize,
@@ -283,8 +282,10 @@ pub(crate) const fn synonyms(action: Action) -> &'static [&'static str] {
     }
 }
 
-/// True if a command changes or ends something without showing a plan or list first. The palette finds such a command
-/// only by text that starts like one of its names, so that a word in its description cannot trigger it.
+/// True if a command changes or ends something without showing a plan or list first.
+///
+/// The palette finds such a command only by the start of one of its names. Otherwise, typing a word from the command's
+/// description could run the command by accident.
 pub(crate) const fn acts_at_once(action: Action) -> bool {
     matches!(
         action,

@@ -156,8 +156,8 @@ impl ChangeScreenState {
         Ok(if is_asked { Intent::Confirm(ActionToConfirm::OperatorCommand(order)) } else { Intent::Order(order) })
     }
 
-    /// Returns the start time of the refresh, if the screen shows the end of a refresh with several updates. Returns
-    /// `None` for a single update that was opened from the history.
+    /// Returns the start time of the refresh that this change belongs to. Returns `None` unless the change has ended
+    /// and the screen shows several updates, so also for a single update that was opened from the history.
     fn finished_refresh(&self, seen: &ShownChange<'_>) -> Option<Time> {
         seen.plan.filter(|plan| plan.refresh && self.batch.len() > 1 && seen.has_ended()).map(refresh::began)
     }
@@ -169,8 +169,9 @@ impl ChangeScreenState {
         activates.then(|| UnevenSpread::of(&model.clusters[self.cluster].world))?
     }
 
-    /// True if the footer should list a command. While the change waits for a decision, only commands with a distinct
-    /// effect are listed.
+    /// True if the footer should list a command. While the change waits for a decision, a command is hidden if another
+    /// command has the same effect. No command is listed for a change that another console is running and that needs no
+    /// answer.
     fn offers(&self, model: &Model, order: OperatorCommand) -> bool {
         let seen = shown(model, self).filter(|seen| seen.is_left_open() || seen.progress.asking.is_some());
         // A change that another console is running needs no command, and the screen already names the keys.
@@ -221,8 +222,8 @@ impl ShownChange<'_> {
             .or_else(|| self.plan.and_then(|plan| plan.active().next().map(|(at, _)| at)))
     }
 
-    /// Returns a better word for a step whose recorded state would mislead, such as `unknown` for an updating step that
-    /// no client watches.
+    /// Returns a label to show in place of a step's recorded state, if that state would mislead. For example, an
+    /// updating step is shown as `unknown` unless this console is watching the step.
     fn unusual_state(&self, step: &StepProgress) -> Option<&'static str> {
         match step.state {
             StepState::Updating if step.hold.stands() && (self.progress.asking.is_some() || self.is_left_open()) => {
@@ -276,12 +277,13 @@ impl ShownChange<'_> {
         matches!(self.stage, Some(ChangeStage::Running { .. }))
     }
 
-    /// True if the change is itself a rollback, so rolling it back would restore what it replaced.
+    /// True if the change is itself a rollback. Rolling such a change back undoes the rollback.
     pub(crate) fn is_rollback(&self) -> bool {
         self.plan.is_some_and(Plan::is_rollback)
     }
 
-    /// True if the change is a rollback to an earlier state. A rollback plan can also lead to an image that never ran.
+    /// True if the change is a rollback that returns at least one service to an earlier state. Not every rollback plan
+    /// does: a plan may only undo an earlier rollback, or deploy an image that never ran.
     pub(crate) fn returns(&self) -> bool {
         self.plan.is_some_and(|plan| plan.is_rollback() && returns(plan))
     }

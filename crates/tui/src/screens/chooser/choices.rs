@@ -60,7 +60,8 @@ pub(super) struct Choices {
     /// The index of the row that is selected until the operator moves the cursor.
     pub start: Option<usize>,
     pub tags: TagList,
-    /// When several services are updated together, their repositories other than the listed one.
+    /// The repositories of the other services that are updated together, excluding the repository whose tags are
+    /// listed.
     pub other_repositories: BTreeSet<String>,
     /// The typed text resolved to an image reference, or `None` if nothing is typed.
     pub typed: Option<Completed>,
@@ -129,8 +130,8 @@ impl Choices {
         all
     }
 
-    /// Keeps only the revisions that pinning a tag cannot restore, because their other settings differ or the registry
-    /// has no tag for their image.
+    /// Keeps only the revisions that cannot be restored by pinning a tag. Such a revision differs in more than the
+    /// image, or its image has no tag in the registry.
     fn keep_revisions_without_tag(&self, revisions: &mut Vec<RollbackCandidate>, facts: &Facts) {
         let has_answer = self.tags.repository.as_ref().is_some_and(|repository| facts.tags(repository).answered());
         let is_listed =
@@ -279,8 +280,8 @@ impl Choices {
         matches!(choice.source, Source::Typed) && self.rows.iter().any(begins_so)
     }
 
-    /// True if the row's checks justify registry requests. They do not for incomplete text, or once the registry's rate
-    /// limit is exhausted.
+    /// True if the row's image should be checked with its registry. False for incomplete text, and once the registry's
+    /// rate limit is exhausted.
     pub(super) fn is_worth_checking(&self, choice: &Choice, facts: &Facts) -> bool {
         let is_complete = !matches!(choice.source, Source::Typed) || matches!(self.typed, Some(Completed::Is(_)));
         let is_limited = ImageRef::parse(&choice.image).is_ok_and(|image| facts.is_exhausted(&image.host));

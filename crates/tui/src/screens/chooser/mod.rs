@@ -45,8 +45,8 @@ use crate::widgets::line_input::{LineInput, edits_line};
 /// The actions that only this screen has, without cursor movement.
 pub(crate) const ACTIONS: &[Action] = &[Action::Open, Action::Complete, Action::Filter, Action::Copy, Action::Details];
 
-/// A list with more tags than this is rebuilt only when the keys pause. Rebuilding it for each arriving build date
-/// would delay key presses.
+/// A list with more tags than this is not rebuilt while the operator is pressing keys. Rebuilding the list for each
+/// arriving build date would delay the keys.
 const LONG: usize = 100;
 
 #[derive(Clone, Debug)]
@@ -55,7 +55,8 @@ pub struct ChooserState {
     /// The pin document used to check candidate images, reduced to the pin that is being chosen.
     doc: PinDoc,
     line: LineInput,
-    /// True if letter keys type into the input line. When choosing a rollback target, letters start out as commands.
+    /// True if letter keys type into the input line, and false if they run actions. The chooser for a rollback target
+    /// starts with false.
     is_typing: bool,
     /// The time of the last edit, or `None` once typing has paused. The typed text is not looked up before the pause.
     pub(crate) typed_at: Option<Time>,

@@ -38,9 +38,11 @@ pub(super) struct TagList {
     pub is_complete: bool,
     /// The number of hex digits needed to tell the listed commit tags apart.
     pub digits: usize,
-    /// How many commit tags have a known date. Only set while some have none, and so cannot be sorted.
+    /// How many commit tags have a known build date. Only set while some tags have no date, and therefore cannot be
+    /// sorted.
     pub coverage: Option<Coverage>,
-    /// True if, when the list was built, the registry was known to give build dates without counting a pull.
+    /// True if reading build dates does not count against the registry's pull limit, as far as was known when the list
+    /// was built.
     pub reads_dates: bool,
     /// True if every tag contains a commit hash.
     pub are_commits: bool,

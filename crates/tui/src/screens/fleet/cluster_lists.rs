@@ -27,8 +27,8 @@ use crate::screens::fleet::{FleetState, FocusedPane, first_choice, hold_node, pa
 
 /// The ids of the marked services and nodes.
 ///
-/// Marks survive folding, filtering and sorting. They also survive the deletion of their service or node, because
-/// otherwise the next key would unexpectedly act on the row under the cursor.
+/// Marks survive folding, filtering and sorting. A mark also survives the deletion of its service or node. Otherwise
+/// the last mark could vanish, and the next key would unexpectedly act on the row under the cursor.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Marks {
     pub services: BTreeSet<ServiceId>,
@@ -182,8 +182,8 @@ pub(crate) fn activate(model: &mut Model, fleet: &mut FleetState, cluster: Clust
     model.active = cluster;
 }
 
-/// Activates the cluster that the screen on top of the fleet screen shows. With `shown` set to `None`, no such screen
-/// is open, and the earlier selection is restored.
+/// Activates the cluster `shown`, which belongs to a screen that is open on top of the fleet screen. Pass `None` once
+/// no such screen is open, to restore the earlier cluster and row.
 pub(crate) fn follow_screen(model: &mut Model, fleet: &mut FleetState, shown: Option<ClusterId>) {
     if let Some(cluster) = shown {
         if cluster == model.active {
@@ -482,8 +482,8 @@ pub(crate) fn shows_old_rows(model: &Model, fleet: &FleetState) -> bool {
         .any(|(cluster, list)| groups_in_view(model, fleet, cluster).iter().any(|group| list.cache.is_old(group)))
 }
 
-/// True if rebuilding the rows can wait until after the next frame, because the list is long and only groups out of
-/// sight have changed. Always false with a filter, because the cache then cannot tell which groups are out of sight.
+/// True if rebuilding the rows can wait until after the next frame, because the list is long and only off-screen groups
+/// have changed. Always false with a filter, because the cache then cannot tell which groups are off the screen.
 pub(crate) fn can_wait(model: &Model, fleet: &FleetState) -> bool {
     lists(model, fleet).map(|(_, list)| list.rows.len()).sum::<usize>() >= LONG
         && fleet.filter.is_empty()
@@ -575,7 +575,7 @@ pub(crate) struct GoneRow {
     pub at: Time,
 }
 
-/// Returns the name of a row's service or group, or `None` for other rows, which no action can change.
+/// Returns the name of a row's service or group. Returns `None` for other rows, because no action changes them.
 pub(crate) fn name_of(row: &FleetRow) -> Option<String> {
     row.service().map(|row| row.name.clone()).or_else(|| row.group().map(|group| group.name.clone()))
 }

@@ -39,7 +39,8 @@ fn areas(area: Rect, model: &Model) -> Panes {
     Panes { outer: area, table, pane }
 }
 
-/// Fits items into `lines` lines, keeping their order. Items whose flag is false are left out first.
+/// Fits items into `lines` lines, keeping their order. Each item has a flag that is true if the item is important.
+/// Unimportant items are left out first, and the last line says how many items are hidden.
 fn fitted<'a>(items: &[(Item<'a>, bool)], lines: usize) -> Vec<Item<'a>> {
     let hidden = if items.len() > lines { items.len() - lines.saturating_sub(1) } else { 0 };
     let mut kept: Vec<usize> = (0..items.len()).collect();
@@ -58,8 +59,8 @@ struct ShownList<'a> {
 }
 
 impl<'a> ShownList<'a> {
-    /// A list that has the cursor scrolls. Any other list is shortened, and prefers to keep the items whose flag is
-    /// true.
+    /// Chooses the items to show in `area`. With a cursor, the list scrolls to the cursor. Without a cursor, the list
+    /// is shortened, and important items (those paired with `true`) are kept first.
     fn new(area: Rect, items: &[(Item<'a>, bool)], cursor: Option<usize>) -> Self {
         let lines = usize::from(area.height);
         let Some(at) = cursor else { return Self { area, items: fitted(items, lines), cursor } };

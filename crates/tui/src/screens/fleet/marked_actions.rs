@@ -43,8 +43,8 @@ pub(crate) fn changes_services(action: Action) -> bool {
     )
 }
 
-/// True if actions apply to the marked services rather than to the row under the cursor. Marks of deleted services
-/// count too.
+/// True if actions apply to the marked services rather than to the row under the cursor. This holds even if the marked
+/// services have been deleted.
 pub(crate) fn has_marks(model: &Model, fleet: &FleetState) -> bool {
     let is_on_rows = model.is_on_main_screen() && fleet.pane == FocusedPane::Services;
     is_on_rows && marks::marked_services(model, fleet) > 0
@@ -259,8 +259,8 @@ pub(crate) fn set_replicas(model: &mut Model, fleet: &FleetState, text: &str) ->
     Ok(Intent::Plan(goals))
 }
 
-/// True if a drift action has something to do for the service. A redeployed version that was rolled back earlier can be
-/// accepted even without a pin.
+/// True if a drift action has something to do for the service. If another tool has redeployed a rolled-back version,
+/// `AcceptDrift` applies even though the service may have no pin.
 fn has_drift_for(action: Action, one: &ClusterState, service: &str) -> bool {
     one.drifted.contains_key(service) || (action == Action::AcceptDrift && one.returned.contains(service))
 }

@@ -58,14 +58,14 @@ pub(crate) fn by_group<'a>(model: &'a Model, fleet: &'a FleetState) -> MarkedGro
     groups
 }
 
-/// Maps each cluster whose marks are skipped as duplicates to the cluster in which the same services are marked. A
-/// restored or copied swarm reports the id of the original, so the two clusters may really be different swarms.
+/// Maps each cluster whose marks are skipped as duplicates to the cluster in which the same services are marked. The
+/// two clusters may still be different swarms, because a restored or copied swarm keeps the original's id.
 pub(crate) fn repeated(model: &Model, fleet: &FleetState) -> BTreeMap<ClusterId, ClusterId> {
     marked(model, fleet).filter_map(|(cluster, _, first)| Some((cluster, first?))).collect()
 }
 
-/// Iterates over the marked services that still exist. Each item has the cluster, the service and, for a duplicate, the
-/// earlier cluster in which the same service of the same swarm is marked.
+/// Iterates over the marked services that still exist, as `(cluster, service, duplicate_of)`. `duplicate_of` is set if
+/// an earlier cluster is the same swarm and has the same service marked.
 fn marked<'a>(
     model: &'a Model,
     fleet: &'a FleetState,
@@ -121,8 +121,9 @@ fn passing(model: &Model, fleet: &FleetState, cluster: ClusterId) -> BTreeSet<Se
     services.filter(|service| passes(model, fleet, cluster, service)).map(|service| service.id.clone()).collect()
 }
 
-/// Returns the services that "mark all" selects in a cluster, which are those that match the filter. In a flat list,
-/// only the listed services count, because the operator does not mean the hidden healthy ones.
+/// Returns the services that "mark all" selects in a cluster, which are the services that match the filter. A flat list
+/// hides healthy services, and the operator would not expect hidden services to be marked, so only listed services
+/// count there.
 fn all_services(model: &Model, fleet: &FleetState, cluster: ClusterId, list: &ClusterList) -> BTreeSet<ServiceId> {
     if fleet.is_flat(model) {
         return list.rows.iter().filter_map(|row| row.service()?.service.clone()).collect();
@@ -268,7 +269,7 @@ pub(crate) fn run(model: &mut Model, fleet: &mut FleetState, action: Action) {
     }
 }
 
-/// Moves the cursor on after marking a row. From a group's heading, the cursor skips the group's services, which were
+/// Moves the cursor down after marking a row. From a group's heading, the cursor skips the group's services, which were
 /// marked with the heading. Cluster headings are skipped too, because the next key press would mark the whole cluster.
 fn next_row(model: &mut Model, fleet: &mut FleetState) {
     let heading = match fleet.row() {

@@ -82,7 +82,7 @@ pub enum FocusedPane {
 pub struct FleetState {
     pub pane: FocusedPane,
     /// The selected row in the active cluster's list. With `None`, the first row that needs attention is selected, or
-    /// else the first row. The cursor is fixed once the first data has had time to arrive.
+    /// else the first row. `settle_cursor` sets this field shortly after the first data arrives.
     pub cursor: Option<FleetRowId>,
     /// The cluster and row to select again after a screen about another cluster is closed.
     pub(crate) below: Option<(ClusterId, Option<FleetRowId>)>,
@@ -109,7 +109,8 @@ pub struct FleetState {
     pub(crate) parts: Vec<ListPart>,
     /// The screen space that the current rows were built for.
     pub(crate) room: ListRoom,
-    /// True while the operator is waiting for the next frame. Few off-screen rows are built during that time.
+    /// True from a key press until the next frame. To keep that frame fast, few off-screen rows are built during this
+    /// time.
     pub(crate) is_awaited: bool,
     pub order: FleetOrder,
     pub node_order: NodeOrder,
@@ -462,18 +463,19 @@ impl Screen for FleetState {
     }
 }
 
-/// Fixes the cursor on its current row, so that the row under an action does not change when rows move.
+/// Attaches the cursor to the currently selected row, so that the selection stays the same when rows move.
 pub(crate) fn hold_cursor(fleet: &mut FleetState) {
     if fleet.cursor.is_none() {
         fleet.cursor = fleet.row().map(FleetRow::id);
     }
 }
 
-/// How long the first data is given to arrive. Nobody reads the screen and presses a key in so short a time.
+/// How long after the first rows appear the cursor may still jump to a new problem. The time is too short for the
+/// operator to read the screen and press a key.
 const ARRIVING: Duration = Duration::from_secs(1);
 
-/// Fixes the cursor on its row once the first data has had time to arrive. Call this before rebuilding the rows, so
-/// that a new problem cannot move the cursor just before a key press.
+/// Attaches the cursor to the selected row once the first data has had time to arrive. Call this before rebuilding the
+/// rows, so that a new problem cannot move the cursor just before a key press.
 pub(crate) fn settle_cursor(model: &Model, fleet: &mut FleetState) {
     // The headings of clusters are listed before anything is known.
     if cluster_lists::rows(model, fleet).all(|(_, row)| matches!(row, FleetRow::Cluster(_))) {
@@ -500,8 +502,8 @@ fn panes(model: &Model, fleet: &FleetState) -> Panes {
     model.panes(rows, 0)
 }
 
-/// Returns the height that the list would need if every service had a detail line. Using that height keeps the divider
-/// still when states change.
+/// Returns the height that the list would need if every service had a detail line. With this height, the divider below
+/// the list does not move when services change state.
 fn most_lines(model: &Model, fleet: &FleetState) -> usize {
     let listed = totals_from(model, fleet, 0);
     if !fleet.filter.is_empty() {
@@ -704,9 +706,9 @@ pub(crate) fn visible_groups<'a>(model: &'a Model, fleet: &'a FleetState) -> imp
 
 /// Returns the queries that the fleet screen needs in a cluster.
 ///
-/// The newest change record of every group is requested, even for rows out of sight, because the totals of missing and
-/// drifted services depend on those records. Each record is read once, and many are read in one call. For the active
-/// cluster, the records that show who drained a node are requested too.
+/// The newest change record of every group is requested, even for off-screen rows, because the totals of missing and
+/// drifted services depend on those records. Each record is read only once, and one call reads many records. For the
+/// active cluster, the records that show who drained a node are requested too.
 pub(crate) fn needed(model: &Model, fleet: &FleetState, cluster: ClusterId) -> BTreeSet<FactQuery> {
     let world = &model.clusters[cluster].world;
     let mut wants: BTreeSet<FactQuery> = world.unread_records().cloned().map(FactQuery::Record).collect();

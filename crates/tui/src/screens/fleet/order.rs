@@ -58,8 +58,8 @@ impl ServiceLoss {
         victims.map(|id| Self::of(world, id)).min().unwrap_or(Self::None)
     }
 
-    /// Returns how much of a service is unavailable. Tasks that only run between two crashes do not count, because
-    /// their number changes constantly.
+    /// Returns how much of a service is unavailable. In a crash loop, tasks that are briefly up between two crashes do
+    /// not count as running, because their number changes constantly.
     pub(super) fn of(world: &World, service: &ServiceId) -> Self {
         let Some(health) = world.health(service) else { return Self::None };
         let crashing = health.crashes.as_ref().map_or(0, |crashes| crashes.places);

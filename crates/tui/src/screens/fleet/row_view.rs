@@ -140,8 +140,8 @@ pub(super) fn table(model: &Model, fleet: &FleetState, panes: &Panes) -> Table {
     }
 }
 
-/// Sizes the columns for all services, so that the widths do not depend on their states. The optional columns appear
-/// only if there is also room for the images' names (`names_images`).
+/// Sizes the columns for all services, so that the widths do not depend on the services' states. If `names_images` is
+/// false, the image column has room only for tags, and the optional columns are hidden.
 fn columns(model: &Model, fleet: &FleetState, names_images: bool) -> Vec<Column> {
     let is_flat = fleet.is_flat(model);
     let shown = || model.clusters.iter().filter(|(id, _)| model.all_clusters || *id == model.active);

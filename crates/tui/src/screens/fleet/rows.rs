@@ -160,7 +160,8 @@ pub struct ClusterRow {
     pub cluster: ClusterId,
     /// True if the rows of the cluster are listed below.
     pub open: bool,
-    /// True if the cluster is unreachable or has a problem. In a flat list, only problems without their own row count.
+    /// True if the cluster is unreachable or has a problem. In a flat list, problems that have their own row are
+    /// ignored.
     pub needs_attention: bool,
     /// The number of services that pass the filter.
     pub services: usize,
@@ -325,8 +326,8 @@ impl FleetRowsInput<'_> {
     }
 }
 
-/// Builds a cluster's rows. By default, failing groups come first, the worst at the top, then groups with a halted
-/// change, then doubtful groups, then the rest. Ties are sorted by name.
+/// Builds a cluster's rows. The default order is failing groups (worst first), groups with a halted change, groups that
+/// are running but have a concern, and then the rest. Ties are sorted by name.
 pub fn build(view: &FleetRowsInput<'_>) -> Vec<FleetRow> {
     rows_of(view, gather(view))
 }
@@ -455,8 +456,8 @@ fn quiet_rows<'a>(view: &FleetRowsInput<'a>, quiet: &[&ListedGroup<'a>], density
 }
 
 impl FleetOrder {
-    /// Returns the sort key of a row in a flat list. Ties in the chosen column go to current data over stale data, then
-    /// to the largest loss, then to the most urgent state, then to the name.
+    /// Returns the sort key of a row in a flat list. Rows that are equal in the chosen column are ordered by freshness
+    /// (current data first), then by the largest loss, then by the most urgent state, then by name.
     pub(crate) fn in_flat_list(self, row: &FleetRow) -> (SortValue, bool, ServiceLoss, HealthState, String) {
         match row {
             FleetRow::Service(row) => {

@@ -164,8 +164,8 @@ fn node_row(model: &Model, node: &Node) -> Row {
     ])
 }
 
-/// Describes a node that accepts no tasks, such as `drained 2h`, and who caused that. If pinnace found the node in that
-/// state, the age is a lower bound: `drained 2h+`. Returns `None` if no age is known.
+/// Describes a node that accepts no tasks, as a pair such as `drained 2h` and `by anna`. If pinnace did not see when
+/// the node entered that state, the age is a lower bound: `drained 2h+`. Returns `None` if no age is known.
 fn condition(node: &Node, model: &Model) -> Option<(String, String)> {
     let condition = node_conditions(model.world(), node).into_iter().next()?;
     let at = condition.since()?;

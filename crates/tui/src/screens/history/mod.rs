@@ -110,7 +110,6 @@ pub struct HistoryState {
     /// Whether the history of the whole cluster, a group or a service is listed.
     pub span: HistoryScope,
     pub filter: TextFilter,
-    /// The entries that are unfolded.
     pub open: Vec<HistoryRowId>,
     /// The entry under the cursor, so that the cursor stays put when newer entries arrive. `None` until the list has an
     /// entry.
@@ -198,8 +197,8 @@ impl HistoryState {
         Self { cluster, span: HistoryScope::All, filter: TextFilter::default(), open, chosen, top: 0 }
     }
 
-    /// Returns the screen that the entry under the cursor opens: an unfinished change, or an event's service or node if
-    /// that still exists. Another tool's deploy has no screen.
+    /// Returns the screen that the entry under the cursor opens. An unfinished change opens the change screen, and an
+    /// event opens its service or node if that still exists. Returns `None` for another tool's deploy.
     fn destination(&self, model: &Model, selection: &Selection<'_>) -> Option<Destination> {
         let cluster = self.cluster;
         match chosen(model, self)? {

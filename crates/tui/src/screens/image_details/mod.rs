@@ -61,9 +61,7 @@ pub enum ContractLookup {
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum ImageDetailRow<'a> {
-    /// An empty row between sections.
     Blank,
-    /// The heading of a section.
     Title(&'a str),
     /// A line of a section, or one part of a wrapped line.
     Line {

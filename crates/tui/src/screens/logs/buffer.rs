@@ -39,7 +39,8 @@ pub struct LogBuffer {
 #[derive(Clone, Debug)]
 pub struct BufferedLine {
     pub entry: LogEntry,
-    /// The sort key: the line's own timestamp or, for a late or undated line, that of the preceding line.
+    /// The sort key, which is normally the line's timestamp. A late or undated line gets the sort key of the preceding
+    /// line.
     order: i64,
     /// True if the line arrived too late to be sorted in by its timestamp.
     pub is_late: bool,
@@ -166,7 +167,8 @@ impl LogBuffer {
         self.select_from(0);
     }
 
-    /// Removes all lines except those of tasks that Docker no longer has, because those lines cannot be read again.
+    /// Keeps only the lines of tasks for which `is_gone` returns true. Docker has removed those tasks, so their lines
+    /// could not be read again.
     pub(crate) fn keep_only(&mut self, is_gone: impl Fn(&str) -> bool) {
         self.lines.retain(|line| !line.entry.task.id.is_empty() && is_gone(&line.entry.task.id));
         self.bytes = self.lines.iter().map(|line| line.entry.text.bytes()).sum();

@@ -42,8 +42,8 @@ const SIDEWAYS: usize = 20;
 
 const WIDEST: usize = 8000;
 
-/// How long the screen may still switch to a task that turns out to have ended later. After this time, the operator is
-/// already reading.
+/// After the operator asks for the last ended task, fresh data may show that another task ended later. The screen
+/// switches to that task only within this time, because afterwards the operator is already reading.
 const ASKED: Duration = Duration::from_secs(3);
 
 /// The state of the log screen, including the lines received so far.
@@ -90,8 +90,8 @@ pub struct TaskLabel {
     pub text: String,
     /// The order in which the task first appeared, which selects the label's colour.
     pub nth: usize,
-    /// True once the task is known to have ended. Its successor has the same slot and often the same node, so the label
-    /// needs this distinction.
+    /// True once the task is known to have ended. The label shows this, because the replacement task has the same slot
+    /// and often the same node.
     pub has_ended: bool,
 }
 
@@ -482,8 +482,8 @@ fn show_task(model: &Model, logs: &mut LogsState, action: Action, effects: &mut 
     (logs.top, logs.current) = (None, None);
 }
 
-/// Updates the labels of ended tasks. If the operator has just asked for the last ended task, and fresh data shows a
-/// later one, switches to that task.
+/// Updates the labels of ended tasks. If the operator has just asked for the last ended task, and fresh data shows that
+/// another task ended later, switches to that task.
 pub(crate) fn follow_ended_tasks(model: &Model, logs: &mut LogsState) {
     let world = &model.clusters[logs.cluster].world;
     lives::mark_ended(world, logs);

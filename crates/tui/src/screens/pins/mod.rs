@@ -87,7 +87,7 @@ pub enum PinsMode {
     Table,
     /// The text is shown, and keys type into it.
     Editing,
-    /// The text is shown, and keys are commands.
+    /// The text is shown, and letter keys run actions instead of typing.
     Reading,
 }
 
@@ -526,7 +526,7 @@ impl Screen for PinsState {
     }
 }
 
-/// Saves the draft to disk, or deletes the saved draft if the text is unchanged. Also marks typing as paused, so that
+/// Saves the draft to disk, or deletes the saved draft if the text has no edits. Also marks typing as paused, so that
 /// images are looked up.
 fn flush(screen: &mut PinsState, effects: &mut Vec<Effect>) {
     let Some(text) = screen.table.drafts.get_mut(&screen.group) else { return };

@@ -51,8 +51,8 @@ enum AutomaticMarks {
 pub struct OutdatedState {
     table: PinTable,
     summary: String,
-    /// The open queries for all services. Until the change records among them are read, an offered image may be one
-    /// that was rolled back.
+    /// The unanswered queries for all services. Until the queried change records are read, the screen may offer an
+    /// image that was rolled back.
     wants: BTreeSet<FactQuery>,
     /// The queries for the build dates of commit tags, and of tags that have a new digest.
     dates: BTreeSet<FactQuery>,

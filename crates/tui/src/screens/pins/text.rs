@@ -65,8 +65,8 @@ pub struct EditedPins {
     pub in_force: PinDoc,
     /// The text of the group's current pins, or `None` if the group has none.
     pub(super) in_force_text: Option<String>,
-    /// The save time of the draft with which the text was opened. Outer `None`: opened
-    /// without a draft; inner `None`: the time is unknown.
+    /// When the draft that the editor started from was saved. `None` means that the editor started without a draft, and
+    /// `Some(None)` that the time is unknown.
     pub from_draft: Option<Option<Time>>,
     /// The text last saved as a draft; `None` if no draft is saved.
     pub saved: Option<String>,
@@ -82,7 +82,6 @@ pub struct EditedPins {
     pub(crate) judged: Option<PinsPreview>,
     /// True if the text or the known facts have changed since the last check.
     pub(crate) has_news: bool,
-    /// How many times the draft has been checked.
     pub(crate) checks: usize,
     /// The pins with edits that the text cannot show: pins that should move to a new digest of the same tag, and pins
     /// cleared from a database's spec.
@@ -146,7 +145,8 @@ impl EditedPins {
         spec
     }
 
-    /// Returns the goal that applies the text. `named` are the pins that the operator set or cleared one by one, as with `--pin`.
+    /// Returns the goal that applies the draft. `named` lists the pins that the operator set or cleared individually,
+    /// which are treated like `--pin` options.
     pub(super) fn goal(&self, world: &World, group: &GroupKey, named: impl Iterator<Item = PinScope>) -> Goal {
         let named = named.chain(self.named.iter().cloned()).flat_map(|key| pinning::synonyms(world, group, &key));
         let in_spec = pinning::spec_pins(world, group);
@@ -191,8 +191,8 @@ impl EditedPins {
         self.has_news = true;
     }
 
-    /// True if checking the text can wait for a pause in typing. Adding or removing a line moves the findings, so that
-    /// check cannot wait.
+    /// True if checking the text can wait for a pause in typing, which is only worthwhile for a long text. The check
+    /// cannot wait after a line was added or removed, because the findings would appear on the wrong lines.
     pub(super) fn can_wait(&self) -> bool {
         let lines = self.editor.lines().len();
         self.edited.is_some() && self.judged.is_some() && lines > LONG && lines == self.parsed.starts.len()

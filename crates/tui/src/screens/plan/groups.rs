@@ -119,8 +119,8 @@ impl PlanState {
         self.each().any(|plan| plan.shown.plan.active().next().is_some())
     }
 
-    /// Returns the plan that is furthest from being ready to apply. Among up-to-date plans, that is one whose cluster
-    /// is unreachable.
+    /// Returns the plan that is furthest from being ready to apply. If all plans are up to date, prefers a plan whose
+    /// cluster is unreachable. `answers` returns true for a reachable cluster.
     pub(crate) fn worst(&self, answers: impl Fn(ClusterId) -> bool) -> &Self {
         let weight = |plan: &&Self| match plan.fresh {
             Freshness::UpToDate => u8::from(!answers(plan.cluster)),

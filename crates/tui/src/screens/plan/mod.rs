@@ -73,8 +73,8 @@ pub struct PlanState {
     /// The result of the last staleness check.
     pub fresh: Freshness,
     pub warnings: AcknowledgementState,
-    /// How many warnings have been visible so far, counted from the first. All must be seen before they can be
-    /// acknowledged.
+    /// How many warnings have been visible so far, counted from the first. The operator must see all warnings before
+    /// acknowledging them.
     pub(crate) read_warnings: usize,
     /// Whether the operator has accepted rollback images that no registry could verify.
     pub unchecked: AcknowledgementState,
@@ -172,8 +172,8 @@ impl PlanState {
         self.waits = is_waiting.then(|| self.waits.unwrap_or(now));
     }
 
-    /// Plans again after new data has arrived. An incomplete plan is replaced. A complete plan is only checked for
-    /// staleness, unless the change that it was waiting for has ended.
+    /// Plans again after new data has arrived. An incomplete plan is replaced. A complete plan is kept and only checked
+    /// for staleness, unless the plan was waiting for a change that has now ended.
     pub fn look(&mut self, one: &ClusterState, now: Time) {
         if self.fresh == Freshness::Incomplete {
             self.shown = self.draft(one, now);
@@ -235,7 +235,8 @@ impl PlanState {
         }
     }
 
-    /// True if the plan goes through the control plane, or was meant to but the control plane would refuse.
+    /// True if the plan is meant to go through pgEdge's control plane, even if the control plane would refuse the
+    /// change.
     pub(crate) fn is_delegated(&self) -> bool {
         let plan = &self.shown.plan;
         let is_by_setting =
@@ -285,7 +286,8 @@ impl PlanState {
         all.find(|finding| finding.guess == Some(Guess::Blocks)).map(|finding| finding.code.as_str())
     }
 
-    /// Returns the open queries of an incomplete plan, or those of a complete plan's staleness check.
+    /// Returns the queries that are still unanswered. For a complete plan, these are the queries of the staleness
+    /// check.
     pub fn queries(&self) -> &BTreeSet<FactQuery> {
         if self.fresh == Freshness::Incomplete { &self.shown.wants } else { &self.second }
     }
@@ -332,7 +334,7 @@ impl PlanState {
     }
 }
 
-/// How long a registry's answer counts as proof, for a new plan, that the registry is up.
+/// A new plan assumes that a registry is up if the registry answered within this time.
 const CONFIRMED: Duration = Duration::from_secs(5);
 
 /// Drops the facts about a goal's images, secrets and configs that may be out of date, so that they are looked up again.

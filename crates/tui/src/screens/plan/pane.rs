@@ -33,7 +33,8 @@ pub(super) struct PlanPane<'a> {
     pub findings: Vec<StepPlace>,
     /// The cursor position and the pane lines of each warning.
     pub warnings: Vec<(StepPlace, Range<usize>)>,
-    /// The number of lines that have to be read before the plan is applied. Only these take room from the table.
+    /// The number of lines that the operator must read before applying the plan. The table shrinks to make room for
+    /// these lines only.
     pub urgent_lines: usize,
 }
 
@@ -119,8 +120,9 @@ impl<'a> PlanPane<'a> {
     }
 }
 
-/// True if a finding is only a reminder for after the change, so the change screen shows it instead. For a database,
-/// the finding stays in the plan, because it helps to choose between a direct change and the control plane.
+/// True if a finding is only a reminder that the change will be overwritten later. The change screen shows such
+/// reminders in place of the plan screen. A database's plan keeps the finding, because it helps the operator to choose
+/// between a direct change and the control plane.
 fn is_reminder(plan: &Plan, finding: &Finding) -> bool {
     finding.is(Code::WillBeOverwritten) && finding.severity == Severity::Info && plan.group.kind != GroupKind::Database
 }

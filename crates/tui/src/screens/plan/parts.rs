@@ -49,8 +49,8 @@ impl PlanState {
         self.choose(&model.clusters[self.cluster], model.now);
     }
 
-    /// Plans with the operator's options. Choices about parts that the plan no longer has are dropped, because they
-    /// would be errors and have no row on which to undo them.
+    /// Plans with the operator's options. Choices about parts that the plan no longer has are dropped. Such a choice
+    /// would cause an error, and the operator would have no row on which to undo the choice.
     pub(super) fn draft(&mut self, one: &ClusterState, now: Time) -> PlanDraft {
         let draft = plan(&self.goal, &self.options, &one.world, &one.facts, now);
         let has = |name: &str, step: &Step| step.parts().iter().any(|part| choice_name(step, part) == name);

@@ -16,8 +16,8 @@ use crate::model::Model;
 use crate::model::unavailable::Unavailable;
 use crate::screens::plan::{PlanState, parts};
 
-/// Returns why the plans on the screen cannot be applied now, or `None` if they can. Among several groups, those that
-/// would be skipped are ignored.
+/// Returns why the plans on the screen cannot be applied now, or `None` if they can. If there are several groups, the
+/// groups that would be skipped are ignored.
 pub fn obstacle(model: &Model, screen: &PlanState) -> Option<String> {
     if !screen.has_others() {
         return obstacle_of(model, screen);
@@ -233,7 +233,7 @@ fn offers_stop_first(model: &Model, screen: &PlanState) -> bool {
     steps.filter_map(|placed| one.world.services.get(&placed.image.service)).any(needs_stop_first)
 }
 
-/// True if the plan overrides a service's update policy with its own pace, as a rollback does.
+/// True if the plan temporarily overrides a service's update policy, as a rollback does.
 fn has_pace(plan: &Plan) -> bool {
     plan.image_steps().any(|placed| placed.image.pace.is_some())
 }

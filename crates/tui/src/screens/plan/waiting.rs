@@ -17,7 +17,8 @@ use crate::model::unavailable::Unavailable;
 use crate::msg::Effect;
 use crate::screens::plan::{AcknowledgementState, PlanState, readiness};
 
-/// A change whose watch the operator ended early, with the waiting plan as the operator saw it then.
+/// A change whose watch the operator ended early, so that a waiting plan could start. `seen` is the waiting plan as it
+/// was shown at that moment.
 #[derive(Clone, Debug)]
 pub(crate) struct EndedWatch {
     change: ChangeId,
@@ -102,8 +103,8 @@ impl PlanState {
     }
 }
 
-/// True if the plan's only warnings are that Docker still monitors the `before` change. An operator who ends the watch
-/// has accepted that.
+/// True if the plan's only warnings are that Docker is still monitoring services that the plan `before` updated. By
+/// ending the watch early, the operator has already accepted that risk.
 fn only_warns_of_rollout(plan: &Plan, before: &Plan) -> bool {
     let was_changed = |name: &String| before.active().any(|(_, step)| step.name == *name);
     let mut warnings = plan.findings.iter().filter(|finding| finding.severity == Severity::Warning);

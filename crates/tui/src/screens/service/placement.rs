@@ -47,8 +47,8 @@ impl PlacementLine {
     }
 }
 
-/// Returns the goal of a remedy that adds labels to a node. Returns `None` unless the placement tab is open and the
-/// node actions key has no other target.
+/// Returns the goal that adds the missing labels to a node, if the placement diagnosis suggests that remedy. Returns
+/// `None` on other tabs, and if the node actions key already applies to a node.
 pub(super) fn missing_labels(model: &Model, screen: &ServiceState) -> Option<Goal> {
     if screen.tab != ServiceTab::Placement || commands::selected_node(model, &screen.selection(model)).is_ok() {
         return None;

@@ -232,8 +232,8 @@ impl<'a> ChangeView<'a> {
         self.say(StyleRole::Waiting, &text, lines);
     }
 
-    /// Names the given services that need attention. Services that already did before the change get a separate
-    /// sentence, because the change is not to blame.
+    /// Names the given services that need attention. Services that already needed attention before the change get a
+    /// separate sentence, because the change is not to blame.
     fn attention(&self, ids: &BTreeSet<&ServiceId>, lines: &mut Vec<Line<'static>>) {
         let (before, new) = ids.iter().copied().partition(|id| self.seen.needed_attention_before(id));
         self.sentence(&self.names(&new, HealthState::is_trouble), ("needs attention now", "need attention now"), lines);
@@ -273,8 +273,8 @@ impl<'a> ChangeView<'a> {
     }
 }
 
-/// Lists the plan's notes that another tool will later overwrite the image. The list is empty once no service has the
-/// plan's image.
+/// Returns the plan's reminders that another tool will later overwrite the deployed image. Returns no reminders if no
+/// service still has an image from the plan.
 fn overwritten<'a>(world: &World, plan: &'a Plan) -> impl Iterator<Item = &'a Finding> {
     let lasts = |of: StepService<'_>| world.services.get(of.id).is_some_and(|service| service.image() == of.to.image);
     let has_lasted = plan.active().filter_map(|(_, step)| step.service()).any(lasts);

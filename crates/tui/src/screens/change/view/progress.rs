@@ -111,7 +111,8 @@ impl ChangeView<'_> {
     }
 }
 
-/// Describes a step that has not begun. The step reads `waiting` only if it is still going to run.
+/// Describes a step that has not begun. The label is `waiting` if the step is still going to run (`is_to_come`), and
+/// otherwise `not started`.
 fn untouched(plan: &Plan, step: &Step, is_to_come: bool) -> StepStatus {
     match step.action {
         StepAction::None => StepStatus::planned(plan, step),
@@ -128,8 +129,8 @@ fn untouched(plan: &Plan, step: &Step, is_to_come: bool) -> StepStatus {
     }
 }
 
-/// Describes what a running step is doing, such as `restarting on wrk-1`. If the step has fallen back from its
-/// `furthest` stage, the text gives the reason.
+/// Describes what a running step is doing, such as `restarting on wrk-1`. If the step is in an earlier stage than the
+/// `furthest` stage it has reached, the text says why.
 fn activity(planned: &Step, step: &StepProgress, furthest: StepStage) -> String {
     let stage = StepStage::of(planned, step);
     let verb = match planned.effect {

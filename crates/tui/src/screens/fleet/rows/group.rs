@@ -28,8 +28,8 @@ use crate::screens::fleet::order::{FleetOrder, ServiceLoss};
 use crate::screens::fleet::rows::service::{is_old, missing, row};
 use crate::screens::fleet::rows::{FleetRow, FleetRowId, FleetRowsInput, Fold, GroupRow, ServiceRow, is_updating};
 
-/// A group with at least one service that matches the filter. The members are read lazily, because thousands of groups
-/// may be unchanged since their rows were built.
+/// A group with at least one service that matches the filter. The members are read lazily, because most groups of a
+/// large swarm have not changed since their rows were built.
 pub(super) struct ListedGroup<'a> {
     pub key: &'a GroupKey,
     /// The ids of all of the group's services, including those that the filter hides.
@@ -65,7 +65,8 @@ pub(super) struct GroupMembers<'a> {
 /// An existing service of a group, with the facts that decide its urgency.
 pub(super) struct GroupMember<'a> {
     pub service: &'a Service,
-    /// The report is computed lazily and shared, because it is most of the cost of both the heading and the row.
+    /// The service's report. Computing the report is the most expensive part of building the heading and the row, so it
+    /// is computed lazily and used for both.
     report: OnceCell<ServiceReport<'a>>,
     health: Option<&'a Health>,
     /// True if the service again runs a version that was rolled back earlier.
@@ -415,8 +416,8 @@ impl RowCache {
         }
     }
 
-    /// Returns a group's cached summary, or `None` if the caller must rebuild it. Once this pass has used up its
-    /// budget, an outdated off-screen group is returned as it is, and another pass is needed.
+    /// Returns a group's cached summary, or `None` if the caller must rebuild the summary. Once this pass has rebuilt
+    /// its quota of services, the outdated summary of an off-screen group is returned, and another pass is needed.
     fn group(&mut self, group: &GroupKey) -> Option<Arc<GroupSummary>> {
         let known = self.groups.get(group)?;
         if known.is_old && self.in_view.contains(group) {
@@ -456,8 +457,10 @@ impl RowCache {
         self.built
     }
 
-    /// Starts a pass of building rows, and sets the pass's budget. Clears the cache if it has expired, or if the list
-    /// switched to or from the flat view.
+    /// Starts a pass of building rows, and limits how many off-screen services the pass may rebuild. The limit is 0 if
+    /// `is_awaited` is true, which means that the operator is waiting for a frame.
+    ///
+    /// Clears the cache if it has expired, or if the list switched to or from the flat view.
     pub(crate) fn begin(&mut self, now: Time, is_flat: bool, is_awaited: bool, in_view: HashSet<GroupKey>) {
         if now.since(self.since) >= KEPT || self.is_flat != is_flat {
             *self = Self { since: now, is_flat, built: self.built, ..Self::default() };

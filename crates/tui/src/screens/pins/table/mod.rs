@@ -112,8 +112,8 @@ impl PinTable {
         chosen.or_else(|| outdated.best(self.usual_level)).or_else(smallest)
     }
 
-    /// Returns the level of the selected row's next smaller update for `Action::Left`, and otherwise of the next larger
-    /// update.
+    /// Returns the level of the update next to the selected row's current choice: the next smaller update for
+    /// `Action::Left`, and the next larger update for any other action.
     pub(super) fn level_beside(&self, action: Action) -> Option<Level> {
         let row = self.row()?;
         let now = self.offer(row).map(|offer| offer.level);
@@ -237,8 +237,10 @@ impl PinTable {
         }
     }
 
-    /// Sets or clears a row's pin. An offered update counts as an edit even if the pin already names that image,
-    /// because the tag may have a new digest or a deploy may have replaced the image.
+    /// Sets or clears a row's pin.
+    ///
+    /// Choosing an offered update counts as an edit even if the pin already names that image. The tag may have a new
+    /// digest, or a deploy may have replaced the image.
     pub(super) fn write(&mut self, model: &Model, row: &PinRow, image: Option<&str>) {
         let mut offers = self.outdated(row).into_iter().flat_map(|outdated| &outdated.offers);
         let is_pinned = self.drafts.get(&row.group).is_some_and(|text| row.own_pin(&text.in_force) == image);

@@ -18,7 +18,6 @@ pub struct PinRow {
     pub name: String,
     /// For a database instance, the hostname of the swarm node that runs it. Otherwise empty.
     pub host: String,
-    /// The row's indentation level.
     pub depth: usize,
     /// The scope under which a new pin for this row is written.
     pub key: PinScope,

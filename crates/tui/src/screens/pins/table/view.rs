@@ -45,7 +45,8 @@ const IN_SPEC: &str = " (spec)";
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum NewestPlace {
     Column,
-    /// In the check column, if that is empty. In the pin column, the update would look like a pin.
+    /// In the check column, if the row has no check result to show. In the pin column, the update could be mistaken for
+    /// a pin.
     EmptyCheck,
 }
 
