@@ -1,4 +1,4 @@
-//! Drawing of a state into a test terminal.
+//! Helpers that draw a state into a test terminal.
 
 use pinnace_core::time::Time;
 use pinnace_core::world::Observation;
@@ -9,8 +9,10 @@ use ratatui::Terminal;
 use ratatui::backend::TestBackend;
 use ratatui::buffer::{Buffer, Cell};
 
-/// Draws the state into a terminal of this size, which may differ from the size in the state. A plan or a question that
-/// was shown just now is drawn as it is once the operator had the time to read it, and what this machine saw earlier was read.
+/// Draws the state into a terminal of this size, which may differ from the size in the state.
+///
+/// The picture shows a settled console: the reading time of a new plan or question has passed, and the stored events
+/// have been loaded.
 pub fn draw_at(state: &State, size: (u16, u16), theme: &Theme) -> Buffer {
     let mut later = state.clone();
     later.model.now = reading_time::ends_at(state).unwrap_or(state.model.now);
@@ -24,7 +26,7 @@ pub fn draw_at(state: &State, size: (u16, u16), theme: &Theme) -> Buffer {
     draw_now(&later, size)
 }
 
-/// Draws the state as it is at its own time.
+/// Draws the state without advancing its clock.
 pub fn draw_now(state: &State, (width, height): (u16, u16)) -> Buffer {
     let mut terminal = Terminal::new(TestBackend::new(width, height)).unwrap();
     pinnace_tui::app::view::view(&mut terminal.get_frame(), state);

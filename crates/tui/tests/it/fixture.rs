@@ -1,4 +1,4 @@
-//! Test swarms: one with several failing services, and any number of healthy ones.
+//! Test swarms, with several failing services and any number of healthy services.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -133,7 +133,7 @@ impl One {
         self
     }
 
-    /// Gives it a volume on shared storage.
+    /// Adds a volume on shared storage.
     pub fn stores(mut self, target: &str) -> Self {
         self.service.storage.push(pinnace_core::swarm::WritableMount { source: "data".into(), target: target.into() });
         let mount = MountPoint { target: target.into(), kind: MountKind::Persistent, is_named_in_spec: false };
@@ -141,7 +141,7 @@ impl One {
         self
     }
 
-    /// Sets the memory that each later task reserves, in GiB.
+    /// Sets the memory reservation, in GiB, for tasks that are added after this call.
     pub fn reserves(mut self, memory: u64) -> Self {
         self.service.needs.reserved.memory = memory << 30;
         self
@@ -155,7 +155,7 @@ impl One {
         self.label(DATABASE, id).label(COMPONENT, "postgres").label(DB_NODE, member)
     }
 
-    /// Adds a task that has been in this state for `seconds`; the desired state of an ended task is shutdown.
+    /// Adds a task that has been in this state for `seconds`. A task that has ended gets the desired state `shutdown`.
     pub fn task(mut self, node: &str, state: TaskState, seconds: i64, error: &str) -> Self {
         let over = state.is_over();
         let slot = if over { 1 } else { 1 + self.tasks.iter().filter(|task| !task.state.is_over()).count() as u64 };
@@ -189,8 +189,8 @@ impl One {
         self.task(node, TaskState::Running, seconds, "")
     }
 
-    /// Sets the image before the last update, which was `seconds` ago, as the engine reports it. A task of that image
-    /// ran for a day until then.
+    /// Records an update from `image` that happened `seconds` ago. Adds a task that ran the old image for a day before
+    /// the update.
     pub fn before(mut self, node: &str, image: &str, seconds: i64) -> Self {
         self.service.previous = Some(editable_fields(image));
         self.service.updated = ago(seconds);
@@ -232,7 +232,7 @@ pub fn six_nodes() -> Vec<Node> {
     nodes
 }
 
-/// Returns three services in trouble, one that is being updated, and `well` healthy ones.
+/// Returns three failing services, one service that is being updated, and `well` healthy services.
 pub fn bad_night(well: usize) -> Vec<One> {
     let wrong = "ghcr.io/pgedge/pgedge-postgres:my-custom-image";
     let missing = format!("No such image: {wrong}");
@@ -291,7 +291,7 @@ pub fn bad_night(well: usize) -> Vec<One> {
     all
 }
 
-/// Returns the observations that the observer would make of these services, nodes and tickets.
+/// Returns the observations that the console would receive from a swarm with these services, nodes and tickets.
 pub fn seen(services: Vec<One>, nodes: Vec<Node>, tickets: Vec<ChangeTicket>) -> Vec<Observation> {
     let engine = EngineInfo { host: "mgr-1".into(), node: "mgr-1-id".into(), ..EngineInfo::default() };
     let mut seen =
@@ -326,14 +326,15 @@ pub fn console(width: u16, height: u16, seen: Vec<Observation>) -> State {
     state
 }
 
-/// Makes a unit that updates a service from one image to another.
+/// Makes a step that updates a service from one image to another.
 fn unit((service, member, from, to): &(&str, &str, &str, &str)) -> Step {
     let (id, rest) = (format!("{service}-id").into(), UntouchedHash("rest".into()));
     let kind = StepKind::Image(ImageStep::new(id, SpecImage::new(from), SpecImage::new(to), rest));
     Step { member: (*member).into(), hosts: "mgr-2".into(), ..Step::new(service, StepAction::Update, kind) }
 }
 
-/// Returns the observations of a change in the journal and of its record.
+/// Returns the observations of the ticket and record of a change from `hours` ago. Each of the `units` is a step:
+/// service, member, old image and new image.
 pub fn change(
     group: &str,
     seq: u64,
@@ -401,7 +402,7 @@ pub fn change(
     ]
 }
 
-/// Returns the time at which the operator has read what is on the screen; the next key comes then.
+/// Returns the time when the user has finished reading the screen, and presses the next key.
 pub fn once_read(state: &State) -> Time {
     reading_time::ends_at(state).unwrap_or(state.model.now)
 }
@@ -457,7 +458,7 @@ pub fn history() -> Vec<Observation> {
     seen
 }
 
-/// Makes a line of a log, written by a task `ID SLOT@NODE` at a time in milliseconds after the fixture's `NOW`.
+/// Makes a log line. `task` has the form `ID SLOT@NODE`, and `at` is in milliseconds after `NOW`.
 pub fn log_line(at: Option<i64>, task: &str, text: &str) -> LogEntry {
     let (id, place) = task.split_once(' ').unwrap_or((task, ""));
     let (slot, node) = place.split_once('@').unwrap_or_default();
@@ -479,7 +480,7 @@ pub fn send_log(state: &mut State, lines: Vec<LogEntry>, is_past: bool) {
     update(state, ArrivedMsg { at: state.model.now, msg });
 }
 
-/// Presses keys, and sends some lines if this opens a log.
+/// Presses keys. If the keys open a log, also sends some sample lines.
 pub fn log(state: &mut State, keys: &str) {
     press(state, keys);
     let texts = [

@@ -1,4 +1,4 @@
-//! Tests of the console on made-up states: keys in, effects and screens out.
+//! Tests of the console on made-up states. The tests press keys, and check the resulting effects and screens.
 
 #[cfg(test)]
 mod changes;

@@ -1,4 +1,4 @@
-//! A scenario in steps, from a failing service to a completed change; each function stops at one step.
+//! A scenario that leads from a failing service to a completed change. Most functions return the console at one stage.
 
 use std::sync::Arc;
 
@@ -36,7 +36,6 @@ pub fn pass(state: &mut State, milliseconds: i64) -> Vec<Effect> {
     update(state, ArrivedMsg { at, msg: Msg::Tick })
 }
 
-/// Types a text.
 pub fn type_text(state: &mut State, text: &str) -> Vec<Effect> {
     let key = |c: char| if c == ' ' { "space".to_owned() } else { c.to_string() };
     text.chars().flat_map(|c| send(state, Msg::Key(key(c).parse().unwrap()))).collect()
@@ -80,7 +79,7 @@ fn learned(state: &mut State, learned: FactUpdate) -> Vec<Effect> {
     send(state, Msg::QueryAnswered { cluster: ClusterId::FIRST, learned })
 }
 
-/// Returns the answer that an image exists; equal references have equal digests.
+/// Returns a lookup result saying that the image exists. The same reference always gets the same digest.
 pub fn resolved(reference: &str, via: FactSource) -> Fact<ResolvedImage> {
     let image = ImageRef::parse(reference).unwrap();
     let digest = image.digest.unwrap_or_else(|| {
@@ -92,7 +91,7 @@ pub fn resolved(reference: &str, via: FactSource) -> Fact<ResolvedImage> {
     Fact::Known { value, at: NOW, via }
 }
 
-/// Answers that the registry has the images that the plan on the screen asks for.
+/// Answers the open plan's image queries, saying that the registry has each image.
 fn answer_plan(state: &mut State) {
     let Some(OpenScreen::Plan(plan)) = state.screens.last() else { return };
     for want in plan.shown.wants.clone() {
@@ -103,7 +102,7 @@ fn answer_plan(state: &mut State) {
     }
 }
 
-/// Answers the queries of the open plan for the details of images.
+/// Answers the open plan's queries for image details.
 fn answer_image_details(state: &mut State) {
     let Some(OpenScreen::Plan(plan)) = state.screens.last() else { return };
     for want in plan.shown.wants.clone() {
@@ -113,7 +112,7 @@ fn answer_image_details(state: &mut State) {
     }
 }
 
-/// Returns the details of an image, by `repository@digest`.
+/// Returns the details of the image `repository@digest`.
 pub fn image_info(by_digest: &str) -> FactUpdate {
     let digest = ImageRef::parse(by_digest).unwrap().digest.unwrap();
     let FactUpdate::ImageInfo(_, fact) = about(by_digest, &ResolvedImage::new(digest, None)) else { unreachable!() };
@@ -155,7 +154,7 @@ pub fn missing(state: &mut State, reference: &str) -> Vec<Effect> {
     effects
 }
 
-/// The console with the cursor on a failing service, and without earlier changes by pinnace.
+/// The console with the cursor on a failing service, and an empty journal.
 pub fn night(width: u16, height: u16) -> State {
     let mut state = console(width, height, seen(bad_night(6), six_nodes(), Vec::new()));
     state.fleet.cursor = Some(FleetRowId::Service("storefront-n1-host-2-id".into()));
@@ -185,7 +184,7 @@ pub fn pin(state: &mut State, image: &str) -> Vec<Effect> {
     effects
 }
 
-/// The pins with an image that does not exist, and with a typing mistake.
+/// The pins with a nonexistent image and a typo.
 pub fn pins_bad(width: u16, height: u16) -> State {
     let mut state = pins(width, height);
     pin(&mut state, WRONG);
@@ -200,7 +199,7 @@ pub fn pins_bad(width: u16, height: u16) -> State {
     state
 }
 
-/// The plan that updates the failing member to another image; the registry has answered.
+/// The plan that updates the failing member to another image, after the registry has answered.
 pub fn plan(width: u16, height: u16) -> State {
     let mut state = pins(width, height);
     pin(&mut state, GOOD);
@@ -209,7 +208,7 @@ pub fn plan(width: u16, height: u16) -> State {
     state
 }
 
-/// The plan for a rollback.
+/// The plan that rolls back the failing service.
 pub fn back(width: u16, height: u16) -> State {
     let mut state = night(width, height);
     press(&mut state, "R");
@@ -217,7 +216,7 @@ pub fn back(width: u16, height: u16) -> State {
     state
 }
 
-/// The plan for another number of replicas of a service, made by these keys.
+/// The plan that these keys open for a service, usually to scale the service.
 pub fn scaled(width: u16, height: u16, service: &str, keys: &str) -> State {
     // `docker stack deploy` sets this label on every service.
     let services = bad_night(6).into_iter().map(|one| one.label("com.docker.stack.image", "any")).collect();
@@ -228,7 +227,7 @@ pub fn scaled(width: u16, height: u16, service: &str, keys: &str) -> State {
     state
 }
 
-/// The change that adds two replicas, with one new task running and one that finds no node.
+/// The change that adds two replicas. One new task is running, and the other cannot be scheduled.
 pub fn scaling(width: u16, height: u16) -> State {
     let mut state = applied(scaled(width, height, "shop_web", "+ +"));
     phase(&mut state, 0, StepPhase::Check, 100);
@@ -256,7 +255,7 @@ pub fn scaling(width: u16, height: u16) -> State {
     state
 }
 
-/// The console with the cursor on a node of the list.
+/// The list of nodes, with the cursor on the named node.
 pub fn on_node(width: u16, height: u16, name: &str) -> State {
     let mut state = console(width, height, seen(bad_night(6), six_nodes(), Vec::new()));
     press(&mut state, "tab");
@@ -266,7 +265,7 @@ pub fn on_node(width: u16, height: u16, name: &str) -> State {
     state
 }
 
-/// Returns the observations of a change that drained a worker, and of the tasks that the swarm keeps of it.
+/// Returns the observations of a change that drained a worker, and of the worker's remaining task history.
 pub fn drained_by_ann(tasks: Vec<Task>) -> Vec<Observation> {
     let mut seen = change("swarm/nodes", 1, ChangeState::Done, 2, &[("wrk-3", "wrk-3", "", "")]);
     if let Some(Observation::ChangeTicket(ticket)) = seen.first_mut() {
@@ -314,7 +313,7 @@ fn drain(width: u16, height: u16) -> State {
     state
 }
 
-/// The drain at work: one task still stops, and a successor waits for a node.
+/// The drain in progress: one task is still stopping, and a replacement task is waiting for a node.
 fn draining(width: u16, height: u16) -> State {
     let mut state = drain(width, height);
     press(&mut state, "w");
@@ -341,12 +340,12 @@ fn draining(width: u16, height: u16) -> State {
     state
 }
 
-/// The applied plan, with its change begun.
+/// The console just after the plan was applied and the change has begun.
 pub fn begun(width: u16, height: u16) -> State {
     applied(plan(width, height))
 }
 
-/// Applies the plan on the screen, and begins its change.
+/// Applies the open plan, and begins its change.
 pub fn applied(mut state: State) -> State {
     let effects = press(&mut state, "a");
     let plan = effects.iter().find_map(|effect| match effect {
@@ -381,7 +380,7 @@ pub fn phase(state: &mut State, unit: usize, phase: StepPhase, milliseconds: i64
     event(state, ChangeEventKind::Phase { unit, phase, direction: Direction::Forward });
 }
 
-/// The change with its first unit waiting for the new task.
+/// The change while its first step waits for the new task.
 pub fn working(width: u16, height: u16) -> State {
     let mut state = begun(width, height);
     phase(&mut state, 1, StepPhase::Verify, 100);
@@ -389,7 +388,7 @@ pub fn working(width: u16, height: u16) -> State {
     state
 }
 
-/// Sends the events of a unit up to the wait for its new task.
+/// Sends a step's events, up to the point where the step waits for its new task.
 pub fn at_work(state: &mut State, unit: usize) {
     phase(state, unit, StepPhase::Check, 100);
     event(state, ChangeEventKind::Unit { unit, state: StepState::Updating });
@@ -413,7 +412,7 @@ pub fn at_work(state: &mut State, unit: usize) {
     pass(state, 24_000);
 }
 
-/// The change after its unit failed and was rolled back, waiting for an answer.
+/// The change waiting for an answer, after its step failed and was rolled back.
 pub fn asking(width: u16, height: u16) -> State {
     let mut state = working(width, height);
     let why = "failed: task: non-zero exit (1)".into();
@@ -431,7 +430,7 @@ pub fn asking(width: u16, height: u16) -> State {
     state
 }
 
-/// The change with a new task that finds no node, waiting for an answer.
+/// The change waiting for an answer, because its new task cannot be scheduled.
 pub fn stuck(width: u16, height: u16) -> State {
     let mut state = begun(width, height);
     phase(&mut state, 1, StepPhase::Verify, 100);
@@ -459,14 +458,14 @@ pub fn stuck(width: u16, height: u16) -> State {
     state
 }
 
-/// The change after its success.
+/// The change after it has succeeded.
 pub fn done(width: u16, height: u16) -> State {
     let mut state = working(width, height);
     finish(&mut state, 1);
     state
 }
 
-/// Ends the change well after this unit, whose service is healthy then.
+/// Completes this step and ends the change successfully, leaving the service healthy.
 pub fn finish(state: &mut State, unit: usize) {
     phase(state, unit, StepPhase::Settle, 4000);
     pass(state, 10_000);
@@ -501,7 +500,7 @@ pub fn left(width: u16, height: u16) -> State {
     state
 }
 
-/// Gives a service of the bad night another image.
+/// Changes the image of one of the services from `bad_night`.
 pub fn has_image(state: &mut State, name: &str, image: &str) {
     let services = bad_night(0).into_iter().map(|one| one.service);
     let mut service = services.into_iter().find(|service| service.name == name).unwrap();
@@ -510,7 +509,7 @@ pub fn has_image(state: &mut State, name: &str, image: &str) {
     send(state, Msg::Observed { cluster: ClusterId::FIRST, seen });
 }
 
-/// Returns the state of a step by its name, for snapshots.
+/// Returns the named stage of the scenario, for snapshots.
 pub fn told(name: &str, width: u16, height: u16) -> Option<State> {
     let tell: fn(u16, u16) -> State = match name {
         "pins" => pins,

@@ -1,4 +1,4 @@
-//! Every screen in five conditions of the cluster, for snapshots and pictures.
+//! Every screen under five cluster conditions, for snapshots and screenshots.
 
 use std::sync::Arc;
 
@@ -20,18 +20,18 @@ use crate::scenario;
 /// The service under the cursor.
 const SERVICE: &str = "storefront-n1-host-2";
 
-/// The condition of the cluster and of everything that the console asks.
+/// The state of the cluster, and how the console's queries are answered.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Condition {
     /// Some services fail, and all queries are answered.
     Populated,
-    /// A new swarm: no changes, and no services except for the one that a screen needs.
+    /// A new swarm. It has no changes, and has a service only if the screen needs one.
     Empty,
-    /// Only the lists of services and tasks have arrived, if the screen needs a service; no query is answered.
+    /// No query is answered. If the screen needs a service, only the lists of services and tasks have arrived.
     Loading,
-    /// As populated, and all queries fail.
+    /// Like `Populated`, but all queries fail.
     Failing,
-    /// As populated, and the manager stopped answering three minutes ago.
+    /// Like `Populated`, but the manager stopped answering three minutes ago.
     Unreachable,
 }
 
@@ -43,7 +43,7 @@ impl Condition {
     }
 }
 
-/// The screens by name, with the keys that open them and whether they need a service.
+/// Each screen's name, the keys that open the screen, and whether the screen needs a service.
 pub const SCREENS: [(&str, &str, bool); 24] = [
     ("fleet", "", false),
     ("nodes", "tab", false),
@@ -131,7 +131,7 @@ fn observations(condition: Condition, needs_service: bool) -> Vec<Observation> {
     }
 }
 
-/// Returns events of an incident that no change explains.
+/// Returns the events of an incident that was not caused by a pinnace change.
 fn events() -> Vec<ExternalEvent> {
     let event = |minutes: i64, by: &str, what| ExternalEvent {
         at: Time(NOW.0 - minutes * 60_000),
@@ -194,7 +194,7 @@ fn events() -> Vec<ExternalEvent> {
     ]
 }
 
-/// Answers the queries among the effects, and those that follow from the answers.
+/// Answers the queries in `effects`, and any follow-up queries.
 fn answer(state: &mut State, condition: Condition, mut effects: Vec<Effect>) {
     if condition == Condition::Loading {
         return;

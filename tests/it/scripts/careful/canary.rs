@@ -1,4 +1,4 @@
-//! The hold, and each way out of it.
+//! Tests of the canary hold, and of each way to end a hold.
 
 use super::*;
 
@@ -77,7 +77,8 @@ async fn a_failure_after_the_release_is_rolled_back_by_pinnace() {
 
 #[tokio::test(start_paused = true)]
 async fn another_deploy_supersedes_a_hold() {
-    // A stack deploy with either image, and an update that keeps the policy.
+    // The cases are a stack deploy with the old image, a stack deploy with the new image, and an update that keeps the
+    // hold's policy.
     for (tag, keeps_policy) in [("1", false), ("2", false), ("500", true)] {
         for way in ["resume", "apply"] {
             let (swarm, before) = held(POLICIES[1]).await;

@@ -1,4 +1,4 @@
-//! Canary and brakes by keys.
+//! Tests of starting and ending a canary hold from the console.
 
 use super::*;
 

@@ -1,10 +1,10 @@
-//! A second fix that waits for a change which is only being watched.
+//! Tests of a second fix that has to wait for a change whose only remaining work is the final watch.
 
 use super::*;
 
 const OFFER: &str = "E end watch, apply";
 
-/// Starts the redeploy of `web`, and opens the plan of a service of the same stack.
+/// Starts a redeploy of `web`, then opens a redeploy plan for `service` in the same stack.
 async fn second_fix(operator: &Operator, service: &str) -> Desk {
     let settings = format!("settle_seconds = 30\nprobe_image = '{HUB}/busybox:1'\n");
     let mut desk = Desk::configured(&operator.given, (120, 40), &settings);

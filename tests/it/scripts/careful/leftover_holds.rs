@@ -1,4 +1,4 @@
-//! Holds that Docker's rollback brings back.
+//! Tests of old canary holds that come back when Docker rolls a service back.
 
 use super::canary::{held, state};
 use super::*;
@@ -15,7 +15,8 @@ fn deploy(swarm: &Swarm, tag: &str, policy: Option<&Value>) {
     });
 }
 
-/// Supersedes a hold, ends its change after so many seconds, and lets Docker roll back.
+/// Deploys over a canary hold with another tool, ends the held change after `seconds`, and then runs Docker's rollback.
+/// Also returns the service's original update policy.
 async fn superseded(seconds: u64) -> (Swarm, Value) {
     let (swarm, [own, _]) = held(POLICIES[1]).await;
     deploy(&swarm, "500", Some(&own));

@@ -1,4 +1,5 @@
-//! Careful rollouts: pull first, a canary, and a probe. `changes/careful.rs` has them on a real swarm.
+//! Tests of careful rollouts: pulling first, canaries and probes. `tests/it/changes/careful.rs` tests them on a real
+//! swarm.
 
 mod canary;
 mod console;
@@ -29,7 +30,8 @@ const POLICIES: [&str; 3] = [
 ];
 const NETWORK: &str = "spec.TaskTemplate.Networks = [{ Target = 'net' }]\n";
 
-/// Returns the stack `shop`: `web` with six replicas and these further lines, and `api` with one.
+/// Returns a swarm with the stack `shop`, in which `web` has six replicas and `api` has one. `more` adds scenario lines
+/// to `web`.
 fn shop(more: &str) -> Swarm {
     let mut text = format!("network = ['net']\n{}", nodes_and_registry(3));
     let builds = [
@@ -53,7 +55,7 @@ fn shop(more: &str) -> Swarm {
     Swarm::of(&text)
 }
 
-/// Updates `web`.
+/// Updates `web` to this tag.
 async fn apply(operator: &Operator, tag: &str, options: &[&str]) -> Said {
     let config = operator.home().join("config.toml");
     std::fs::write(&config, format!("probe_image = '{HUB}/busybox:1'\n")).unwrap();
@@ -67,7 +69,7 @@ async fn running(swarm: &Swarm, tag: &str) -> Vec<String> {
     all.filter(|(_, _, image)| image.contains(&format!("/app:{tag}@"))).map(|(_, id, _)| id).collect()
 }
 
-/// Returns the update policy of `web`, and that of its previous spec.
+/// Returns the update policies in the current and previous specs of `web`.
 async fn policies(swarm: &Swarm) -> [Value; 2] {
     let (_, body) = swarm.ask("node-2", http::Method::GET, "/services/shop_web", &[]).await;
     let service: Value = serde_json::from_str(&body).unwrap();
@@ -79,7 +81,7 @@ fn killed_at(swarm: &Swarm, nth: usize, at: When) -> Operator {
     swarm.behind("node-1", move |call, when| if call.nth == Some(nth) && when == at { Act::Kill } else { Act::Pass })
 }
 
-/// Returns some kills around so many writes, or all with `PINNACE_STOPS=all`.
+/// Returns a sample of the kill points before and after `writes` writes, or all of them with `PINNACE_STOPS=all`.
 fn kills(writes: usize) -> impl Iterator<Item = (usize, When)> {
     sample::moments(writes, 3)
 }

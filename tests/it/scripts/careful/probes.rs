@@ -1,4 +1,4 @@
-//! Probes, from a job and at the ports of nodes.
+//! Tests of probes, sent from a helper job or to a port on a node.
 
 use super::*;
 
@@ -45,12 +45,12 @@ async fn without_a_canary_the_probe_is_asked_after_the_update() {
 
 #[tokio::test(start_paused = true)]
 async fn a_probe_that_decides_nothing_holds() {
-    // The old tasks fail it in the same way.
+    // The old tasks fail the probe in the same way.
     let swarm = shop(&format!("{NETWORK}spec.TaskTemplate.ContainerSpec.Env = ['SIM_BEHAVIOUR=answers:404']\n"));
     says(&apply(&swarm.at("node-1"), "2", &PROBE).await.exit(5), "the old tasks fail it too (status 404)");
     says(&resume(&swarm.at("node-2"), "shop", &["--continue"]).await.exit(0), "probe inconclusive");
 
-    // The default image is at no registry here.
+    // No simulated registry has the default probe image.
     let swarm = shop(NETWORK);
     let said =
         swarm.at("node-1").run(&["apply", "shop", &format!("--pin=web={HUB}/app:2"), PROBE[0], PROBE[1]]).await.exit(5);

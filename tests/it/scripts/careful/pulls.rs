@@ -1,4 +1,4 @@
-//! Pulls before any task stops.
+//! Tests of pulling the new image before any task is stopped.
 
 use super::*;
 

@@ -1,5 +1,8 @@
-//! Wrong advice is worse than none. These worlds also have causes that no engine shows, innocent deploys seconds from the cause,
-//! a second incident, and a reader who is ten minutes late. `PINNACE_SEQUENCES=1000` plays more, `PINNACE_SEED=17` a single one.
+//! Tests that advice never targets an innocent service or node, because wrong advice is worse than none.
+//!
+//! The random incidents include causes that Docker cannot show, harmless deploys within seconds of the cause, a second
+//! incident, and a user who arrives ten minutes late. Set `PINNACE_SEQUENCES=1000` to run more seeds, or
+//! `PINNACE_SEED=17` to run a single seed.
 
 use swarm_sim::LogStyle;
 
@@ -10,7 +13,7 @@ use crate::scripts::random::sequence::Dice;
 
 const BAD_DATA: &str = "json.decoder.JSONDecodeError: Expecting value: line 1 column 10 (char 9)";
 const PROVIDER_DOWN: &str = "ERROR connect to payments.vendor.test:443: Connection refused";
-/// The causes that a change of a service or a node brings about, or that lie in one.
+/// The causes that lie in a service or a node, or in a change to either.
 const VISIBLE: [Cause; 10] = [
     Cause::BadDeploy,
     Cause::WrongAddress,
@@ -28,7 +31,7 @@ const VISIBLE: [Cause; 10] = [
 enum Trouble {
     Visible(Cause),
     Logged(&'static str),
-    /// The overlay of the client's node is broken.
+    /// The overlay network is broken on the client's node.
     Overlay,
 }
 
@@ -52,7 +55,7 @@ impl Trouble {
     }
 }
 
-/// Plays a world; returns its story if advice touched something innocent.
+/// Runs the incident for one seed. Returns the incident's log if the advice targeted an innocent service or node.
 async fn play(seed: u64) -> Option<String> {
     let mut dice = Dice(seed);
     let mut incident = Incident::of(&format!("seed = {seed}\n{SHOP}"));
@@ -103,7 +106,7 @@ async fn play(seed: u64) -> Option<String> {
     is_wrong.then_some(incident.story)
 }
 
-/// The worlds among the first 300 in which the advice is wrong, and why.
+/// The seeds below 300 for which the advice is known to be wrong, each with the reason.
 const KNOWN_WRONG: [(u64, &str); 6] =
     [(6, JUST_AFTER), (66, FORGOTTEN), (182, JUST_AFTER), (247, FORGOTTEN), (276, FORGOTTEN), (286, JUST_AFTER)];
 const JUST_AFTER: &str =

@@ -1,4 +1,4 @@
-//! Verbs, handover, chooser and plans give one answer.
+//! Tests that the commands, the report, the console and the plans all agree on the cause.
 
 use super::erring::{DEFECT, DOCS, JOB};
 use super::*;
@@ -174,7 +174,7 @@ async fn a_change_is_cleared_if_the_crashes_cannot_have_gone_on_since() {
     pass(2 * 86_400).await;
     incident.deploy(REDIS, GOOD);
     pass(3 * 3600).await;
-    // Without a change of its spec, it begins to use a port that nothing has.
+    // Without any change to its spec, the worker starts to use a port that nothing listens on.
     incident.swarm.sim.with(|world| world.dependencies.get_mut(WORKER).unwrap().variable = "QUEUE_URL".to_owned());
     incident.deploy("blog_site", GOOD);
     pass(600).await;

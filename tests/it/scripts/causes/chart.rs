@@ -1,4 +1,4 @@
-//! The activity chart of a stack, in `why`, the report and the console.
+//! Tests of a stack's activity chart in `why`, the report and the console.
 
 use super::*;
 use crate::scripts::keys::Desk;
@@ -7,7 +7,8 @@ const PROXY: &str = "shop_proxy";
 const SERVED: &str = "POST /orders 201";
 const FAILED: &str = "POST /orders 500";
 
-/// The services have run for an hour. `proxy` and `api` run on node-1, and `db` on node-2.
+/// Returns a stack that has run for an hour, with `proxy` and `api` on node-1, and `db` on node-2. The arguments are
+/// environment variables.
 fn shop(proxy: &[&str], api: &[&str]) -> Incident {
     let service = |name: &str, node: u8, variables: &[&str]| {
         let place = format!("constraints = ['node.hostname==node-{node}']\nnetworks = ['shop_default']");
@@ -24,7 +25,7 @@ fn logs(line: &str) -> String {
     format!("SIM_LOGS={line}")
 }
 
-/// The line that the first tasks log from so many seconds after the start of the test on.
+/// Returns an environment variable that makes the original tasks log `line`, starting `seconds` into the test.
 fn later(seconds: u64, line: &str) -> String {
     format!("SIM_LOGS_LATER={} {line}", 3600 + seconds)
 }
@@ -41,7 +42,7 @@ fn events(chart: &Value, kind: &str) -> Vec<Value> {
     chart["events"].as_array().unwrap().iter().filter(|event| event["kind"] == kind).cloned().collect()
 }
 
-/// `api` gets a harmless release, and serves for 100 s. Then node-1 no longer reaches the database.
+/// `api` gets a harmless release and serves for 100 s. Then node-1 loses its connection to the database.
 async fn lost_network() -> Incident {
     let timeout = "2026-01-01 10:00:00 ERROR upstream timed out while reading from http://api:8080/orders";
     let mut incident = shop(&[&logs(SERVED), &later(222, timeout)], &[&logs(SERVED)]);
@@ -181,7 +182,7 @@ async fn a_lowered_limit_behind_an_error_is_rolled_back_by_the_printed_command()
         assert_eq!(said.contains("`pinnace rollback shop_api --last-deploy"), is_blamed, "{said}");
         assert!(said.contains(&format!("memory 256 MiB → {mib} MiB")), "{said}");
         if is_blamed {
-            // The simulated error goes on, whatever the limit is.
+            // The command exits with 5, because the simulated error continues regardless of the limit.
             incident.swarm.at("node-1").run(&["rollback", API, "--last-deploy"]).await.exit(5);
             assert!(incident.swarm.spec(API).await.contains(&(256 << 20).to_string()));
         }
@@ -200,7 +201,7 @@ async fn the_rollback_of_a_stack_asks_before_it_undoes_a_cleared_deploy() {
     operator.run(&["rollback", API, "--dry-run"]).await.exit(0);
 }
 
-/// Logs a line once a second, from so many seconds after the start of the test on.
+/// Returns an environment variable that makes a task log `line` once a second, starting `seconds` into the test.
 fn from(seconds: u64, name: &str, line: &str) -> String {
     format!("SIM_LOGS_EVERY_{name}=1000@{}.. {line}", 3600 + seconds)
 }

@@ -1,4 +1,4 @@
-//! The facts that `why` and the console show, whether or not the cause is known.
+//! Tests of the facts that `why` and the console show, whether or not the cause is known.
 
 use super::*;
 use crate::scripts::keys::Desk;
@@ -7,7 +7,7 @@ async fn why(incident: &Incident, name: &str) -> String {
     incident.swarm.at("node-1").run(&["why", name]).await.out
 }
 
-/// Redis got a harmless deploy, and later the worker's node loses its overlay.
+/// Redis gets a harmless deploy, and later the worker's node loses its overlay network.
 async fn isolated_worker() -> Incident {
     let mut incident = Incident::of(SHOP);
     for other in ["shop_agent", "shop_docs", "shop_files", "blog_site", "blog_redis", WEB] {

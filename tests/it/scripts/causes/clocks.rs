@@ -1,8 +1,8 @@
-//! Logs from a node whose clock differs from the leader's.
+//! Tests with logs from a node whose clock differs from the leader's clock.
 
 use super::*;
 
-/// It runs on node-3, and node-1 leads.
+/// A service that runs on node-3. The leader is node-1.
 const FILES: &str = "shop_files";
 const SHIFTS: [i64; 7] = [0, -600, -60, -8, 8, 60, 600];
 
@@ -11,7 +11,8 @@ impl Incident {
         self.swarm.sim.with(|world| world.set_clock("node-3", seconds)).unwrap();
     }
 
-    /// On a node whose clock is so many seconds ahead, a good revision runs for four minutes, and another one for some seconds.
+    /// Sets node-3's clock `ahead` seconds ahead. A good revision then runs there for four minutes, and a revision that
+    /// logs `lines` runs for `seconds`.
     async fn with_clock(ahead: i64, lines: &str, seconds: u64) -> Self {
         let mut incident = Self::of(SHOP);
         incident.set_clock(ahead);
@@ -23,7 +24,7 @@ impl Incident {
         incident
     }
 
-    /// Returns the state of the service, its next step, and what `status` says about the clock.
+    /// Returns three values from `status`: the service's state, the suggested command, and node-3's clock offset.
     async fn verdict(&self, manager: &str) -> [Value; 3] {
         let status = self.swarm.at(manager).run(&["status", "--json"]).await.exit(0).json();
         let row = status["services"].as_array().unwrap().iter().find(|row| row["name"] == FILES).unwrap();

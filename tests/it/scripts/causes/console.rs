@@ -1,4 +1,4 @@
-//! The cause in the console: rows, footer and keys.
+//! Tests of how the console presents a cause in its rows, footer and keys.
 
 use super::*;
 use crate::scripts::keys::Desk;
@@ -101,7 +101,7 @@ async fn a_suspect_node_can_be_paused_or_drained_from_its_row_and_from_its_victi
         if is_on_victim {
             filter(&mut desk, "shop_agent");
         }
-        // A node that needs attention is the first of its list.
+        // A node that needs attention is listed first.
         desk.press(if is_on_victim { "G o" } else { "tab G o" });
         let text = desk.text();
         assert!(text.lines().any(|line| line.contains('╭') && line.contains("node-3")), "{text}");
@@ -168,7 +168,7 @@ async fn a_harmless_deploy_is_not_blamed_for_the_one_before_it() {
     pass(12).await;
     let (_operator, mut desk) = open(&incident, "│ cause ").await;
     desk.press("enter");
-    // The engine has the earlier failures, and then no longer.
+    // Docker still has the earlier failed tasks in the first round, but not in the second.
     for seconds in [1, 60] {
         desk.pass(seconds * 1000, |_| ()).await;
         assert!(

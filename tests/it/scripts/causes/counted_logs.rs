@@ -1,4 +1,4 @@
-//! Busy logs, logs that cannot be read, work that stops, proxies, and what became of an error after a repair.
+//! Tests of busy logs, unreadable logs, work that stops, proxies, and whether an error continues after a fix.
 
 use super::*;
 use crate::scripts::keys::Desk;
@@ -13,7 +13,7 @@ impl Incident {
         self.edit_container(DOCS, &json!({ "Image": image, "Env": variables }));
     }
 
-    /// One revision runs for four minutes, and the next for one.
+    /// Runs a revision with the `before` logs for four minutes, then a revision with the `after` logs for one minute.
     async fn of_releases(before: &[&str], after: &[&str], replicas: u64) -> Self {
         let mut incident = Self::of(SHOP);
         incident.scale(DOCS, replicas);
@@ -24,7 +24,7 @@ impl Incident {
         incident
     }
 
-    /// A release of today fails every order. The revision before it has run for hours.
+    /// After a revision has run for hours, deploys a release that fails every order.
     async fn of_failed_orders(before: &str) -> Self {
         let mut incident = Self::of(SHOP);
         incident.release_with(GOOD, &[before]);

@@ -1,4 +1,4 @@
-//! Releases that keep running and log errors, and innocent deploys before the same errors.
+//! Tests of releases that keep running but log errors, and of harmless deploys that precede the same errors.
 
 use super::*;
 use crate::scripts::keys::Desk;
@@ -8,13 +8,15 @@ use crate::scripts::random::sequence::Dice;
 pub(super) const DOCS: &str = "shop_docs";
 pub(super) const JOB: &str = "INFO job 17 done";
 pub(super) const DEFECT: &str = "TypeError: Cannot read properties of undefined";
-/// Without its time, it no longer is the value of the variable that makes the simulator log it.
+/// The line starts with a timestamp, so that the message alone differs from the value of the environment variable that
+/// makes the simulator log the line.
 const REFUSED: &str = "2026-01-01 10:00:00 ERROR redis refused the connection";
 const SERVED: &str = r#"10.0.1.4 - - "POST /checkout?id=7 HTTP/1.1" 200 30"#;
 const FAILED: &str = r#"10.0.1.4 - - "POST /checkout?id=7 HTTP/1.1" 500 30"#;
 
 impl Incident {
-    /// Deploys a revision that logs a line each second, and from some second of its tasks on another one.
+    /// Deploys a revision that logs `line` every second. With `later`, each task switches to another line after that
+    /// many seconds.
     pub(super) fn release(&mut self, tag: &str, line: &str, later: Option<(u64, &str)>) {
         let later = later.map(|(second, line)| format!("SIM_LOGS_LATER={second} {line}"));
         let variables: Vec<String> = [format!("SIM_LOGS={line}")].into_iter().chain(later).collect();
@@ -63,7 +65,7 @@ async fn the_previous_revision_and_the_first_requests_decide() {
             "pinnace logs",
         ),
     ] {
-        // Two hours later, the beginning is further back than the lines that are searched.
+        // After two hours, the first errors are older than the log lines that pinnace searches.
         for late in [180, 7200] {
             let mut incident = Incident::after_release(before, seconds).await;
             incident.release(ALSO_GOOD, first, later);
@@ -147,14 +149,14 @@ async fn a_server_is_blamed_if_it_stops_but_not_for_the_timing_of_its_deploy() {
         pass(120).await;
         let advice = incident.advice().await;
         assert!(advice[1].starts_with(command), "{advice:?}");
-        // The simulated error goes on, whatever becomes of Redis.
+        // The simulated error continues regardless of what happens to Redis.
         incident.follow_advice().await.exit(if stops { 5 } else { 0 });
     }
 }
 
 #[tokio::test(start_paused = true)]
 async fn a_deploy_is_not_blamed_once_the_error_has_outlasted_its_rollback() {
-    // Every new task fails, whatever its image, as after a password was changed.
+    // Every new task fails regardless of its image, as it would after a password change.
     let mut incident = Incident::after_release(SERVED, 0).await;
     let variables = [format!("SIM_LOGS={FAILED}"), format!("SIM_LOGS_LATER=400 {SERVED}")];
     incident.edit_container(DOCS, &json!({ "Env": variables }));
@@ -258,7 +260,7 @@ async fn wait_is_not_green_over_errors_that_came_with_the_deploy() {
     }
 }
 
-/// `PINNACE_SEQUENCES=1000` plays more.
+/// Set `PINNACE_SEQUENCES=1000` to run more seeds.
 #[tokio::test(start_paused = true)]
 async fn no_innocent_deploy_is_blamed_and_a_guilty_one_is() {
     for seed in 0..number("PINNACE_SEQUENCES").unwrap_or(24) {
@@ -270,7 +272,8 @@ async fn no_innocent_deploy_is_blamed_and_a_guilty_one_is() {
         pass(onset.unwrap_or(0) + dice.one(&[30, 120, 600])).await;
         let advice = incident.advice().await;
         let story = format!("seed {seed}: {advice:?}\n{}", incident.story);
-        // The bounced mails came with the first release, and the second did not end them.
+        // The first release may be blamed only for the bounced mails, which began with that release and continue in the
+        // second.
         let blames_first = advice[0].contains(&format!("deploy from 1.0.0 to {GOOD}"));
         assert!(!blames_first || good.starts_with("ERROR"), "{story}");
         assert_eq!(advice[1].contains("rollback") && !blames_first, onset == Some(0), "{story}");

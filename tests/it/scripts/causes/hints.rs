@@ -1,4 +1,4 @@
-//! The next step works when it is followed, and the diagnosis afterwards is about the past.
+//! Tests that the suggested command works, and that the diagnosis afterwards describes the problem as past.
 
 use super::injection::Cause;
 use super::*;

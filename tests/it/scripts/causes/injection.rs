@@ -1,4 +1,4 @@
-//! The causes of incidents: how each is brought about, and what is true then.
+//! The causes of incidents: how to inject each cause, and the correct diagnosis for it.
 
 use super::*;
 
@@ -28,11 +28,11 @@ pub(super) enum Cause {
     Constraint,
 }
 
-/// The right first suspect of some services.
+/// The first suspect that the diagnosis of each victim should name.
 pub(super) struct Truth {
     pub(super) victims: Vec<&'static str>,
     pub(super) kind: &'static str,
-    /// `None` for a resource.
+    /// The suspected service or node, or `None` if the cause is a resource.
     pub(super) subject: Option<&'static str>,
 }
 
@@ -72,7 +72,7 @@ impl Cause {
         Self::Constraint,
     ];
 
-    /// Makes the harmless settings without which the cause would have no lasting effect.
+    /// Applies the harmless settings that the cause needs in order to have a lasting effect.
     pub(super) fn prepare(self, incident: &mut Incident, client: &str) {
         let never = json!({ "RestartPolicy": { "Condition": "none" } });
         match self {
@@ -95,7 +95,7 @@ impl Cause {
             Self::WrongAddress => incident.edit_container(client, &json!({ "Env": ["REDIS_URL=redis://rdis:6379/0"] })),
             Self::Leak => {
                 incident.deploy(client, LEAKING);
-                // Until just before its third crash.
+                // Wait until just before the client's third crash.
                 pass(230).await;
             }
             Self::RootImage => incident.deploy(REDIS, DEAF),
@@ -107,7 +107,7 @@ impl Cause {
             Self::NodeCrashes => incident.set_node_3("crashing"),
             Self::NodeDown => {
                 incident.set_node_3("down");
-                // Until the managers notice.
+                // Wait until the managers notice.
                 pass(30).await;
             }
             Self::NodeDrained => incident.set_node_3("drain"),

@@ -1,4 +1,5 @@
-//! Last words: which line they are, where they must not appear, and what it costs to read them.
+//! Tests of a failed task's last words: which log line is chosen, where the line must not be stored, and how many log
+//! requests are needed.
 
 use std::sync::atomic::AtomicUsize;
 
@@ -37,7 +38,7 @@ async fn a_report_has_them_only_on_request() {
 fn they_are_kept_in_no_journal_and_no_local_log() {
     let machine =
         Machine::of(&format!("{}[[service]]\nname = 'bad'\nimage = 'REGISTRY/app:crashes'\n", machine::WORLD));
-    // On disk, the journal has the same records as in the swarm.
+    // The disk journal holds the same records as the swarm journal would, and can be searched with `grep`.
     let pinnace = "pinnace --journal disk --log program.log --log-level debug";
     machine.says(&format!("{pinnace} why bad"), 1, "giving up");
     machine.says(&format!("{pinnace} apply shop --pin a=$A:crashes --ack"), 1, "giving up");
@@ -46,7 +47,7 @@ fn they_are_kept_in_no_journal_and_no_local_log() {
     assert_eq!(machine.shell("grep -r 'giving up' .").out, "");
 }
 
-/// Returns how often `status` asks for logs, and how often a console does in its first half minute.
+/// Returns the number of log requests that `status` makes, and the number that a console makes in its first 30 seconds.
 async fn log_calls(failing: usize) -> [usize; 2] {
     let mut world = SHOP.replace("settled = \"2d\"", "settled = 40");
     for nth in 0..failing {

@@ -1,4 +1,4 @@
-//! What pinnace names as the cause of an incident that began before it was started.
+//! Tests of the cause that pinnace reports for an incident that began before pinnace was started.
 
 mod advice;
 mod answers;
@@ -41,7 +41,7 @@ const DEAF: &str = "1.0.7";
 const CRASHING: &str = "1.0.8";
 const LEAKING: &str = "1.0.9";
 
-/// A swarm, and the story of what other tools did to it.
+/// A swarm, and a log of what other tools did to the swarm.
 struct Incident {
     swarm: Swarm,
     began: Instant,
@@ -53,7 +53,7 @@ impl Incident {
         Self { swarm: Swarm::of(world), began: Instant::now(), story: String::new() }
     }
 
-    /// After good deploys of two of its victims, Redis gets an image that runs and does not serve.
+    /// Two clients of Redis get harmless deploys. Then Redis gets an image that runs but does not serve requests.
     async fn deaf_redis() -> Self {
         let mut incident = Self::of(SHOP);
         incident.deploy(API, GOOD);
@@ -123,12 +123,12 @@ fn diagnosis_in(said: &Said, name: &str) -> Value {
     service.map_or(Value::Null, |service| service["diagnosis"].clone())
 }
 
-/// Returns the diagnosis of a service with which something is wrong.
+/// Returns the diagnosis of a service that needs attention.
 async fn diagnosis(operator: &Operator, service: &str) -> Value {
     diagnosis_in(&operator.run(&["why", service, "--json"]).await.exit(1), service)
 }
 
-/// Returns kind and subject of the first suspect.
+/// Returns the kind and subject of the first suspect.
 fn first_suspect(diagnosis: &Value) -> [&str; 2] {
     ["kind", "subject"].map(|key| diagnosis["suspects"][0][key].as_str().unwrap_or_default())
 }

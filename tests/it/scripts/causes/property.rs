@@ -1,6 +1,8 @@
-//! One cause among unrelated deploys: the first suspect is that cause, or "not known" where the engine no longer shows it.
+//! Injects one cause among unrelated deploys. The first suspect must be that cause, or "unknown" if Docker no longer
+//! has the evidence.
 //!
-//! `PINNACE_SEQUENCES=5000` plays more incidents, `PINNACE_SEED=17` a single one. The causes take turns.
+//! The seeds cycle through the causes. Set `PINNACE_SEQUENCES=5000` to run more seeds, or `PINNACE_SEED=17` to run a
+//! single seed.
 
 use swarm_sim::{LogStyle, edit_service};
 
@@ -12,7 +14,7 @@ use crate::scripts::random::sequence::Dice;
 
 const BYSTANDERS: [&str; 3] = ["shop_docs", "blog_redis", "blog_site"];
 
-/// Where and when pinnace is asked.
+/// Where and when the test asks pinnace for a diagnosis.
 #[derive(Debug)]
 struct Viewpoint {
     node: &'static str,
@@ -25,13 +27,14 @@ fn is_right(cause: Cause, truth: &Truth, viewpoint: &Viewpoint, [kind, subject]:
         return true;
     }
     match cause {
-        // Only its clients still know of it, by its alias.
+        // Without events, the only trace of the removed service is the alias that its clients use.
         Cause::RootRemoved if !viewpoint.has_events => {
             matches!((kind, subject), ("unknown", _) | ("service", "redis"))
         }
-        // Only its node knows that the kernel killed it, and a kill alone does not point to a deploy whose start is forgotten.
+        // Only the task's node knows that the kernel killed the task. A kill alone does not implicate a deploy whose
+        // first tasks Docker has forgotten.
         Cause::Leak => kind == "memory" && viewpoint.is_late,
-        // Where the full disk breaks a bystander too, the node comes first.
+        // If the full disk also breaks an unrelated service, the node is the first suspect.
         Cause::DiskFull => (kind, subject) == ("node", "node-3"),
         Cause::VolumeOptions if viewpoint.node != "node-3" => kind == "unknown",
         _ => false,
@@ -49,7 +52,7 @@ async fn deploy_innocently(incident: &mut Incident, dice: &mut Dice) {
     pass(dice.number(10)).await;
 }
 
-/// Plays an incident; returns its story if a diagnosis was wrong.
+/// Runs one incident. Returns the incident's log if a diagnosis was wrong.
 async fn play(seed: u64, cause: Cause) -> Option<String> {
     let mut dice = Dice(seed);
     let mut incident = Incident::of(&format!("seed = {seed}\n{SHOP}"));
@@ -69,7 +72,8 @@ async fn play(seed: u64, cause: Cause) -> Option<String> {
     let truth = cause.truth(client);
     let nodes = if cause == Cause::NodeDown { &["node-1", "node-2"][..] } else { &["node-1", "node-2", "node-3"] };
     let mut is_wrong = false;
-    // The engine has the first failures, then only the events, for an hour too, then neither.
+    // At first, Docker still has the first failed tasks. After some minutes and after an hour, it has only the events.
+    // Finally, it has neither.
     for (seconds, has_events) in [(25, true), (120 + dice.number(600), true), (3600, true), (10, false)] {
         if !has_events {
             for nth in 0..256 {
@@ -80,7 +84,7 @@ async fn play(seed: u64, cause: Cause) -> Option<String> {
         pass(seconds).await;
         let viewpoint = Viewpoint { node: dice.one(nodes), has_events, is_late: seconds != 25 };
         for victim in &truth.victims {
-            // Read-only, so that no answer rests on what an earlier call recorded.
+            // Use `--read-only`, so that no answer depends on what an earlier call recorded.
             let said = incident.swarm.at(viewpoint.node).run(&["why", victim, "--json", "--read-only"]).await;
             let found = diagnosis_in(&said, victim);
             if said.code != Some(1) || !is_right(cause, &truth, &viewpoint, first_suspect(&found)) {
@@ -111,7 +115,8 @@ fn the_first_suspect_is_the_injected_cause() {
     for seed in first..first + count {
         let cause = Cause::ALL[usize::try_from(seed % causes).unwrap()];
         println!("playing seed {seed}: {cause:?}");
-        // A runtime of its own ends the swarm, whose tasks would go on crashing through the days of later seeds.
+        // Dropping a separate runtime stops the swarm. Otherwise, its tasks would keep crashing through the simulated
+        // days of later seeds.
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().start_paused(true).build().unwrap();
         if let Some(story) = runtime.block_on(play(seed, cause)) {
             println!("{story}");

@@ -1,11 +1,11 @@
-//! Which suspect comes first where the signs are weak, or point two ways.
+//! Tests of which suspect comes first when the evidence is weak or conflicting.
 
 use swarm_sim::LogStyle;
 
 use super::injection::Cause;
 use super::*;
 
-/// The worker had a good deploy a minute ago, and says nothing useful when it loses Redis.
+/// The worker had a harmless deploy a minute ago, and logs nothing useful when it loses Redis.
 async fn vague_worker() -> Incident {
     let mut incident = Incident::of(SHOP);
     incident.swarm.sim.with(|world| world.dependencies.get_mut(WORKER).unwrap().logs = LogStyle::Vague);
@@ -18,10 +18,10 @@ async fn vague_worker() -> Incident {
 async fn an_error_that_names_nothing_is_linked_to_an_outage_and_not_to_a_change() {
     for cause in [Cause::RootImage, Cause::RootCrashes, Cause::RootScaledToZero, Cause::RootRemoved] {
         let mut incident = vague_worker().await;
-        // The error of another client would be a link.
+        // Make the other client vague too, because a specific error would link the failures to Redis.
         incident.swarm.sim.with(|world| world.dependencies.get_mut(API).unwrap().logs = LogStyle::Vague);
         cause.inject(&mut incident, WORKER).await;
-        // The engine has the first failure, and then no longer.
+        // Docker still has the first failed task in the first round, but not in the second.
         for seconds in [15, 200] {
             pass(seconds).await;
             let found = diagnosis(&incident.swarm.at("node-1"), WORKER).await;
@@ -33,7 +33,7 @@ async fn an_error_that_names_nothing_is_linked_to_an_outage_and_not_to_a_change(
 
 #[tokio::test(start_paused = true)]
 async fn a_later_restart_of_a_used_service_is_not_blamed_for_a_bad_deploy() {
-    // Without a pause, nothing shows any more that the first task failed.
+    // Unless the update pauses, no evidence remains that the deploy's first task failed.
     for (on_failure, expected) in [("pause", ["deploy", API]), ("continue", ["unknown", ""])] {
         let mut incident = Incident::of(SHOP);
         incident.edit(API, &json!({ "UpdateConfig": { "Parallelism": 1, "FailureAction": on_failure } }));
@@ -154,7 +154,7 @@ async fn without_a_suspect_a_neighbour_that_was_just_scaled_is_named() {
 #[tokio::test(start_paused = true)]
 async fn two_outages_whose_victims_share_a_node_are_not_blamed_on_it() {
     let client = "[[service]]\nlike = 'shop'\nname = 'shop_reader'\nenv = ['DOCS=http://docs:80']";
-    // It works with another service of the name `redis`.
+    // This service uses a different service that is also named `redis`.
     let stranger = "[[service]]\nlike = 'shop'\nname = 'blog_reader'\nstack = 'blog'\nnetworks = ['blog_default']\n\
                     env = ['REDIS_URL=redis://redis:6379/0']";
     let mut incident = Incident::of(&format!("{SHOP}\n{client}\n{stranger}"));

@@ -1,4 +1,4 @@
-//! What operators do during an incident is not its cause.
+//! Tests that an operator's actions during an incident are not reported as its cause.
 
 use super::*;
 

@@ -1,4 +1,4 @@
-//! Services whose tasks run, and with which something is wrong.
+//! Tests of services that have a problem even though their tasks are running.
 
 use super::*;
 use crate::scripts::keys::Desk;

@@ -1,16 +1,18 @@
-//! Both sides of each number in `docs/concepts/usage.md`, from the lines that tasks log to what `status`, `why` and a repair say.
+//! Tests both sides of each threshold in `docs/concepts/usage.md`, from the tasks' log lines to the output of `status`,
+//! `why` and a fix.
 
 use super::*;
 
 const DOCS: &str = "shop_docs";
 
-/// Returns the variables that make a task log these lines. `5000@20..50 LINE` logs every 5 s, from its 20th until its 50th second.
+/// Returns the environment variables that make a task log these lines. For example, `5000@20..50 LINE` logs every 5 s
+/// while the task is between 20 and 50 seconds old.
 fn logging(lines: &[&str]) -> Vec<String> {
     lines.iter().enumerate().map(|(nth, line)| format!("SIM_LOGS_EVERY_{nth}={line}")).collect()
 }
 
 impl Incident {
-    /// Deploys a revision that logs these lines, and waits until its task is so many seconds old.
+    /// Deploys a revision that logs these lines, and waits until its task is `seconds` old.
     async fn run_revision(&mut self, lines: &[&str], seconds: u64) {
         let deployed = self.swarm.sim.with(|world| world.now());
         let variables = [logging(lines), vec![format!("DEPLOYED={deployed}")]].concat();
@@ -30,7 +32,7 @@ impl Incident {
         }
     }
 
-    /// Runs these revisions in turn, each for so many seconds.
+    /// Runs these revisions in turn. Each revision is given as its log lines and its duration in seconds.
     async fn of_revisions(revisions: &[(&[&str], u64)]) -> Self {
         let mut incident = Self::of(SHOP);
         for (lines, seconds) in revisions {
@@ -64,7 +66,7 @@ const FAILED_ORDERS: &str = "1000 POST /orders 500";
 
 #[tokio::test(start_paused = true)]
 async fn errors_count_for_three_minutes() {
-    // Two errors come in each of three seconds. The first of those seconds was 170 or 190 s ago.
+    // Three separate seconds have two errors each. The earliest errors are either 170 or 190 s old.
     for (first, expected) in [("500@130..131 ERROR no table", "errors"), ("500@110..111 ERROR no table", "ok")] {
         let lines = [first, "500@250..251 ERROR no table", "500@299..300 ERROR no table"];
         assert_eq!(state(&[(&lines, 300)]).await, expected, "{first}");
@@ -80,7 +82,7 @@ async fn an_error_has_to_come_in_three_different_seconds() {
 
 #[tokio::test(start_paused = true)]
 async fn an_error_has_to_come_once_a_minute() {
-    // Each is asked just after an error, when the last three minutes hold as many as they can.
+    // Check the state just after an error, when the last three minutes contain the most errors.
     for (interval, expected) in [(58, "errors"), (62, "ok")] {
         let line = format!("{interval}000 ERROR no table");
         assert_eq!(state(&[(&[&line], 5 * interval + 1)]).await, expected, "{line}");
@@ -155,7 +157,7 @@ async fn a_path_that_mostly_worked_and_now_always_fails_has_a_new_error() {
 
 #[tokio::test(start_paused = true)]
 async fn a_log_is_not_checked_if_its_three_minutes_have_over_100_000_lines() {
-    // That makes 90,000 and 108,000 lines.
+    // The two cases produce 90,000 and 108,000 lines.
     for (lines, expected) in [(&["2 ."][..], Value::Null), (&["2 .", "10 ."], json!([DOCS]))] {
         let incident = Incident::of_revisions(&[(lines, 190)]).await;
         let status = incident.swarm.at("node-1").run(&["status", DOCS, "--json"]).await.exit(0).json();
@@ -205,7 +207,7 @@ async fn a_restart_is_advised_once_an_unused_address_has_been_called_for_half_a_
             &tasks.iter().find(|task| task["ServiceID"] == docs).unwrap()["NetworksAttachments"][0]["Addresses"][0];
         let (subnet, _) = own.as_str().unwrap().rsplit_once('.').unwrap();
         let error = format!("1000@200.. 2026-01-01 10:00:00 ERROR connect EHOSTUNREACH {subnet}.199:8080");
-        // A proxy that has given up on its addresses mostly logs that.
+        // Once a proxy has given up on its upstream addresses, most of its log lines say only that.
         let gave_up = "250@200.. 2026-01-01 10:00:00 ERROR no live upstreams while connecting to upstream";
         incident.run_revision(&["1000@..200 INFO job done", &error, gave_up], 200 + seconds).await;
         let said = incident.why().await;
@@ -219,7 +221,7 @@ async fn a_repair_has_helped_once_the_error_could_have_come_five_times() {
     for (error, fixed, verdict) in [
         (FAILED_ORDERS, "1000@1..6 POST /orders 201", helped),
         (FAILED_ORDERS, "1000@1..5 POST /orders 201", too_early),
-        // The settle time and the watch last about 40 s.
+        // The settle time and the watch together last about 40 s.
         ("7000 ERROR no table", "1000 INFO job done", helped),
         ("10000 ERROR no table", "1000 INFO job done", too_early),
     ] {

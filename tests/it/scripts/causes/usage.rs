@@ -1,4 +1,4 @@
-//! Usage in the console, and the life of its sampler.
+//! Tests of usage figures in the console, and of the lifecycle of their sampler.
 
 use super::*;
 use crate::scripts::keys::Desk;

@@ -1,8 +1,8 @@
-//! The diagnosis in the verbs, and the rollbacks that follow from it.
+//! Tests of the diagnosis in command output, and of the rollbacks that the diagnosis suggests.
 
 use super::*;
 
-/// Returns a field of each entry of a list.
+/// Returns the field `key` of each entry in a JSON array.
 fn each<'a>(list: &'a Value, key: &str) -> Vec<&'a str> {
     list.as_array().unwrap().iter().map(|entry| entry[key].as_str().unwrap()).collect()
 }

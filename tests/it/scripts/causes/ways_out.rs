@@ -1,4 +1,4 @@
-//! An update that Docker has paused can be finished, and an expired login renewed.
+//! Tests of finishing an update that Docker has paused, and of renewing expired registry credentials.
 
 use super::console::{open, wait_for_footer};
 use super::*;
@@ -16,7 +16,7 @@ image = [
 service = [{ name = "s_api", stack = "s", image = "r.example:5000/app:1", pinned = true, replicas = 3 }]
 "#;
 
-/// The registry is away for the first new task, which pauses the update. A later one stays up.
+/// The registry is down when the first new task starts, so Docker pauses the update. A later task stays up.
 async fn paused_by_an_outage() -> Incident {
     let mut incident = Incident::of(WORLD);
     incident.deploy("s_api", "2");
@@ -28,7 +28,7 @@ async fn paused_by_an_outage() -> Incident {
     incident
 }
 
-/// That is `ops:secret`, and `ops:wrong`.
+/// The Base64 encodings of `ops:secret` and `ops:wrong`.
 const LOGIN: &str = "b3BzOnNlY3JldA==";
 const WRONG_LOGIN: &str = "b3BzOndyb25n";
 
@@ -38,7 +38,7 @@ fn log_in(operator: &mut Operator, swarm: &Swarm, login: &str) {
     operator.given.cluster = with_logins(operator.given.cluster.docker.clone(), dial(&swarm.sim), logins);
 }
 
-/// Another tool has moved the service to a private registry, without a login.
+/// Another tool has moved the service to a private registry, without registry credentials.
 async fn paused_for_a_login() -> (Incident, Operator) {
     let mut incident = Incident::of(WORLD);
     incident.edit_container("s_api", &json!({ "Image": "login.example/app:1" }));

@@ -1,12 +1,12 @@
-//! Rollbacks after a failed unit that nobody ordered: they return no service to an image that was failing.
+//! Tests that the automatic rollback after a failed step never returns a service to a failing image.
 
 use serde_json::json;
 
 use crate::scripts::*;
 use crate::support::sample;
 
-/// A stack whose first service fails with its present image. No rollout of the second is paused: a killed change with one could
-/// only be resumed forward.
+/// A stack whose first service is failing. The second service never pauses its updates, because a killed change with a
+/// paused update could only be resumed forward.
 const STACK: &str = r#"
 [[service]]
 name = "till_a"
@@ -21,7 +21,7 @@ Parallelism = 1
 FailureAction = "continue"
 "#;
 
-/// Repairs the first service, and breaks the second.
+/// Applies a change that fixes the first service and breaks the second.
 async fn apply(operator: &Operator, more: &[&str]) -> Said {
     let pins = [format!("a={HUB}/app:2"), format!("b={HUB}/app:bad")];
     let args = ["apply", "till", "--pin", &pins[0], "--pin", &pins[1], "--settle", "0", "--ack"];
@@ -53,7 +53,7 @@ async fn a_repaired_service_stays_repaired() {
     assert_eq!(images(&swarm).await, [format!("{HUB}/app:2"), format!("{HUB}/app:1")]);
 }
 
-/// Checks that a change which is killed at any write and continued elsewhere ends as if it had not been.
+/// A change that is killed at any write and resumed on another manager ends as it would have without the kill.
 #[tokio::test(start_paused = true)]
 async fn a_repaired_service_stays_repaired_after_a_kill() {
     let swarm = Swarm::of(&format!("{WORLD}{STACK}"));
@@ -79,7 +79,8 @@ async fn a_repaired_service_stays_repaired_after_a_kill() {
         let ended = second.run(&args).await.exit(5).json();
         let context = format!("killed before write {nth} ({}): {ended:#}", writes[nth - 1]);
         assert_eq!((&ended["outcome"], &ended["units"][0]), (&json!("partial"), &json!("done")), "{context}");
-        // The order to continue accepts a failure that the journal names already.
+        // `--continue` accepts a failure that is already in the journal, so the failed service may then keep either
+        // image.
         let is_named = writes[..nth - 1].iter().any(|write| write.starts_with("ticket running df"));
         let second = if is_named { images(&swarm).await.remove(1) } else { format!("{HUB}/app:1") };
         assert_eq!(images(&swarm).await, [format!("{HUB}/app:2"), second], "{context}");

@@ -1,4 +1,4 @@
-//! Operators whose clocks differ from that of the managers. All other scripts have one clock.
+//! Tests with operators whose clocks differ from the managers' clock.
 
 use pinnace_core::time::Time;
 use pinnace_core::world::Observation;
@@ -6,7 +6,7 @@ use pinnace_core::world::Observation;
 use crate::scripts::rollouts::meddle;
 use crate::scripts::*;
 
-/// Seconds by which an operator's clock is ahead: too few to be noticed, enough for it, and hours.
+/// Offsets of the operator's clock, in seconds: too small to detect, large enough to detect, and hours.
 const AHEAD: [i64; 7] = [0, 3, -3, 20, -20, 7200, -7200];
 
 fn with_clock(mut operator: Operator, seconds: i64) -> Operator {
@@ -16,7 +16,7 @@ fn with_clock(mut operator: Operator, seconds: i64) -> Operator {
     operator
 }
 
-/// Returns an operator whose program is killed before it writes these states of the steps.
+/// Returns an operator whose process is killed just before it writes these step states to the ticket.
 fn killed_before(swarm: &Swarm, states: &'static str) -> Operator {
     swarm.behind("node-1", move |call, when| {
         let is_due = when == When::Before && call.what().starts_with(&format!("ticket running {states}"));
@@ -24,7 +24,7 @@ fn killed_before(swarm: &Swarm, states: &'static str) -> Operator {
     })
 }
 
-/// Returns what `resume` says of a group's newest change.
+/// Returns the output of `resume` for a group's newest change.
 async fn offer(operator: &Operator, group: &str) -> String {
     let history = operator.run(&["history", group, "--json"]).await.json();
     operator.run(&["resume", history["changes"][0]["id"].as_str().unwrap()]).await.exit(3).out
@@ -93,7 +93,8 @@ async fn a_live_owner_is_running_whatever_the_clocks_say() {
                 assert!(said.err.contains("is running: wait for it"), "{node}, {seconds} s ahead: {said:?}");
             }
         }
-        // The simulated managers share a clock, so the date of a leader that is an hour behind is put in by hand.
+        // The simulated managers share one clock, so set the timestamp by hand to imitate a leader that is an hour
+        // behind.
         let follower = swarm.at("node-2");
         let cluster = &follower.given.cluster;
         let (mut world, now) = (cluster.world().await.unwrap(), cluster.docker.clock().now());

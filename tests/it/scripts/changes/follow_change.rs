@@ -1,4 +1,5 @@
-//! Two consoles on one group: the second one follows a change live, and takes it over when its owner is gone.
+//! Tests with two consoles on one group. The second console follows a change live, and takes over when the change's
+//! owner is gone.
 
 use serde_json::Value;
 use swarm_sim::Fault;
@@ -34,7 +35,7 @@ async fn what_another_console_does_is_on_screen_and_taken_over_when_it_falls_sil
     mine.wait("the question", 5, |text| text.contains("is waiting for its owner to answer: postgres-n1-a failed"))
         .await;
 
-    // The other console freezes: nothing from it reaches the swarm any more.
+    // Freeze the other console, so that none of its requests reach the swarm.
     first.wire.dead.store(true, Ordering::SeqCst);
     let frozen = Instant::now();
     mine.wait("that nothing is heard of it", 60, |text| text.contains("Owner unresponsive: ")).await;
@@ -103,7 +104,7 @@ async fn the_tasks_from_before_a_redeploy_do_not_count_as_new() {
     desk.wait("the end", 120, |text| text.contains("Done.")).await;
 }
 
-/// A unit that does not finish must not keep the process of a closed console.
+/// A step that never finishes must not keep the process alive after the terminal is closed.
 #[tokio::test(start_paused = true)]
 async fn a_unit_that_takes_too_long_is_given_up_with_the_terminal() {
     let swarm = Swarm::start();

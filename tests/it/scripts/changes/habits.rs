@@ -1,4 +1,4 @@
-//! Commands as somebody who knows Docker would guess them.
+//! Tests of the commands that a Docker user would try out of habit.
 
 use super::pin_table::{stack, tags};
 use crate::scripts::*;

@@ -1,4 +1,4 @@
-//! Whether the owner of a change is alive: its heartbeats show it, and one that was only late does not.
+//! Tests that heartbeats prove that a change's owner is alive, but a delayed heartbeat from a dead owner does not.
 
 use swarm_sim::HttpRequest;
 
@@ -13,7 +13,8 @@ async fn resume(operator: &Operator) -> Said {
     operator.run(&["resume", history["changes"][0]["id"].as_str().unwrap(), "--continue", "--settle", "0"]).await
 }
 
-/// Lets the owner die with a write of its ticket on the way, which arrives while the next operator waits for a sign of life.
+/// Kills the owner while a ticket write is in flight. The write arrives while the next operator is waiting for a
+/// heartbeat.
 async fn resume_across_late_write(is_late: fn(&Call) -> bool) -> Said {
     let swarm = Swarm::start();
     let late = Arc::new(Mutex::new(None));

@@ -1,4 +1,5 @@
-//! A hotfix in the console. `process/secrets.rs` has what reaches the terminal and a recording.
+//! Tests of hotfixes in the console. `tests/it/process/secrets.rs` checks which values reach the terminal and
+//! recordings.
 
 use serde_json::json;
 

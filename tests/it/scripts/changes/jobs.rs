@@ -1,4 +1,4 @@
-//! Checks, plans, changes and rollbacks, with the output of failures.
+//! Tests of checks, plans, changes and rollbacks, including their output on failure.
 
 use std::collections::BTreeSet;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -153,7 +153,7 @@ async fn a_stack_puts_all_back() {
     assert_eq!(swarm.specs(&services).await, specs);
 }
 
-/// Changes the image from another tool while the first new task is starting: that image stays.
+/// Another tool changes the image while the first new task is starting. The other tool's image must stay.
 #[tokio::test(start_paused = true)]
 async fn what_somebody_else_does_stands() {
     let swarm = Swarm::start();

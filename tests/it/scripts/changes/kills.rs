@@ -1,4 +1,5 @@
-//! Kills of the program before or after any of its writes, and lost answers; another manager finishes the change.
+//! Tests that kill pinnace before or after each write, or drop a response. After a kill, another manager finishes the
+//! change.
 
 use serde_json::json;
 
@@ -7,7 +8,7 @@ use crate::support::sample;
 
 const SERVICES: [&str; 2] = ["shop_a", "shop_b"];
 
-/// Applies the change under test: both services of a stack get another image.
+/// Applies the change under test, which updates the image of both services in a stack.
 async fn apply(operator: &Operator) -> Said {
     let pins = ["a", "b"].map(|member| format!("{member}={HUB}/app:2"));
     operator.run(&["apply", "shop", "--pin", &pins[0], "--pin", &pins[1], "--settle", "0", "--json"]).await
@@ -36,7 +37,7 @@ async fn changes(operator: &Operator) -> Vec<(String, String)> {
     history["changes"].as_array().unwrap().iter().map(|it| (text(&it["id"]), text(&it["outcome"]))).collect()
 }
 
-/// Kills the program once, and finishes the change with another operator at another manager.
+/// Kills pinnace at one write, and finishes the change from another manager.
 async fn killed(nth: usize, at: When, writes: &[String]) {
     let swarm = Swarm::start();
     let before = swarm.specs(&SERVICES).await;
@@ -84,7 +85,7 @@ async fn killed_at_every_write() {
     }
 }
 
-/// Checks that a change survives a cut connection before or after any write, with each update made once.
+/// A change survives a dropped connection before or after any write, and makes each update exactly once.
 #[tokio::test(start_paused = true)]
 async fn cut_once_at_every_write() {
     let writes = writes().await;
@@ -97,7 +98,7 @@ async fn cut_once_at_every_write() {
         });
         let said = apply(&operator).await;
         let context = format!("cut {at:?} write {nth} ({}): {} {}", writes[nth - 1], said.out, said.err);
-        // A write of the record that fails prevents the start; then no update was made.
+        // If writing the record fails, the change does not start, and no service is updated.
         if nth == 1 && said.code == Some(4) {
             assert_eq!(landed(&[&operator]), [0, 0], "{context}");
             continue;
@@ -108,7 +109,7 @@ async fn cut_once_at_every_write() {
     }
 }
 
-/// Applies the change, and kills the program when the first service is done and the second is next. Returns the change's id.
+/// Applies the change, and kills pinnace between the first and second services. Returns the change's id.
 async fn killed_half_way(swarm: &Swarm) -> String {
     let first = swarm.behind("node-1", |call, when| {
         if call.what().starts_with("ticket running dp") && when == When::Before { Act::Kill } else { Act::Pass }
@@ -117,7 +118,8 @@ async fn killed_half_way(swarm: &Swarm) -> String {
     changes(&swarm.at("node-2")).await[0].0.clone()
 }
 
-/// Checks that a service which another tool set back after its update is named, and keeps the change from being `done`.
+/// If another tool reverts or changes a service after its update, the output names the service, and the outcome is not
+/// `done`.
 #[tokio::test(start_paused = true)]
 async fn a_finished_unit_that_was_reversed_is_named_and_the_rest_goes_on() {
     for (image, says) in
@@ -139,7 +141,8 @@ async fn a_finished_unit_that_was_reversed_is_named_and_the_rest_goes_on() {
     }
 }
 
-/// Checks that the verb, which never asks, offers what it does where another tool changed a service to come.
+/// Another tool changes a service that is still waiting for its update. `resume` never prompts, so it must explain that
+/// `--continue` ends the change.
 #[tokio::test(start_paused = true)]
 async fn a_verb_offers_to_end_the_change_where_a_console_would_ask() {
     let swarm = Swarm::start();
@@ -152,7 +155,7 @@ async fn a_verb_offers_to_end_the_change_where_a_console_would_ask() {
     assert_eq!((&resumed["outcome"], &resumed["units"]), (&json!("partial"), &json!(["done", "superseded"])));
 }
 
-/// Checks that a running change is not taken over: the same command elsewhere reports its owner.
+/// A running change is not taken over. The same command on another manager reports the change's owner instead.
 #[tokio::test(start_paused = true)]
 async fn one_change_at_a_time() {
     let swarm = Swarm::start();

@@ -1,12 +1,13 @@
-//! One action on marked services of several groups, by keys: each group gets a change of its own, one after another.
+//! Tests of a console action on marked services in several groups. Each group gets its own change, and the changes run
+//! in turn.
 
 use crate::scripts::keys::Desk;
 use crate::scripts::*;
 
-/// The marked services: two of a stack, and one that is a group on its own.
+/// The marked services: two from a stack, and one standalone service.
 const MARKED: [&str; 3] = ["shop_a", "shop_b", "whole"];
 
-/// Opens a console with the marked services, and picks this tag for all of them.
+/// Opens a console, marks the services, and picks this tag for all of them.
 async fn pick(operator: &Operator, tag: &str) -> Desk {
     let mut desk = Desk::open(operator, (120, 40));
     desk.wait("the first screen", 10, |text| text.contains("storefront")).await;
@@ -38,7 +39,7 @@ async fn one_image_for_services_of_two_groups() {
     for spec in swarm.specs(&MARKED).await {
         assert!(spec.contains("r.example:5000/app:2@sha256:"), "{spec}");
     }
-    // Each group has its own change, and so its own way back.
+    // Each group has its own change, and can be rolled back separately.
     operator.run(&["rollback", "shop"]).await.exit(0);
     let specs = swarm.specs(&MARKED).await;
     let is_new = |spec: &String| spec.contains("r.example:5000/app:2@sha256:");

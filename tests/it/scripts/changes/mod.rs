@@ -1,4 +1,4 @@
-//! Changes from plan to outcome.
+//! Tests of changes, from plan to outcome.
 
 mod automatic_rollback;
 mod clocks;

@@ -1,4 +1,4 @@
-//! Labels of nodes: the tasks that come and go, the way back, and kills at every write.
+//! Tests of changing node labels: the tasks that start and stop as a result, rollbacks, and kills at every write.
 
 use std::fmt::Write as _;
 
@@ -12,7 +12,8 @@ use crate::support::sample;
 const VOLUME: &str = "spec.TaskTemplate.ContainerSpec.Mounts = [{ Type = 'volume', Source = 'd', Target = '/data' }]";
 const SWAP: [&str; 8] = ["node", "label", "node-2", "gpu=yes", "a.b/c~d=1", "--rm=web", "--ack", "--json"];
 
-/// Starts a swarm in which `web` runs on `node-2` and `node-3`, `store` on `node-2`, and two services lack a node.
+/// Starts a swarm in which `web` runs on `node-2` and `node-3`, `store` runs on `node-2`, and two services have no
+/// suitable node.
 fn swarm() -> Swarm {
     let mut text = format!("settled = 120.0\n[[registry]]\nname = '{HUB}'\ninsecure = true\n");
     let _ = writeln!(text, "[[image]]\nref = '{HUB}/app:1'\nbehaviour = 'healthy-after:4'");
@@ -72,7 +73,7 @@ async fn the_plan_names_what_comes_and_goes_and_the_change_waits_for_it() {
     operator.run(&back).await.exit(0);
     assert_eq!((labels(&swarm).await, &*running(&swarm).await), (before, "store web web"));
 
-    // What was evicted a moment ago is waited for like any other task.
+    // The change also waits for the tasks of services that were evicted a moment ago.
     pass(1).await;
     operator.run(&["node", "label", "node-2", "gpu=yes", "--settle=0"]).await.exit(0);
     assert_eq!(running(&swarm).await, "agent store train train web web");

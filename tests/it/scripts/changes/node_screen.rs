@@ -1,5 +1,5 @@
-//! The maintenance of a node through the console: drain it, close the console, and find out later whether the machine can be
-//! stopped, and who drained it.
+//! Tests of node maintenance in the console. A user drains a node and quits. Later, another console shows who drained
+//! the node, and whether the machine can be stopped.
 
 use crate::scripts::keys::Desk;
 use crate::scripts::*;
@@ -50,7 +50,7 @@ async fn the_maintenance_of_a_node_survives_a_closed_console() {
     let status = second.run(&["status"]).await;
     assert!(!status.out.contains("node-3: "), "{}", status.out);
 
-    // What another tool does has no author.
+    // A drain by another tool has no known author.
     swarm.fault(Fault::Node { name: "node-2".into(), to: "drain".into() });
     tokio::time::sleep(Duration::from_secs(2)).await;
     let status = second.run(&["status"]).await;

@@ -1,4 +1,4 @@
-//! Changes of nodes: a drain and its way back, kills at every write, and the prediction held against the outcome.
+//! Tests of node changes: drains and their rollbacks, kills at every write, and whether a plan's predictions come true.
 
 use serde_json::json;
 
@@ -7,7 +7,6 @@ use crate::support::drain_worlds::{Comparison, Lots, Offer, services};
 use crate::support::sample;
 
 impl Swarm {
-    /// Returns all tasks of the swarm, as the engine lists them.
     async fn all_tasks(&self) -> Vec<Value> {
         let (_, body) = self.ask("node-1", Method::GET, "/tasks", &[]).await;
         serde_json::from_str(&body).unwrap()
@@ -20,7 +19,7 @@ impl Swarm {
         node["Spec"]["Availability"].as_str().unwrap().to_owned()
     }
 
-    /// Sets the availability of a node, as another tool does.
+    /// Sets a node's availability, as another tool would.
     pub(super) fn set_availability(&self, node: &str, to: &str) {
         let fault = Fault::Node { name: node.to_owned(), to: to.to_owned() };
         self.sim.with_faults(|world, faults| plan_fault(world, faults, PlannedFault { after: 0.0, fault })).unwrap();
@@ -59,7 +58,7 @@ async fn a_drain_is_shown_applied_and_taken_back() {
     assert_eq!(swarm.availability("node-3").await, "active");
 }
 
-/// Kills the program once at a write, and lets an operator at another manager continue or roll back.
+/// Kills pinnace at one write, and then continues or rolls back the change from another manager.
 async fn killed(nth: usize, at: When, writes: &[String]) {
     let swarm = labelled();
     let first = swarm.behind(
@@ -81,7 +80,7 @@ async fn killed(nth: usize, at: When, writes: &[String]) {
         let id = change["id"].as_str().unwrap();
         second.run(&["resume", id, choice, "--settle", "0"]).await.exit(0);
     } else {
-        // Killed before the claim, or after the end.
+        // The kill came before the change was claimed, or after the change ended.
         wanted = if changes.as_array().unwrap().is_empty() { "active" } else { "drain" };
     }
     for node in ["node-2", "node-3"] {
@@ -102,7 +101,7 @@ async fn a_drain_of_two_nodes_killed_at_every_write() {
     }
 }
 
-/// Checks that a finished drain which another tool reversed is named, and keeps the change from being `done`.
+/// If another tool reverts a finished drain, the output names the node, and the outcome is not `done`.
 #[tokio::test(start_paused = true)]
 async fn a_finished_drain_that_was_reversed_is_named_and_the_rest_goes_on() {
     let swarm = labelled();
@@ -135,7 +134,7 @@ async fn the_service_of_an_unforeseen_task_is_named_after_one_request() {
         if is_drain && when == When::Before { Act::Kill } else { Act::Pass }
     });
     assert_eq!(first.run(&["node", "drain", "node-3", "--ack"]).await.code, None);
-    // It takes a minute to stop.
+    // This service's task takes a minute to stop.
     let late = json!({
         "Name": "late",
         "Mode": { "Replicated": { "Replicas": 1 } },
@@ -151,7 +150,7 @@ async fn the_service_of_an_unforeseen_task_is_named_after_one_request() {
     let change = history["changes"][0]["id"].as_str().unwrap();
     let done = second.run(&["resume", change, "--continue", "--settle", "0"]).await.exit(0);
     assert!(done.took > Duration::from_secs(60) && done.out.contains("late"), "{done:?}");
-    // The list of all services has the parked one too.
+    // Do not count requests for all services, whose responses also include `parked`.
     let is_about_it = |call: &&Call| call.path.ends_with("/services") && call.reply.contains("\"late\"");
     let calls = second.calls();
     let asked = calls.iter().filter(is_about_it).filter(|call| !call.reply.contains("\"parked\"")).count();
@@ -160,7 +159,7 @@ async fn the_service_of_an_unforeseen_task_is_named_after_one_request() {
 
 const REMOVAL: [&str; 5] = ["node", "rm", "node-4", "--ack", "--json"];
 
-/// Returns a swarm with a lost worker.
+/// Returns a swarm in which the worker `node-4` is down.
 pub(crate) async fn with_lost_worker() -> Swarm {
     let swarm = Swarm::of(&format!("{WORLD}\n[[node]]\nname = \"node-4\"\n"));
     tokio::time::sleep(Duration::from_secs(5)).await;
@@ -180,7 +179,7 @@ async fn only_a_lost_worker_is_removed_and_nothing_takes_it_back() {
     let folder = tempfile::tempdir().unwrap();
     let saved = folder.path().join("plan.json").display().to_string();
     operator.run(&["node", "rm", "node-4", "--out", &saved]).await.exit(0);
-    // It comes back before the saved plan is applied.
+    // The node comes back before the saved plan is applied.
     swarm.fault(Fault::Node { name: "node-4".into(), to: "up".into() });
     tokio::time::sleep(Duration::from_secs(30)).await;
     let stale = operator.run(&["apply", &saved, "--ack"]).await;
@@ -231,7 +230,7 @@ async fn a_removal_killed_at_every_write_is_finished_by_another_operator() {
 /// The number of random worlds in a normal run.
 const WORLDS: u64 = 50;
 
-/// Drains one or two nodes of a random world, and compares its plan with what became of the tasks.
+/// Drains one or two nodes of a random swarm, and compares the plan's predictions with what happened to the tasks.
 async fn world(seed: u64, compared: &mut Comparison) {
     let mut lots = Lots(seed.wrapping_mul(0x2545_F491_4F6C_DD1D) + 11);
     let hosts: Vec<String> = (1..=3 + lots.below(3)).map(|node| format!("node-{node}")).collect();
@@ -250,14 +249,14 @@ async fn world(seed: u64, compared: &mut Comparison) {
     let pause = async |seconds| tokio::time::sleep(Duration::from_secs(seconds)).await;
     pause(30).await;
     if lots.below(2) == 0 {
-        // An earlier drain uses up restarts.
+        // An earlier drain uses up restart attempts.
         swarm.set_availability("node-1", "drain");
         pause(30).await;
         swarm.set_availability("node-1", "active");
         pause(30).await;
     }
     if lots.below(2) == 0 {
-        // A rollout that fails, and is paused.
+        // Start an update that fails and is paused.
         let name = specs[0]["Name"].as_str().unwrap();
         swarm.sim.with(|world| {
             let found = world.find_service(name).unwrap();
@@ -266,7 +265,7 @@ async fn world(seed: u64, compared: &mut Comparison) {
             if spec["Mode"].get("ReplicatedJob").is_none() {
                 spec["UpdateConfig"] =
                     json!({ "Parallelism": 1, "FailureAction": "pause", "Monitor": 5_000_000_000_u64 });
-                // A task that failed is not started again while the drain is planned and watched.
+                // The long delay keeps a failed task from restarting while the drain is planned and watched.
                 spec["TaskTemplate"]["RestartPolicy"] = json!({ "Condition": "any", "Delay": 3_600_000_000_000_u64 });
                 world.update_service(&id, swarm_sim::ServiceUpdate { version, spec, ..Default::default() }).unwrap();
             }

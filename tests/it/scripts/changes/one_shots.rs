@@ -1,11 +1,11 @@
-//! One-shot services, whose end the engine takes for a failure of their update, and services with an update delay.
+//! Tests of one-off services, whose normal exit Docker treats as a failed update, and of services with an update delay.
 
 use serde_json::json;
 use tokio::time::sleep;
 
 use crate::scripts::*;
 
-/// Starts a swarm with a service `it` that has this image, these replicas and these tables of its spec.
+/// Starts a swarm with a service named `it`. `tables` adds TOML tables to the service's spec.
 fn swarm(image: &str, replicas: u64, tables: &str) -> Swarm {
     Swarm::of(&format!(
         "{WORLD}\n[[image]]\nref = '{HUB}/job:2'\nbehaviour = 'oneshot'\n\
@@ -26,7 +26,7 @@ async fn update_state(swarm: &Swarm) -> Value {
     serde_json::from_str::<Value>(&body).unwrap()["UpdateStatus"]["State"].clone()
 }
 
-/// Counts the tasks of `it` that completed with an image.
+/// Counts the completed tasks of the service `it` that ran this image.
 async fn runs(swarm: &Swarm, image: &str) -> usize {
     let (_, body) = swarm.ask("node-2", Method::GET, "/tasks", &[("filters", r#"{"service":["it"]}"#)]).await;
     let has_image = |task: &Value| task["Spec"]["ContainerSpec"]["Image"].as_str().unwrap().contains(image);
@@ -125,7 +125,7 @@ async fn an_update_delay_is_in_the_plan_and_is_not_stuck() {
     assert!(said.out.contains("update delay of 60 s, 2 times: this takes at least 2 min"), "{}", said.out);
     assert!(said.out.contains("the next task follows after the update delay (60 s)"), "{}", said.out);
     assert!((125..150).contains(&said.took.as_secs()), "{:?}", said.took);
-    // The engine waits once more, after the last task; nothing depends on that.
+    // Docker waits out the delay once more after the last task. That wait must not block other changes.
     assert_eq!(update_state(&swarm).await, "updating");
     sleep(Duration::from_secs(1)).await;
     for verb in [["scale", "it=6"], ["redeploy", "it"]] {

@@ -1,5 +1,5 @@
-//! Outages in the middle of a change: a daemon that restarts, writes answered with 500 that are carried out later or never,
-//! and a disk that fills. Nothing is lost and nothing is posted twice.
+//! Tests of outages during a change: a daemon restart, a full disk, and writes that return status 500 but may still be
+//! applied later. No update may be lost or sent twice.
 
 use std::cell::RefCell;
 use std::process::Command;
@@ -10,24 +10,24 @@ use crate::scripts::keys::Desk;
 use crate::scripts::*;
 use crate::support::sample;
 
-/// How long the daemon is away; a change gives up after two minutes.
+/// How long the daemon is down. A change gives up after two minutes.
 const AWAY: Duration = Duration::from_secs(20);
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Outage {
-    /// The daemon goes before the write arrives.
+    /// The daemon restarts before it receives the write.
     RestartBefore,
-    /// The daemon goes with its answer.
+    /// The daemon restarts after it receives the write, so the response is lost.
     RestartAfter,
-    /// The write is answered with 500, and lost.
+    /// The write returns status 500, and is never applied.
     Refused,
-    /// The write is answered with 500, and carried out seconds later.
+    /// The write returns status 500, but is applied seconds later.
     Late,
-    /// The managers lose their majority as the write arrives, and find it again.
+    /// The managers lose quorum as the write arrives, and regain it later.
     QuorumLost,
     /// Another manager becomes the leader as the write arrives.
     LeaderMoved,
-    /// The daemon stops in the middle of its answers for a while.
+    /// For a while, the daemon stalls in the middle of each response.
     Stalled,
 }
 
@@ -42,7 +42,7 @@ impl Outage {
         Self::Stalled,
     ];
 
-    /// Returns the faults of the swarm as the write arrives, and what ends them.
+    /// Returns the fault that starts this outage, and the fault that ends it, if one is needed. Restarts use no fault.
     fn faults(self) -> Option<(Fault, Option<Fault>)> {
         let stall = |path: &str| Fault::Stall { path: path.to_owned() };
         Some(match self {
@@ -61,7 +61,7 @@ fn behind(swarm: &Swarm, nth: usize, outage: Outage) -> Operator {
     behind_from(swarm, outage, move |call| call.nth == Some(nth))
 }
 
-/// Starts an operator whose daemon fails once, at the first call that is due.
+/// Starts an operator whose daemon fails once, at the first call that matches `is_due`.
 fn behind_from(swarm: &Swarm, outage: Outage, is_due: impl Fn(&Call) -> bool + Send + Sync + 'static) -> Operator {
     let (sim, back) = (swarm.clone(), Mutex::new(None::<Instant>));
     swarm.behind("node-1", move |call, when| {
@@ -105,17 +105,17 @@ async fn a_change_survives_an_outage_at_every_write() {
         let said = operator.run(&apply).await;
         let context = format!("{outage:?} at write {} ({write}): {said:?}", at + 1);
         if at == 0 && said.code == Some(4) {
-            // The record comes first: without it nothing begins.
+            // The record is written first. If that write fails, the change does not start.
             assert!(operator.calls().iter().all(|call| call.service().is_none()), "{context}");
             continue;
         }
         assert_eq!(said.code, Some(0), "{context}");
         assert_eq!(said.json()["units"], json!(["done", "done"]), "{context}");
-        // The last write ends the change, maybe before the outage ends.
+        // The last write ends the change, possibly before the outage is over.
         tokio::time::sleep(AWAY).await;
         let (_, new) = swarm.image("app:2");
         for service in ["shop_a", "shop_b"] {
-            // The old task and its successor: a second update would have left a third.
+            // Expect the old task and its replacement. A second update would have left a third task.
             let filters = format!(r#"{{"service":["{service}"]}}"#);
             let (_, tasks) = swarm.ask("node-2", Method::GET, "/tasks", &[("filters", &filters)]).await;
             let tasks: Vec<Value> = serde_json::from_str(&tasks).unwrap();
@@ -129,7 +129,7 @@ async fn a_change_survives_an_outage_at_every_write() {
     }
 }
 
-/// The moment of a change at which an outage begins.
+/// The phase of a change in which an outage begins.
 #[derive(Clone, Copy, Debug)]
 enum Phase {
     Claim,
@@ -138,7 +138,8 @@ enum Phase {
     Settle,
 }
 
-/// Updates a service by keys, with an outage that begins in a phase of the change; returns each screen until the end.
+/// Updates a service from the console, with an outage that begins in `phase`. Returns every screen shown until the
+/// change ends.
 async fn screens_during(outage: Outage, phase: Phase) -> Vec<String> {
     let swarm = Swarm::start();
     let is_due = Arc::new(AtomicBool::new(false));
@@ -192,17 +193,18 @@ async fn the_screen_says_what_is_true_in_each_outage_and_phase() {
         let screens = screens_during(outage, phase).await;
         let with = |words: &str| screens.iter().find(|text| text.contains(words));
         assert!(with(said).is_some(), "{outage:?} in {phase:?}: nothing says `{said}`");
-        // The change is this console's own, and a stalled daemon answers no reads either.
+        // These messages would be wrong: this console owns the change, and a stalled daemon does not answer reads
+        // either.
         for wrong in ["running elsewhere", "unfinished", "answers reads but not writes"] {
             assert_eq!(with(wrong), None, "{outage:?} in {phase:?}");
         }
     }
 }
 
-/// The size of a page: a file can grow to the end of its last one on a full disk.
+/// The page size. On a full disk, a file can still grow to the end of its last page.
 const PAGE: usize = 4096;
 
-/// A small file system of its own, which only root can make.
+/// A small, separate file system. Creating one requires root.
 struct SmallDisk(tempfile::TempDir);
 
 impl SmallDisk {
@@ -213,7 +215,7 @@ impl SmallDisk {
         mounted.is_ok_and(|done| done.status.success()).then(|| Self(folder))
     }
 
-    /// Fills what is left, also the last page of the local log, with a line that is none.
+    /// Fills the disk. Also pads the local log with a junk line, so that its last page has no room left.
     fn fill(folder: &Path) {
         for file in std::fs::read_dir(folder.join("state")).unwrap().map(|file| file.unwrap().path()) {
             if file.extension().is_some_and(|end| end == "jsonl") {
@@ -261,7 +263,7 @@ async fn a_disk_that_fills_in_the_middle_loses_nothing() {
     let updates = operator.calls().into_iter().filter(Call::landed).count();
     assert_eq!(updates, 2);
 
-    // A new change is journaled before it starts: with a full disk it does not.
+    // A change must be written to the journal before it starts, so no new change starts on a full disk.
     let back = ["rollback", "shop", "--settle", "0", "--ack"];
     let refused = operator.run(&back).await.exit(3);
     assert!(

@@ -1,11 +1,11 @@
-//! The pin table, from the first key to the rollback.
+//! Tests of the pin table, from the first key press to the rollback.
 
 use crate::scripts::databases::nodes_and_registry;
 use crate::scripts::diagnosis::demo_world::cluster;
 use crate::scripts::keys::Desk;
 use crate::scripts::*;
 
-/// Returns the stack `s`, whose `api` and `worker` share a repository.
+/// Returns a swarm with the stack `s`, whose services `api` and `worker` share a repository.
 pub(super) fn stack() -> Swarm {
     let mut text = nodes_and_registry(3);
     let images =

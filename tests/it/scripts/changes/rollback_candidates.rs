@@ -1,4 +1,4 @@
-//! Rollbacks to any earlier image: without a registry, and to a chosen image of a service's history.
+//! Tests of rolling back to a chosen image from a service's history, and of rolling back while the registry is down.
 
 use serde_json::json;
 
@@ -18,7 +18,8 @@ async fn image_of(swarm: &Swarm, service: &str) -> String {
     spec["TaskTemplate"]["ContainerSpec"]["Image"].as_str().unwrap().to_owned()
 }
 
-/// Returns the rollback candidates of the shop's first service: tag, earlier result, pullable, source.
+/// Returns the rollback candidates of `shop_a`. Each has a tag, an earlier result, whether the image can be pulled, and
+/// a source.
 async fn images(operator: &Operator) -> Vec<[String; 4]> {
     let view = operator.run(&["history", "shop_a", "--json"]).await.exit(0).json();
     let row = |one: &Value| {
@@ -47,10 +48,10 @@ async fn a_chosen_image_of_any_depth_by_tag_digest_or_change() {
         images(&operator).await,
         [
             row("1.2.0", "running", "yes", "change"),
-            // The service was rolled back to this image, and it ran longer than the one that failed in between.
+            // The service was rolled back to this image, which ran longer than the failed image in between.
             row("slow", "ran", "yes", "change"),
             row("2", "ran", "yes", "change"),
-            // Its tasks before the first change are no longer in the history; the change says that it ran.
+            // Docker has forgotten this image's tasks, but the first change recorded that the image ran.
             row("1", "ran", "yes", "change"),
             row("bad", "failed", "yes", "change"),
             row("1.3.0", "never-ran", "yes", "registry"),
@@ -66,8 +67,8 @@ async fn a_chosen_image_of_any_depth_by_tag_digest_or_change() {
     let two = swarm.image("app:2").1;
     let digest = two.split_once('@').unwrap().1.to_owned();
     let begins = format!("@{}", &digest[7..15]);
-    // Targets are a digest, a digest prefix, a tag, or the change that replaced the image;
-    // a failed image adds a finding.
+    // A target can be a digest, a digest prefix, a tag, or the change that replaced the image. An image that failed
+    // adds a finding.
     for (to, image) in [
         (digest.as_str(), &two),
         ("slow", &swarm.image("app:slow").1),
@@ -105,7 +106,7 @@ async fn an_earlier_image_is_chosen_from_a_list_by_keys() {
         let whole = |text: &str| text.contains("1.3.0  ") && text.contains("Exists");
         desk.wait("the whole list", 30, whole).await;
         assert!(operator.calls()[asked..].iter().all(|call| !call.is_write()));
-        // The cursor starts at the target of `R`; the running image cannot be selected.
+        // The cursor starts on the image that `R` would choose. The running image cannot be selected.
         desk.press("g g enter");
         desk.wait("why not", 5, |text| text.contains("the service already has this image")).await;
         desk.press("j j enter");
@@ -150,7 +151,7 @@ async fn shop_a(desk: &mut Desk) {
     desk.press("g g j");
 }
 
-/// Returns the data that a config was created with.
+/// Decodes the JSON data of a call that created a config.
 fn data(call: &Call) -> Option<Value> {
     use base64::Engine as _;
     let body: Value = serde_json::from_str(&call.body).ok()?;
@@ -163,7 +164,7 @@ async fn a_digest_that_ran_comes_back_without_its_registry_on_a_flag_of_its_own(
     let swarm = Swarm::start();
     let operator = swarm.at("node-1");
     history(&operator, "a", &["2"]).await;
-    // The lifetime of the task proves that its image ran on its node.
+    // Let the task live long enough to prove that the image ran on its node.
     tokio::time::sleep(Duration::from_secs(400)).await;
     history(&operator, "a", &["1"]).await;
     let (_, two) = swarm.image("app:2");
@@ -183,7 +184,7 @@ async fn a_digest_that_ran_comes_back_without_its_registry_on_a_flag_of_its_own(
     assert_eq!((ran, unit["lands"].as_array().unwrap().len()), (1, 3), "{unit}");
     let running = swarm.tasks(&["shop_a"]).await;
     assert!(running.iter().all(|(.., image)| *image == two) && !running.is_empty(), "{running:?}");
-    // The record keeps the reason for the skipped verification.
+    // The record stores why the verification was skipped.
     let records: Vec<_> = operator.writes().into_iter().filter(|call| call.path.ends_with("/configs/create")).collect();
     let mut kept = records.iter().filter_map(data);
     assert!(kept.any(|record| record["plan"]["units"][0]["unchecked"].is_string()), "in the record");
@@ -193,7 +194,7 @@ async fn a_digest_that_ran_comes_back_without_its_registry_on_a_flag_of_its_own(
 async fn what_never_ran_stays_an_error_without_its_registry() {
     let swarm = Swarm::start();
     let operator = swarm.at("node-1");
-    // The image failed and was rolled back: its digest is known, but it never ran well.
+    // The image fails and is rolled back, so its digest is known, but it has never run successfully.
     let pin = format!("a={HUB}/app:bad");
     operator.run(&["apply", "shop", "--pin", &pin, "--settle", "0", "--ack"]).await.exit(1);
     let (_, bad) = swarm.image("app:bad");

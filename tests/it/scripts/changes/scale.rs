@@ -1,11 +1,11 @@
-//! Scaling: from a plan to a running number of tasks and back, by verbs and by keys; what forbids it; kills at each write.
+//! Tests of scaling from the command line and the console, including rollbacks, refusals and kills at each write.
 
 use serde_json::json;
 
 use crate::scripts::keys::Desk;
 use crate::scripts::*;
 
-/// Services to scale: a replicated one, a stack, one per node, and databases.
+/// Services to scale: a replicated service, a stack, a global service and databases.
 const MORE: &str = r#"
 [[image]]
 ref = "r.example:5000/pg:stubborn"
@@ -44,7 +44,7 @@ async fn replicas(swarm: &Swarm, service: &str) -> u64 {
     spec["Mode"]["Replicated"]["Replicas"].as_u64().unwrap()
 }
 
-/// Counts the running containers of a service, also those that stop.
+/// Counts a service's running containers, including containers that are stopping.
 async fn containers(swarm: &Swarm, service: &str) -> usize {
     let filters = format!(r#"{{"service":["{service}"]}}"#);
     let (_, body) = swarm.ask("node-2", Method::GET, "/tasks", &[("filters", &filters)]).await;
@@ -52,13 +52,12 @@ async fn containers(swarm: &Swarm, service: &str) -> usize {
     tasks.iter().filter(|task| task["Status"]["State"] == "running").count()
 }
 
-/// Returns the id of the group's newest change.
 async fn newest(operator: &Operator, group: &str) -> String {
     let history = operator.run(&["history", group, "--json"]).await.exit(0).json();
     history["changes"][0]["id"].as_str().unwrap().to_owned()
 }
 
-/// Changes a service right before the next update of it, as another tool.
+/// Makes another tool change a service's image just before the service's next update.
 fn meddle_before_write(swarm: &Swarm, service: &str, image: &str) {
     let fault = Fault::Meddle {
         service: service.to_owned(),
@@ -69,7 +68,7 @@ fn meddle_before_write(swarm: &Swarm, service: &str, image: &str) {
     swarm.sim.with_faults(|world, faults| plan_fault(world, faults, PlannedFault { after: 0.0, fault })).unwrap();
 }
 
-/// Sets the number of replicas of a service, as another tool.
+/// Sets a service's replica count, as another tool would.
 fn set(swarm: &Swarm, service: &str, count: u64) {
     swarm.sim.with(|world| {
         let found = world.find_service(service).unwrap();
@@ -89,7 +88,7 @@ async fn up_down_and_back_to_the_letter() {
     assert_eq!(swarm.spec("web").await, before.replace("\"Replicas\":3", "\"Replicas\":5"));
     let after = swarm.tasks(&["web"]).await;
     assert!(after.len() == 5 && tasks.iter().all(|task| after.contains(task)), "no task restarts");
-    // Another manager takes it back.
+    // Roll back the change from another manager.
     let other = swarm.at("node-2");
     let change = newest(&other, "web").await;
     let back = other.run(&["rollback", "web", "--to", &change, "--json"]).await.exit(0).json();
@@ -98,7 +97,7 @@ async fn up_down_and_back_to_the_letter() {
     assert_eq!(swarm.tasks(&["web"]).await.len(), 3);
     let down = operator.run(&["scale", "web=1", "--verbose"]).await.exit(0);
     assert!(down.out.contains("2 tasks end: slots") && down.out.contains("replicas  3 → 1"), "{}", down.out);
-    // The plan names the slots that end, and the engine ends exactly those.
+    // Only one task is left after scaling down.
     let stays = swarm.tasks(&["web"]).await;
     assert_eq!(stays.len(), 1);
     let again = other.run(&["scale", "web=1"]).await.exit(0);
@@ -142,7 +141,7 @@ async fn a_rollout_forbids_it_also_one_that_begins_meanwhile() {
     let swarm = swarm();
     let operator = swarm.at("node-1");
     let is_untouched = |operator: &Operator| operator.calls().iter().all(|call| !call.landed());
-    // Of the paused rollout of a bad image, an edit would replace the remaining healthy tasks.
+    // While the update to a bad image is paused, any edit would replace the remaining healthy tasks.
     swarm
         .sim
         .with_faults(|world, faults| {
@@ -184,7 +183,8 @@ async fn a_database_never_has_two_servers() {
     operator.run(&["scale", "postgres-n1-a=start"]).await.exit(3);
     operator.run(&["scale", "postgres-n1-a=start", "--ack"]).await.exit(0);
     assert_eq!(swarm.tasks(&["postgres-n1-a"]).await.len(), 1);
-    // Another tool stops a server that takes ten seconds; it must not meet its successor.
+    // Another tool stops a database that takes ten seconds to shut down. The new task must not start until the old task
+    // is gone.
     set(&swarm, "ledger", 0);
     tokio::time::sleep(Duration::from_secs(1)).await;
     let most = Arc::new(std::sync::atomic::AtomicUsize::new(0));
@@ -237,7 +237,7 @@ async fn a_new_task_that_fails_takes_the_number_back() {
     let operator = swarm.at("node-1");
     let many = operator.run(&["scale", "failing=3", "--json"]).await.exit(1).json();
     assert_eq!((&many["outcome"], replicas(&swarm, "failing").await), (&json!("failed"), 1), "{many}");
-    // What fails anyway does not hold up its stop.
+    // A service that is already failing can still be scaled to 0.
     let stop = operator.run(&["scale", "loops=0", "--json"]).await.exit(0).json();
     assert_eq!((&stop["outcome"], replicas(&swarm, "loops").await), (&json!("done"), 0));
 }
@@ -279,7 +279,7 @@ async fn by_keys_there_and_back() {
     }
 }
 
-/// Kills the program once while it scales a service, and finishes the change with another operator.
+/// Kills pinnace at one write while it scales a service, and finishes the change with another operator.
 async fn killed(nth: usize, at: When, writes: &[String]) {
     let swarm = swarm();
     let before = swarm.spec("web").await;

@@ -1,4 +1,4 @@
-//! What the journal keeps for the next owner: the policy of the execution, and the gates of each step.
+//! Tests that the journal preserves a change's execution policy and each step's gates for the next owner.
 
 use base64::Engine as _;
 use serde_json::json;
@@ -8,7 +8,7 @@ use crate::scripts::history::journal_faults::store;
 use crate::scripts::revisions::newest_change;
 use crate::scripts::*;
 
-/// Updates `shop_a` and stops before `shop_b`; returns the change.
+/// Updates `shop_a`, and stops before `shop_b`. Returns the change's id.
 async fn begin(swarm: &Swarm, tag_of_b: &str, options: &[&str]) -> String {
     let pins = [format!("--pin=a={HUB}/app:2"), format!("--pin=b={HUB}/app:{tag_of_b}")];
     let operator = swarm.at("node-1");

@@ -1,11 +1,11 @@
-//! The list of all clusters, by keys: trouble in another swarm than the first is seen, rolled back there, and nowhere else; and
-//! one image is replaced in all of them.
+//! Tests of the console's list of all clusters. A problem in a second swarm is shown, and is rolled back only in that
+//! swarm. An image can also be replaced in all swarms at once.
 
 use super::several_clusters::{cluster_at as cluster_of, hanging, refusing};
 use crate::scripts::keys::Desk;
 use crate::scripts::*;
 
-/// A swarm with one service; both swarms have it by the same name.
+/// A swarm with one service. Every swarm in these tests uses the same service name.
 const SHOP: &str = r#"
 settled = 120.0
 [[node]]
@@ -74,8 +74,8 @@ async fn the_flat_list_has_the_trouble_of_all_clusters_and_names_one_that_is_sil
     }
 }
 
-/// Returns a swarm with stacks of two services, more than a screen has lines. Each stack was changed by pinnace; then another
-/// client deleted a service of the last one, and gave the other service an image that is not its pin.
+/// Returns a swarm with more stacks than fit on the screen, each with two services and a change by pinnace. In the last
+/// stack, another tool has deleted one service, and moved the other service off its pinned image.
 async fn with_a_deleted_service(stacks: usize) -> Swarm {
     let services = (10..10 + stacks).map(|at| {
         let service = |name: char| {
@@ -130,7 +130,7 @@ async fn drift_counts_in_a_group_that_is_not_on_the_screen() {
     desk.wait("the drift", 10, |text| text.contains("1 drifted")).await;
 }
 
-/// Rolls back the next service in trouble, and closes the change.
+/// Rolls back the next failing service, and closes the change screen.
 async fn roll_back_the_next(desk: &mut Desk) {
     desk.press("n");
     desk.wait("the way back", 10, |text| text.contains("R roll back to")).await;
@@ -146,7 +146,8 @@ fn swarms<const COUNT: usize>() -> [Swarm; COUNT] {
     std::array::from_fn(|at| Swarm::of(&format!("seed = {}\n{SHOP}", at + 1)))
 }
 
-/// Opens a console on these clusters, finds an image in all of them, and picks another tag for all services that run it.
+/// Opens a console on these clusters, searches them all for an image, and picks another tag for every service that runs
+/// the image.
 async fn pick(given: &[(&str, &TestContext)], size: (u16, u16), settings: &str) -> Desk {
     let count = given.len();
     let mut desk = Desk::over(given, size, settings);
@@ -178,7 +179,7 @@ async fn one_image_is_replaced_in_all_clusters() {
         for swarm in [&prod, &edge] {
             assert!(swarm.spec("shop_web").await.contains("app:2@sha256:"), "{size:?}");
         }
-        // Each cluster has its own change, and so its own way back.
+        // Each cluster has its own change, and can be rolled back separately.
         here.run(&["rollback", "shop"]).await.exit(0);
         assert!(prod.spec("shop_web").await.contains("app:1"));
         assert!(edge.spec("shop_web").await.contains("app:2"));
@@ -205,19 +206,19 @@ async fn a_cluster_that_no_longer_answers_keeps_itself_and_the_next_ones_as_they
     assert!(there.writes().is_empty() && last.writes().is_empty());
 }
 
-/// What the first screen of a console took.
+/// The cost of a console's first screen.
 struct FirstScreen {
-    /// The time until it was complete, by the swarms' clock.
+    /// The simulated time until the screen was complete.
     after: Duration,
-    /// The paths of the calls to each cluster that answers, the shown one first.
+    /// The paths requested from each responsive cluster, starting with the active cluster.
     calls: Vec<Vec<String>>,
-    /// The number of these calls a minute later.
+    /// The number of requests to each of these clusters a minute later.
     later: Vec<usize>,
-    /// The size of everything that the console then keeps, in bytes.
+    /// The size of the console's state after that minute, in bytes.
     size: usize,
 }
 
-/// Opens a console on so many swarms that answer, on three that hang and on one that is down if `has_trouble`.
+/// Opens a console on `count` responsive swarms. `has_trouble` adds three swarms that hang, and one that is down.
 async fn first_screen(count: usize, has_trouble: bool) -> FirstScreen {
     let swarms: Vec<Swarm> = (1..=count).map(|seed| Swarm::of(&format!("seed = {seed}\n{SHOP}"))).collect();
     let operators: Vec<Operator> = swarms.iter().map(|swarm| swarm.at("node-1")).collect();
@@ -324,7 +325,7 @@ async fn a_cluster_with_an_outdated_swarm_id_keeps_its_guard_under_another_addre
     assert!(desk.lines()[0].to_lowercase().contains("read-only"), "{}", desk.text());
 }
 
-/// Returns whether the list of clusters has one with this sign.
+/// True if the list of clusters shows `cluster` with this sign.
 pub(crate) fn is_listed(text: &str, cluster: &str, sign: &str) -> bool {
     let mut lists = text.lines().filter_map(|line| line.split('│').nth(1));
     lists.any(|line| line.contains(&format!(" {cluster} ")) && line.contains(sign))

@@ -1,5 +1,6 @@
-//! Everything that can keep a swarm from answering, or from more than that: verb and console tell the states apart, and say what
-//! to do. The tables of `docs/reference/connections.md` are what they really say.
+//! Tests of every state in which a swarm is unreachable or only partly working. The commands and the console must
+//! distinguish the states, and say what to do. Also checks that the tables in `docs/reference/connections.md` match the
+//! real messages.
 
 use std::fmt::Write as _;
 
@@ -11,22 +12,22 @@ use crate::formats::docs::block;
 use crate::scripts::keys::Desk;
 use crate::scripts::*;
 
-/// What stands between the operator and the swarm.
+/// The problem between the operator and the swarm.
 #[derive(Clone)]
 enum Trouble {
-    /// The connection fails with this error of the operating system.
+    /// The connection fails with this `errno`.
     Connect(i32),
-    /// Something else answers every call.
+    /// A server other than Docker answers every request with this status and body.
     Answer(u16, &'static str),
-    /// The engine answers the ping, and all other calls like this.
+    /// Docker answers the ping, but answers every other request with this status and body.
     AfterPing(u16, &'static str),
-    /// The engine is of this release.
+    /// Docker has this version.
     Release(&'static str),
-    /// The swarm itself.
+    /// The swarm itself has this fault.
     Swarm(Fault),
 }
 
-/// The states: name, trouble, a part of the statement, a part of the advice.
+/// Returns each state's name, its cause, an excerpt of the error message, and an excerpt of the advice.
 fn states() -> Vec<(&'static str, Trouble, &'static str, &'static str)> {
     use rustix::io::Errno;
     let connect = |errno: Errno| Trouble::Connect(errno.raw_os_error());
@@ -94,7 +95,7 @@ impl Case {
             }
             _ => None,
         };
-        // Connections that were open break with the host or its engine.
+        // A failure of the host or daemon also breaks connections that are already open.
         let (is_on, breaks) = (Arc::clone(&begun), matches!(trouble, Trouble::Connect(_)));
         let hook = move |_: &Call, _| if breaks && is_on.load(Ordering::SeqCst) { Act::Cut } else { Act::Pass };
         let mut operator = Swarm::start().connected("node-1", Box::new(hook), Box::new(filter));
@@ -108,7 +109,7 @@ impl Case {
         Self { operator, trouble, begun }
     }
 
-    /// Begins the trouble; connections that are open end.
+    /// Starts the trouble, and cuts any open event streams.
     fn begin(&self) {
         self.begun.store(true, Ordering::SeqCst);
         let sim = &self.operator.wire.swarm.sim;
@@ -127,7 +128,7 @@ impl Case {
     }
 }
 
-/// Returns the text without line breaks and frames, so that a sentence is found in it.
+/// Removes line breaks and borders, so that a wrapped sentence can be matched.
 fn flat(text: &str) -> String {
     text.split(|c: char| c.is_whitespace() || "│┃║".contains(c))
         .filter(|word| !word.is_empty())
@@ -139,7 +140,7 @@ fn flat(text: &str) -> String {
 async fn each_state_is_told_apart_with_what_to_do() {
     let mut table = "| state | what pinnace says | what to do |\n|---|---|---|\n".to_owned();
     for (name, trouble, statement, advice) in states() {
-        // From the start: nothing is known of the swarm.
+        // If the trouble is there from the start, nothing is known about the swarm.
         let case = Case::new(trouble);
         case.begin();
         let said = case.operator.run(&["status"]).await.exit(4);
@@ -147,7 +148,7 @@ async fn each_state_is_told_apart_with_what_to_do() {
         let mut desk = Desk::open(&case.operator, (120, 40));
         desk.wait(name, 60, |text| flat(text).contains(statement) && flat(text).contains(advice)).await;
 
-        // Later: the last picture stays, with its age.
+        // If the trouble begins later, the console keeps showing the last data, with its age.
         let case = Case::new(case.trouble);
         let mut desk = Desk::open(&case.operator, (120, 40));
         desk.wait("first screen", 10, |text| text.contains("storefront")).await;
@@ -173,12 +174,13 @@ async fn each_state_is_told_apart_with_what_to_do() {
     block("docs/reference/connections.md", "states", &table);
 }
 
-/// Returns what the console knows of a cluster that answers.
+/// Returns the degradation that the console has detected in a responsive cluster, if any.
 fn degradation(desk: &Desk) -> Option<Degradation> {
     desk.state().model.clusters[ClusterId::FIRST].world.degradation()
 }
 
-/// Waits until header and banner say that the cluster answers and has this limit.
+/// Waits until the header shows `label`, and checks that the banner describes the degradation without calling the data
+/// stale.
 async fn wait_for_limit(desk: &mut Desk, label: &str, seconds: u64) -> Degradation {
     desk.wait(label, seconds, |text| text.lines().next().is_some_and(|header| header.contains(label))).await;
     let limit = degradation(desk).unwrap_or_else(|| panic!("{}", desk.text()));
@@ -187,7 +189,7 @@ async fn wait_for_limit(desk: &mut Desk, label: &str, seconds: u64) -> Degradati
     limit
 }
 
-/// Waits until the limit is over. It must not come back.
+/// Waits until the degradation is over, and checks that it does not return.
 async fn wait_for_its_end(desk: &mut Desk, seconds: u64) {
     let began = Instant::now();
     while let Some(limit) = degradation(desk) {
@@ -200,7 +202,8 @@ async fn wait_for_its_end(desk: &mut Desk, seconds: u64) {
     }
 }
 
-/// A leader that lost the other managers serves lists for a while. No event says that it lost them.
+/// A leader that has lost contact with the other managers still serves lists for a while, and no event reports the
+/// loss.
 async fn a_leader_is_cut_off() -> Degradation {
     let swarm = Swarm::start();
     let others = |to: &str| {
@@ -230,7 +233,7 @@ async fn a_leader_is_cut_off() -> Degradation {
     assert!(refused.err.contains("not started") && refused.err.contains("connect to another manager"), "{refused:?}");
     assert!(operator.writes().is_empty(), "nothing is sent that cannot work");
 
-    // It gives up its office, and lists are not answered any more.
+    // The leader steps down, and stops answering list requests.
     swarm.fault(Fault::QuorumLost);
     desk.wait("the end of the answers", 60, |text| {
         let text = flat(text);
@@ -245,7 +248,7 @@ async fn a_leader_is_cut_off() -> Degradation {
     limit
 }
 
-/// The managers answer all lists, and no write comes to an end.
+/// The managers answer all list requests, but every write hangs.
 async fn writes_hang() -> Degradation {
     let swarm = Swarm::start();
     let operator = swarm.at("node-1");
@@ -259,7 +262,7 @@ async fn writes_hang() -> Degradation {
     desk.idle(120).await;
     assert_eq!(degradation(&desk).as_ref(), Some(&limit), "{}", desk.text());
     swarm.fault(Fault::WritesFine);
-    // Another tool's edit arrives as an event.
+    // Another tool's edit arrives as an event, which proves that writes work again.
     swarm.deploy("shop_a", "app:2");
     wait_for_its_end(&mut desk, 5).await;
     limit
@@ -276,7 +279,7 @@ async fn answers_take_long() -> Degradation {
     assert!(limit.describe(0).contains("responses have taken up to 4 s since"), "{limit:?}");
     let said = operator.run(&["status"]).await;
     assert!(said.err.contains("responses have taken up to 4 s since"), "{said:?}");
-    // Nobody is at the keys, and it is still said for no longer than it lasts.
+    // Even an idle console must drop the warning soon after the responses speed up.
     desk.idle(180).await;
     swarm.fault(Fault::SlowAnswers { seconds: 0.0 });
     wait_for_its_end(&mut desk, 30).await;

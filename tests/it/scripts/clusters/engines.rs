@@ -1,4 +1,4 @@
-//! Engines of several releases, and one that is replaced by another release while pinnace changes services.
+//! Tests against several Docker versions, including a version change while pinnace is updating services.
 
 use swarm_sim::Engine;
 
@@ -6,7 +6,7 @@ use crate::scripts::*;
 
 const SHOP: [&str; 2] = ["shop_a", "shop_b"];
 
-/// Updates a stack and rolls it back; every service has its old spec again.
+/// Updates a stack, rolls the stack back, and checks that every service has its old spec again.
 async fn there_and_back(swarm: &Swarm, operator: &Operator) {
     let before = swarm.specs(&SHOP).await;
     let (text, pinned) = swarm.image("app:2");

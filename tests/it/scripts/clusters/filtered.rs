@@ -1,12 +1,12 @@
-//! A proxy before the engine that refuses some calls: reading works, what cannot be read is unknown and not none, and
-//! changes are refused before they start.
+//! Tests with a proxy in front of Docker that refuses some requests. Reading still works, unreadable data is reported
+//! as unknown instead of empty, and changes are refused before they start.
 
 use crate::scripts::keys::Desk;
 use crate::scripts::*;
 
 const PAGE: &str = "<html><body><h1>403 Forbidden</h1>\nRequest forbidden by administrative rules.\n</body></html>";
 
-/// Checks that neither a page nor a claim of absence was printed.
+/// Checks that the output neither contains the proxy's HTML nor claims that unreadable data is absent.
 fn is_honest(said: &Said) {
     let text = format!("{}{}", said.out, said.err);
     for wrong in ["<", "no changes yet", "nothing is pinned", "has no pins"] {
@@ -41,7 +41,7 @@ async fn without_configs_the_journal_is_unknown() {
         let fault = operator.run(&["redeploy", "shop_a", "--dry-run", "--json"]).await.json();
         assert!(fault["findings"].to_string().contains("journal-unreadable"), "{fault:#}");
         assert!(operator.writes().is_empty());
-        // The way out works.
+        // The suggested workaround succeeds.
         operator.run(&["apply", "shop", "--pin", &pin, "--ack", "--settle", "0", "--journal", "disk"]).await.exit(0);
 
         let mut desk = Desk::open(&operator, (120, 40));
@@ -99,7 +99,7 @@ async fn without_writes_no_change_is_taken_over() {
     first.run(&["apply", "shop", "--pin", &pins[0], "--pin", &pins[1], "--settle", "0", "--step"]).await.exit(5);
     let history = first.run(&["history", "shop", "--json"]).await.exit(0).json();
     let change = history["changes"][0]["id"].as_str().unwrap();
-    // Services cannot be updated, and configs can.
+    // This proxy refuses service updates, but allows config updates.
     let second = swarm.filtered("node-2", |call| {
         (call.method == "POST" && call.path.contains("/services/")).then_some((403, "Forbidden"))
     });

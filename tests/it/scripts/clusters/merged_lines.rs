@@ -1,4 +1,4 @@
-//! `pinnace logs` and `pinnace events` over several swarms, of which one hangs and one is down.
+//! Tests of `pinnace logs` and `pinnace events` across several swarms, including one that hangs and one that is down.
 
 use pinnace::cli::run_on_several;
 
@@ -13,7 +13,7 @@ fn clusters() -> (Vec<Operator>, Vec<(String, TestContext)>) {
     (swarms.into_iter().map(|(_, operator)| operator).collect(), given)
 }
 
-/// Runs a verb for some seconds only; returns what it printed by then.
+/// Runs a command for at most `seconds`, and returns its output so far.
 async fn printed(given: &[(String, TestContext)], args: &[&str], seconds: u64) -> (String, String) {
     let kept = Arc::default();
     let words = [&["pinnace"], args].concat();
@@ -22,7 +22,8 @@ async fn printed(given: &[(String, TestContext)], args: &[&str], seconds: u64) -
     kept.lock().unwrap().clone()
 }
 
-/// Checks that lines of both clusters are in the order of their times, which follow the name.
+/// Checks that the lines of both clusters are interleaved in time order. Each line's timestamp follows the cluster
+/// name.
 fn assert_merged(out: &str) {
     let times: Vec<&str> = out.lines().map(|line| &line[4..22]).collect();
     assert!(times.is_sorted(), "{out}");

@@ -1,4 +1,4 @@
-//! Clusters that are many, limited or out of reach.
+//! Tests with several clusters, and with clusters that are restricted or unreachable.
 
 pub(crate) mod all_clusters;
 mod cluster_states;

@@ -1,11 +1,12 @@
-//! Commands over several swarms at once: some hang, one is down, and one is reached by its second manager.
+//! Tests of commands that run on several swarms at once. Some swarms hang, one is down, and one is reachable only
+//! through its second manager.
 
 use pinnace::cli::run_on_several;
 
 use crate::scripts::keys::Desk;
 use crate::scripts::*;
 
-/// A swarm with two versions of an image, and one that is built on a base image and lists its packages.
+/// A swarm with two versions of an image, and a further image that has a base image and a package list.
 const IMAGES: &str = r#"
 [[node]]
 name = "node-1"
@@ -36,7 +37,7 @@ image = "r.example:5000/debian:12"
 labels = { "com.docker.stack.namespace" = "shop" }
 "#;
 
-/// Returns the handle of a cluster whose managers are reached through these openers.
+/// Returns the test context for a cluster whose managers have these addresses.
 pub(crate) fn cluster_at(openers: Vec<EngineAddress>) -> TestContext {
     let mut openers = openers.into_iter();
     let first = Endpoint { name: "sim".to_owned(), host: openers.next().unwrap() };
@@ -58,7 +59,7 @@ pub(crate) fn hanging() -> EngineAddress {
     }))
 }
 
-/// The manager of an operator's wire, with its hook.
+/// Returns an address that connects through the operator's wire, so that the wire's hook sees every call.
 fn wired(operator: &Operator) -> EngineAddress {
     let wire = Arc::clone(&operator.wire);
     EngineAddress::Memory(Arc::new(move |_: &http::Uri| wire.connect()))
@@ -82,7 +83,8 @@ pub(crate) async fn run(given: &[(String, TestContext)], args: &[&str]) -> Said 
     Said { code: Some(exit as i32), out, err, args: args.join(" "), took: began.elapsed() }
 }
 
-/// Eight swarms that answer, three that hang and one that is down; the first two run another image than the others.
+/// Returns eight responsive swarms, three that hang, and one that is down. The first two run a different image from the
+/// rest.
 async fn twelve() -> Vec<(String, TestContext)> {
     let mut all = Vec::new();
     for nth in 1..=8 {
@@ -91,7 +93,7 @@ async fn twelve() -> Vec<(String, TestContext)> {
         let tag = if nth <= 2 { "2" } else { "1" };
         let pin = format!("api={HUB}/api:{tag}");
         operator.run(&["apply", "shop", "--pin", &pin, "--settle", "0", "--ack"]).await.exit(0);
-        // The folder stays until the process ends.
+        // Keep the folder, which must outlive the operator.
         let Operator { given, home, .. } = operator;
         let _ = home.keep();
         all.push((format!("eu-{nth}"), given));
@@ -122,7 +124,7 @@ async fn an_image_is_found_in_all_swarms_that_answer_and_the_others_are_named() 
     let holes: Vec<&str> =
         clusters.iter().filter(|one| one["error"].is_string()).map(|one| one["cluster"].as_str().unwrap()).collect();
     assert_eq!(holes, ["slow-1", "slow-2", "slow-3", "off"]);
-    // The other service has no digest in its reference.
+    // `shop_web` is undecided, because its image reference has no digest.
     let undecided =
         |one: &Value| one["undecided"].as_array().unwrap().iter().filter(|row| row["service"] == "shop_web").count();
     assert_eq!(clusters.iter().map(undecided).sum::<usize>(), 8);
@@ -182,7 +184,7 @@ async fn the_console_finds_the_same_in_all_clusters() {
             clusters,
             "{term}:\n{text}"
         );
-        // The third image does not name its base.
+        // The image in `eu-3` does not name its base image, so a `base:` search cannot check that service.
         let open =
             text.lines().filter(|line| line.contains("││? ") || line.contains("eu-3 cluster  1 service not checked"));
         assert_eq!(open.count(), if term.starts_with("base:") { 2 } else { 0 }, "{term}:\n{text}");
@@ -221,7 +223,7 @@ async fn the_next_manager_is_used_when_one_hangs_is_gone_or_belongs_to_another_s
         assert!(said.out.contains("postgres-n1-a"), "{} {}", said.out, said.err);
         assert!(said.took < Duration::from_secs(5), "{:?}", said.took);
     }
-    // A manager of another swarm is refused once the first one was known.
+    // Once the swarm's identity is known, a manager of another swarm is refused.
     let gone = Arc::new(AtomicBool::new(false));
     let (sim, is_gone) = (Arc::clone(&swarm.sim), Arc::clone(&gone));
     let first = EngineAddress::Memory(Arc::new(move |_: &http::Uri| {

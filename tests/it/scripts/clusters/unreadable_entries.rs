@@ -1,4 +1,4 @@
-//! Entries of the engine's lists that cannot be understood: they are counted, and nothing looks complete without them.
+//! Tests that unparsable entries in Docker's lists are counted, and that the output then never looks complete.
 
 use crate::scripts::keys::Desk;
 use crate::scripts::*;
@@ -17,7 +17,7 @@ async fn what_cannot_be_read_is_counted_and_shown() {
         service["Spec"]["Name"] = Value::Null;
     }
     let (all, body) = (services.len(), serde_json::to_string(&services).unwrap());
-    // Leaked for the life of the process, because an answer is a static string.
+    // Leak the body, because the filter's responses are static strings.
     let body: &'static str = body.leak();
     let operator = swarm.filtered("node-1", move |call| call.path.ends_with("/services").then_some((200, body)));
     let said = operator.run(&["status"]).await.exit(1);

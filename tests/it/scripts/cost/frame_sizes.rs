@@ -1,4 +1,4 @@
-//! The bytes that the console sends for a key: over a slow line, they are what the operator waits for.
+//! Measures the bytes that the console sends for each key press. On a slow connection, these bytes determine the delay.
 
 use pinnace::console::frame_encoder::FrameEncoder;
 use pinnace_tui::config::ColorDepth;
@@ -9,7 +9,8 @@ use crate::scripts::diagnosis::demo_world::demo;
 use crate::scripts::keys::Desk;
 use crate::support::sample;
 
-/// A terminal that is sent each frame twice: in few bytes, and as the drawing library writes it.
+/// Two terminal emulators that receive the same frames: one from pinnace's compact encoder, and one from ratatui's
+/// backend.
 struct TwoScreens {
     encoder: FrameEncoder,
     last: Buffer,
@@ -24,7 +25,7 @@ impl TwoScreens {
         Self { encoder: FrameEncoder::new(ColorDepth::True), last, short: parser(), plain: parser() }
     }
 
-    /// Draws the next frame; returns the number of bytes that it takes.
+    /// Draws the next frame, and returns its size in bytes.
     fn draw(&mut self, next: Buffer) -> usize {
         let short = self.encoder.encode(self.last.diff(&next).into_iter());
         let mut plain = Vec::new();
@@ -51,8 +52,8 @@ impl TwoScreens {
     }
 }
 
-/// Moves the cursor over the demo's fleet; returns the bytes that each key costs, with those of the answers that come
-/// after it, sorted.
+/// Moves the cursor through the demo's fleet. Returns the sorted byte counts of the key presses, including redraws
+/// caused by later responses.
 async fn sizes(size: (u16, u16)) -> Vec<usize> {
     let (_swarm, operator) = demo();
     let mut desk = Desk::open(&operator, size);
@@ -78,8 +79,8 @@ async fn sizes(size: (u16, u16)) -> Vec<usize> {
     sizes
 }
 
-/// In true colour, whose codes are twice as long as those of 256 colours. The most bytes are those of a pane that is full of a log.
-/// The larger screens have room for the whole list: a line of scrolling rewrites all rows.
+/// The limits assume true colour, whose escape codes are twice as long as 256-colour codes. The largest frames have a
+/// pane full of log lines. The larger screens fit the whole list, because scrolling by one line rewrites every row.
 #[tokio::test(start_paused = true)]
 async fn a_cursor_move_costs_little() {
     let screens = [((80, 24), [1000, 1500]), ((120, 44), [1000, 2400]), ((200, 60), [1000, 4000])];

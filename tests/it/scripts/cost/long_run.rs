@@ -1,10 +1,10 @@
-//! A console that stays open while much happens: what it keeps is bounded, and it shows what a console shows that was opened
-//! just now.
+//! Tests a console that stays open through hours of activity. Its memory use must stay bounded, and it must show the
+//! same as a newly opened console.
 
 use crate::scripts::keys::Desk;
 use crate::scripts::*;
 
-/// Returns the number of hours that pass; `PINNACE_HOURS=24` lets a day pass.
+/// Returns the number of hours to simulate. Set `PINNACE_HOURS=24` to simulate a day.
 fn hours() -> u64 {
     std::env::var("PINNACE_HOURS").ok().and_then(|text| text.parse().ok()).unwrap_or(2)
 }
@@ -13,7 +13,7 @@ fn node(state: &str) -> Fault {
     Fault::Node { name: "node-3".to_owned(), to: state.to_owned() }
 }
 
-/// Lets ten minutes pass with a deploy by another tool, a node that is lost for a while, and a broken event stream.
+/// Simulates ten minutes with a deploy by another tool, a temporary node outage, and a broken event stream.
 async fn ten_minutes(swarm: &Swarm, desk: &mut Desk, tag: &str) {
     let step = Duration::from_secs(3);
     swarm.deploy("shop_a", &format!("app:{tag}"));
@@ -39,7 +39,7 @@ async fn a_console_that_is_open_for_hours_neither_grows_nor_goes_stale() {
         assert!(hour == 0 || sizes[sizes.len() - 1] < sizes[0] * 11 / 10, "the state grows: {sizes:?}");
     }
     let mut fresh = Desk::open(&swarm.at("node-2"), (120, 60));
-    // A message is dated when its console takes it, so both have to keep running.
+    // A console timestamps each message when it handles the message, so both consoles must keep running.
     tokio::join!(fresh.idle(60), desk.idle(60));
     desk.idle(1).await;
     assert_eq!(desk.services(), fresh.services());

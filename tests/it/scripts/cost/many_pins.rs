@@ -1,4 +1,4 @@
-//! What a plan of many pins costs, counted in instructions by Valgrind's callgrind.
+//! Measures the cost of planning many pins, in instructions counted by Valgrind's callgrind.
 
 use std::fmt::Write as _;
 use std::process::Command;
@@ -6,7 +6,7 @@ use std::process::Command;
 use crate::scripts::databases::nodes_and_registry;
 use crate::scripts::{HUB, Swarm};
 
-/// The variable that makes this test the one that is counted: the number of pins.
+/// The environment variable that marks the run under callgrind. Its value is the number of pins.
 const PINS: &str = "PINNACE_COUNTED_PINS";
 
 fn instructions(pins: usize) -> u64 {

@@ -1,4 +1,4 @@
-//! What the console costs, counted.
+//! Tests that measure the console's cost by counting work instead of timing it.
 
 mod frame_sizes;
 mod long_run;

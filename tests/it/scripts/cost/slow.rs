@@ -1,5 +1,5 @@
-//! A registry that takes five seconds per answer: typing is never delayed, and an answer is never shown
-//! below the line of another reference.
+//! Tests with a registry that takes five seconds to respond. Typing must never be delayed, and a result must never
+//! appear below a different image reference.
 
 use swarm_sim::{Fault, Misbehaviour, PlannedFault, plan_fault};
 
@@ -9,19 +9,19 @@ use crate::support::sample;
 
 const REPOSITORY: &str = "r.example:5000/pg";
 
-/// The tags to type, with the finding about each once it is known.
+/// The tags to type, each with an excerpt of its expected finding.
 const TAGS: [(&str, &str); 5] =
     [("1", ""), ("2", ""), ("none", "has no `none`"), ("gone", "has no `gone`"), ("arm", "linux/arm64")];
 
-/// A console on the pins of `storefront`, with the expected text.
+/// A console with the pins of `storefront` open, and the text that the editor should contain.
 struct Typist {
     desk: Desk,
     lines: Vec<String>,
-    /// Position of the cursor: line and column.
+    /// The cursor's line and column.
     at: (usize, usize),
 }
 
-/// The rows of one line of the text: the line itself, and the findings below it.
+/// One line of the editor as displayed, and the findings below the line.
 #[derive(Default)]
 struct Shown {
     line: String,
@@ -29,7 +29,7 @@ struct Shown {
 }
 
 impl Typist {
-    /// Opens the pins with an empty text; the registry is slow from then on.
+    /// Opens the pin editor with an empty text, and then slows down the registry.
     async fn start(swarm: &Swarm, operator: &Operator) -> Self {
         let mut desk = Desk::open(operator, (80, 60));
         desk.wait("first screen", 10, |text| text.contains("storefront")).await;
@@ -39,7 +39,7 @@ impl Typist {
         desk.wait("the pins", 10, |text| text.contains("[node.n1]")).await;
         desk.press("ctrl-home");
         desk.press(&"ctrl-k ".repeat(30));
-        // The queries about the running images have been answered.
+        // First let the lookups of the running images finish.
         desk.pass(2000, |_| {}).await;
         let fault = Fault::Registry { host: HUB.into(), how: Misbehaviour::Slow, seconds: 5.0 };
         let planned = PlannedFault { after: 0.0, fault };
@@ -47,7 +47,7 @@ impl Typist {
         Self { desk, lines: vec![String::new()], at: (0, 0) }
     }
 
-    /// Presses a key and applies it to the expected text; the screen must show it without any delay.
+    /// Presses a key, and applies the key to the expected text. The screen must show the edit immediately.
     fn key(&mut self, key: char) {
         let began = Instant::now();
         let (line, column) = self.at;
@@ -85,7 +85,7 @@ impl Typist {
         self.at = (line, column);
     }
 
-    /// Types a text, with a pause in milliseconds after each key.
+    /// Types a text, waiting `pause` milliseconds after each key.
     async fn typed(&mut self, text: &str, pause: u64) {
         for key in text.chars() {
             self.key(key);
@@ -102,7 +102,7 @@ impl Typist {
         holds(&self.desk, &self.lines);
     }
 
-    /// Returns the line of a member's pin.
+    /// Returns the index of the line with a member's pin.
     fn pin_of(&self, member: &str) -> usize {
         let header = format!("[node.{member}]");
         self.lines.iter().position(|line| *line == header).unwrap() + 1
@@ -122,12 +122,11 @@ impl Typist {
     }
 }
 
-/// Returns the reference in a line, which may be incomplete.
+/// Returns the image reference in a line, even if the reference is incomplete.
 fn reference_of(line: &str) -> Option<&str> {
     Some(line.strip_prefix("image = \"")?.trim_end_matches('"'))
 }
 
-/// Returns the tag of a line with a pin.
 fn tag_of(line: &str) -> Option<&str> {
     reference_of(line)?.strip_prefix(REPOSITORY)?.strip_prefix(':')
 }
@@ -152,7 +151,8 @@ fn shown(desk: &Desk) -> Vec<Shown> {
     lines
 }
 
-/// Checks that findings below a line name only the line's reference, and that lines without a pin have none.
+/// Checks that the findings below each line mention only that line's image reference, and that lines without a pin have
+/// no findings.
 fn holds(desk: &Desk, lines: &[String]) {
     for (shown, line) in shown(desk).iter().zip(lines) {
         let below: String = shown.below.split_whitespace().collect();
@@ -180,7 +180,7 @@ async fn keys_are_painted_at_once_and_late_answers_stand_nowhere_else() {
     typist.pass(400).await;
     assert_eq!(typist.below("n1"), format!("asking {HUB} … "));
     typist.pass(2000).await;
-    // The line changes before the answer arrives; the answer is then shown nowhere.
+    // The line changes before the answer arrives, so the answer is not shown.
     typist.retag("n1", "arm", 40).await;
     typist.pass(400).await;
     assert_eq!(typist.below("n1"), format!("asking {HUB} … "));
@@ -192,7 +192,7 @@ async fn keys_are_painted_at_once_and_late_answers_stand_nowhere_else() {
         late |= !typist.below("n1").contains("asking");
     }
     assert!(!late, "the answer for the text of now takes its own time");
-    // Lines are inserted above in the meantime; the answer still appears below its own line.
+    // Lines are inserted above while the lookup runs. The answer still appears below the right line.
     typist.go(0, 0);
     typist.typed("# one\n# two\n\n", 40).await;
     assert_eq!(typist.pin_of("n1"), 4);
@@ -203,13 +203,13 @@ async fn keys_are_painted_at_once_and_late_answers_stand_nowhere_else() {
     assert!(below.starts_with("error: pg:arm is built for linux/arm64"), "{below}");
     assert!(!typist.below("n2").contains("error"), "{}", typist.below("n2"));
     assert!(!typist.desk.text().contains("pg:none"), "{}", typist.desk.text());
-    // An answer for a text that was no longer in the document is used at once when that text is typed again.
+    // An answer that arrived after its reference was deleted is reused as soon as the reference is typed again.
     typist.retag("n2", "none", 0).await;
     let below = typist.below("n2");
     assert!(below.starts_with("error: image \"r.example:5000/pg:none\""), "{below}");
 }
 
-/// A random number generator (xorshift); deterministic for a seed.
+/// A seeded xorshift random number generator.
 struct Dice(u64);
 
 impl Dice {
@@ -233,7 +233,7 @@ async fn whatever_is_edited_when_every_answer_is_under_its_own_line() {
             let pause = [0, 50, 350][usize::try_from(dice.roll(3)).unwrap()];
             let member = ["n1", "n2"][usize::try_from(dice.roll(2)).unwrap()];
             if dice.roll(4) == 0 {
-                // The insertion is above, between or below the pins.
+                // Insert a comment above, between or below the pins.
                 let (n1, n2) = (typist.pin_of("n1") - 1, typist.pin_of("n2") - 1);
                 let line = [0, n1, n2, typist.lines.len() - 1][usize::try_from(dice.roll(4)).unwrap()];
                 typist.go(line, 0);
@@ -242,7 +242,7 @@ async fn whatever_is_edited_when_every_answer_is_under_its_own_line() {
                 let (tag, _) = TAGS[usize::try_from(dice.roll(5)).unwrap()];
                 typist.retag(member, tag, pause).await;
             }
-            // The waits end before, during or after an answer.
+            // The wait ends before, during or after a lookup.
             let wait = [100, 400, 2700, 5200, 8000][usize::try_from(dice.roll(5)).unwrap()];
             typist.pass(wait).await;
         }

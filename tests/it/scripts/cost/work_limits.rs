@@ -1,4 +1,5 @@
-//! How much the console asks and draws: counted in calls and cells, so that a slow machine fails nothing.
+//! Limits on the console's requests and drawing. The tests count calls and cells, so that a slow machine cannot fail
+//! them.
 
 use std::sync::atomic::{AtomicUsize, Ordering};
 
@@ -9,7 +10,7 @@ use crate::scripts::*;
 
 const SIZE: (u16, u16) = (200, 60);
 
-/// Starts a healthy swarm with this number of services, of ten tasks each.
+/// Starts a healthy swarm with this number of services, each with ten tasks.
 fn healthy(services: u64) -> Swarm {
     let world = synthetic_world(WorldSize { services, nodes: 10, tasks: services * 10 }, START);
     Swarm { sim: Sim::start(world, 1.0) }
@@ -48,7 +49,7 @@ async fn a_console_that_nobody_uses_asks_twice_a_minute_and_for_a_fixed_number_o
     desk.idle(300).await;
     let calls = operator.calls();
     assert!(calls.len() - before <= 10, "in five minutes: {:?}", &calls[before..]);
-    // The last service of a round may have up to eight.
+    // A round may exceed 120 logs, because its last service may have up to eight.
     let logs = logs.load(Ordering::Relaxed);
     assert!((5 * 120..=6 * 127).contains(&logs), "{logs} logs in five or six rounds");
     desk.press("down");
@@ -67,7 +68,7 @@ async fn lists_without_news_change_no_cell() {
     let (then, shown, calls) = (desk.state().model.now, desk.buffer(), operator.calls().len());
     desk.idle(30).await;
     assert!(operator.calls().len() > calls);
-    // Ages and the clock may change.
+    // Turn the clock back, because the displayed time and ages are allowed to change.
     let mut state = desk.state();
     state.model.now = then;
     desk.go_back_to(&state);

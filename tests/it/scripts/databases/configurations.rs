@@ -1,4 +1,4 @@
-//! Patroni as people configure it.
+//! Tests of Patroni configurations that are used in practice.
 
 use super::*;
 
@@ -22,7 +22,8 @@ async fn no_member_stops_in_failsafe_mode() {
     says(&operator.run(&["status", "--ask"]).await.exit(1), "failsafe mode");
     operator.run(&["scale", "db_pg-3=0", "--ack", "--allow", "dcs-down"]).await.exit(0);
 
-    // No plan can see it where only a job reaches Patroni.
+    // If only a helper job can reach Patroni, the plan cannot detect failsafe mode, so the running change must detect
+    // it.
     let swarm = stack(Reach::Job).led_by(1);
     swarm.sim.with(|world| world.patroni("db").is_failsafe = true);
     let operator = swarm.at("node-1");

@@ -1,4 +1,4 @@
-//! Kills before and after each write of a change of a Patroni cluster.
+//! Tests that kill pinnace before and after each write of a change to a Patroni cluster.
 
 use super::*;
 use crate::support::sample;
@@ -23,7 +23,7 @@ async fn killed_at_every_write() {
                 None => pin(&second, "apply", tag, &options).await,
             };
             let context = format!("killed {at:?} write {nth} ({}): {said:?}", writes[nth - 1]);
-            // After its last write the change has ended, and there is nothing to resume.
+            // If the kill came after the last write, the change has already ended, and there is nothing to resume.
             let succeeded = said.code == Some(0) && !said.out.contains("has ended: failed");
             assert_eq!((succeeded, tags(&swarm)), (code == 0, vec![end.to_owned(); 3]), "{context}");
             assert_eq!((harm(&swarm), jobs(&swarm).await), ((u64::from(code == 0), 0), 0), "{context}");

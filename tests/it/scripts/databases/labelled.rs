@@ -1,4 +1,4 @@
-//! Any cluster, by the labels `pinnace.ready` and `pinnace.step-down`.
+//! Tests of clusters of any kind that describe themselves with the labels `pinnace.ready` and `pinnace.step-down`.
 
 use super::*;
 use crate::support::sample;
@@ -6,7 +6,8 @@ use crate::support::sample;
 const NAMES: [&str; 3] = ["kv_a", "kv_b", "kv_c"];
 const PASSWORD: &str = "S3CRET-MARK";
 
-/// Starts three members, each on its own node, so that an operator at `node-1` reaches one by exec and two by jobs.
+/// Starts three members on separate nodes. An operator at `node-1` reaches one member by exec, and the other two
+/// through helper jobs.
 fn cluster(ready: &str, step_down: &str) -> Swarm {
     let mut text = format!("network = ['kv_net']\n{}", nodes_and_registry(4));
     for (tag, behaviour) in [("1", "run"), ("2", "run"), ("deaf", "no-stream"), ("leaves", "works-for:9")] {
@@ -107,7 +108,7 @@ async fn a_step_down_runs_once_under_a_manager_that_leads_again() {
     assert_eq!(swarm.sim.with(|world| world.tasks_of(&id).count()), 2, "in a job mode it runs twice");
 }
 
-/// Earlier versions used a job mode.
+/// Both modes are tested, because older versions of pinnace create helper jobs in a job mode.
 #[tokio::test(start_paused = true)]
 async fn a_job_that_is_left_running_is_hidden_and_repaired_in_either_mode() {
     use pinnace_engine::docker::TaskFilter;
@@ -198,7 +199,7 @@ async fn a_member_outside_the_plan_has_to_pass_for_every_verb() {
     operator.run(&["scale", "kv_b=0", "--allow", "cluster-not-whole"]).await.exit(0);
     says(&operator.run(&["redeploy", "kv_a", "--ack"]).await.exit(1), "of b has no task to run in");
     says(&operator.run(&["scale", "kv_a=0", "--ack"]).await.exit(1), "error cluster-not-whole");
-    // Its repair does not need the member that is down.
+    // The broken member can still be fixed, even though another member is down.
     operator.run(&["apply", "kv", &format!("--pin=c={HUB}/etcd:2"), "--ack"]).await.exit(0);
 }
 
@@ -207,7 +208,7 @@ async fn a_member_that_cannot_be_asked_is_neither_ready_nor_broken() {
     let operator = cluster("no-such-program", "sim-step-down").at("node-1");
     says(&update(&operator, "2", &[]).await.exit(1), "cannot be started (exit code 127)");
     assert!(updated(&operator).is_empty());
-    // No member has tried the image, so nothing warns of it.
+    // The failed attempt never ran the image, so the retry has no warning about the image.
     update(&operator, "2", &["--allow", "cluster-not-whole"]).await.exit(0);
 
     let operator = usual().filtered("node-1", |call| call.path.contains("/services/create").then_some((403, "{}")));
@@ -240,14 +241,14 @@ async fn a_step_down_that_fails_keeps_a_working_member() {
 
 #[tokio::test(start_paused = true)]
 async fn no_guard_blocks_a_repair() {
-    // The member that fails goes first.
+    // The failing member is updated first.
     let swarm = usual();
     give(&swarm, &["kv_c"], "deaf").await;
     let operator = swarm.at("node-1");
     update(&operator, "2", &[]).await.exit(0);
     assert_eq!(updated(&operator), ["kv_c", "kv_a", "kv_b"]);
 
-    // Without a majority no member can pass, whether the way is forward or back.
+    // Without a majority, no member can pass the readiness check, whether in an update or a rollback.
     for is_rollback in [false, true] {
         let swarm = usual();
         give(&swarm, &NAMES, "deaf").await;

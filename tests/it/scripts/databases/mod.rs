@@ -1,5 +1,5 @@
-//! Databases that speak for themselves: Patroni clusters, pgEdge's control plane and members with labels.
-//! `changes/patroni.rs` has the real Patroni.
+//! Tests of databases that report their own state: Patroni clusters, pgEdge's control plane, and labelled members.
+//! `tests/it/changes/patroni.rs` tests against the real Patroni.
 
 mod configurations;
 mod kills;
@@ -33,22 +33,22 @@ enum Reach {
     Port,
     #[default]
     Exec,
-    /// No member runs on that node.
+    /// Through a helper job, because no member runs on `node-1`.
     Job,
 }
 
-/// What a Patroni cluster is a part of. The same rules hold for both.
+/// The kind of group that contains the Patroni cluster. The same rules apply to both kinds.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 enum Kind {
     #[default]
     Stack,
-    /// A database of pgEdge, without a control plane.
+    /// A pgEdge database without a control plane.
     DbNode,
 }
 
 const KINDS: [Kind; 2] = [Kind::Stack, Kind::DbNode];
 
-/// The lines of a scenario that let an instance of pgEdge run Patroni as the real one does.
+/// The scenario lines that give a pgEdge instance the same command and health check as a real instance.
 const PGEDGE_PATRONI: &str = "spec.TaskTemplate.ContainerSpec.Command = ['/usr/local/bin/patroni']\n\
     spec.TaskTemplate.ContainerSpec.Healthcheck.Test = ['CMD-SHELL', 'curl -Ssf http://localhost:8888/liveness']\n";
 
@@ -67,18 +67,18 @@ impl Kind {
     }
 }
 
-/// A stack with a Patroni cluster, beside a service that is no member.
+/// A stack with a Patroni cluster, and one service that is not a member.
 #[derive(Clone, Copy, Default)]
 struct Stack {
     kind: Kind,
     reach: Reach,
-    /// The number of members that it lacks of three.
+    /// How many of the usual three members to leave out.
     fewer: usize,
-    /// A further variable of each member.
+    /// An extra environment variable for each member.
     variables: [&'static str; 3],
     /// The label `pinnace.patroni` of the first member.
     label: Option<&'static str>,
-    /// Further scenario text.
+    /// Extra scenario text.
     more: &'static str,
 }
 
@@ -143,7 +143,7 @@ fn stack(reach: Reach) -> Stack {
     Stack { reach, ..Stack::default() }
 }
 
-/// Runs a verb with pins for all members that there are.
+/// Runs a command with a pin for every existing member.
 async fn pin(operator: &Operator, verb: &str, tag: &str, options: &[&str]) -> Said {
     let exists = |name: &&&str| operator.wire.swarm.sim.with(|world| world.find_service(name).is_ok());
     let pins: Vec<String> =
@@ -153,14 +153,14 @@ async fn pin(operator: &Operator, verb: &str, tag: &str, options: &[&str]) -> Sa
     operator.run(&words).await
 }
 
-/// Returns the tags of the members.
+/// Returns each member's image tag.
 fn tags(swarm: &Swarm) -> Vec<String> {
     let image = |name: &&str| swarm.sim.with(|world| Some(world.find_service(name).ok()?.spec.image.clone()));
     let tag = |image: String| image.split('@').next().unwrap().rsplit(':').next().unwrap().to_owned();
     MEMBERS.iter().filter_map(image).map(tag).collect()
 }
 
-/// Returns how often the primary changed, and how often rows were lost by that.
+/// Returns how often the primary changed, and how many of those changes lost rows.
 fn harm(swarm: &Swarm) -> (u64, u64) {
     swarm.sim.with(|world| (world.patroni("db").leader_changes, world.patroni("db").losses))
 }
@@ -169,7 +169,7 @@ fn primary(swarm: &Swarm) -> String {
     swarm.sim.with(|world| world.patroni("db").leader.clone()).unwrap_or_default()
 }
 
-/// Returns the services that an operator updated, in their order.
+/// Returns the services that an operator updated, in update order.
 fn updated(operator: &Operator) -> Vec<String> {
     let name = |id: &str| operator.wire.swarm.sim.with(|world| world.find_service(id).unwrap().spec.name.clone());
     operator.writes().iter().filter_map(Call::service).map(name).collect()
@@ -184,7 +184,7 @@ pub(super) async fn jobs(swarm: &Swarm) -> usize {
         .count()
 }
 
-/// Gives a member another image as `docker service update` does, and waits until it has started.
+/// Changes a member's image as `docker service update` would, and waits for the member to start.
 async fn deploy(swarm: &Swarm, member: usize, tag: &str) {
     let image = swarm.image(&format!("patroni:{tag}")).1;
     meddle(swarm, MEMBERS[member - 1], |spec| spec["TaskTemplate"]["ContainerSpec"]["Image"] = json!(image));

@@ -1,4 +1,4 @@
-//! Builds that stream well, and fail once they are promoted.
+//! Tests of images that work as a replica, but fail once they are promoted to primary.
 
 use swarm_sim::AfterCrash;
 

@@ -1,4 +1,4 @@
-//! The old primary, between the switchover and its own step.
+//! Tests of the old primary in the time between the switchover and its own update.
 
 use super::*;
 

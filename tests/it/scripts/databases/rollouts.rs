@@ -1,4 +1,4 @@
-//! Updates, restarts, rollbacks and drains of the members of a Patroni cluster.
+//! Tests of updating, restarting, rolling back and draining the members of a Patroni cluster.
 
 use super::*;
 use crate::support::sample;
@@ -80,7 +80,7 @@ async fn roles_are_read_again_before_each_step() {
     for kind in KINDS {
         let swarm = kind.stack(Reach::Exec).led_by(1);
         let moved = swarm.clone();
-        // The plan has pg-3 second; it becomes the primary while pg-2 is updated.
+        // The plan updates pg-3 second, but pg-3 becomes the primary while pg-2 is being updated.
         let is_first = std::sync::atomic::AtomicBool::new(true);
         let operator = swarm.behind("node-1", move |call, when| {
             if call.service().is_some()
@@ -131,7 +131,7 @@ async fn a_rollback_mends_the_broken_members_first() {
         let swarm = kind.stack(Reach::Exec).led_by(1);
         pin(&swarm.at("node-1"), "apply", "2", &[]).await.exit(0);
         swarm.sim.with(|world| world.appoint_primary("db_pg-1"));
-        // Both replicas break after the change, and recover with a restart.
+        // The replica pg-3 breaks after the change, and recovers as soon as a member is updated.
         swarm.sim.with(|world| world.patroni("db").diverged.extend(["db_pg-3".to_owned()]));
         let mending = swarm.clone();
         let operator = swarm.behind("node-1", move |call, _| {
@@ -173,7 +173,8 @@ async fn a_replica_that_another_client_broke_is_rolled_back() {
     }
 }
 
-/// Gives all members an image whose server does not start, the primary `db_pg-2` last. It takes writes until then.
+/// Gives all members an image whose database server does not start. The primary `db_pg-2` goes last, and accepts writes
+/// until then.
 async fn without_any_server(kind: Kind, reach: Reach) -> Swarm {
     let swarm = kind.stack(reach).led_by(2);
     for member in [1, 3, 2] {
@@ -280,7 +281,7 @@ async fn without_patroni_the_change_pauses_after_each_member() {
     }
     assert_eq!((updated(&operator)[2].as_str(), tags(&swarm)), ("db_pg-1", vec!["2".to_owned(); 3]));
 
-    // The hint of that warning.
+    // Following the hint of the `patroni-unreachable` warning solves the problem.
     let swarm = Stack { label: Some("port=8443"), ..moved }.led_by(1);
     pin(&swarm.at("node-1"), "apply", "2", &[]).await.exit(0);
     let swarm = Stack { label: Some("prot=8443"), ..Stack::default() }.led_by(1);
@@ -442,7 +443,7 @@ async fn the_engines_monitor_period_is_not_held_against_a_member() {
 async fn a_slow_start_fails_an_update_but_no_way_back() {
     let (swarm, options) = (stack(Reach::Exec).led_by(1), ["--ack", "--stuck", "10"]);
     says(&pin(&swarm.at("node-1"), "apply", "slow", &options).await.exit(1), "not ready after 10 s");
-    // The start takes nearly all of the limit, and the member has it again to catch up.
+    // Starting takes nearly the whole time limit. The member then gets the same time again to catch up.
     pin(&swarm.at("node-1"), "apply", "slow", &["--ack", "--stuck", "17"]).await.exit(0);
 
     pin(&swarm.at("node-1"), "apply", "no-stream", &options).await.exit(1);

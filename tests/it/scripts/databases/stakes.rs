@@ -1,4 +1,4 @@
-//! Every kind of stake, through every verb that stops or starts a task.
+//! Tests every kind of risk to a database with every command that stops or starts a task.
 
 use std::collections::BTreeSet;
 
@@ -7,11 +7,12 @@ use super::*;
 /// The stack `x`, whose service `x_it` runs on `node-2`.
 struct Case {
     image: &'static str,
-    /// Further keys of `x_it`.
+    /// Extra scenario keys for `x_it`.
     keys: String,
-    /// Further keys of each of its peers.
+    /// Extra scenario keys for each peer of `x_it`.
     peers: Vec<String>,
-    /// The finding of an update, a rollback, a redeploy, a stop, a drain, a start and `check`; empty for none.
+    /// The expected findings for an update, a rollback, a redeploy, a stop, a drain, a start and `check`. An empty
+    /// string means no finding.
     wanted: [&'static str; 7],
 }
 
@@ -63,7 +64,7 @@ fn cases() -> Vec<Case> {
             &[&[mysql, &label("role", "replica")]],
             [primary, "info writes-stop", primary, primary, primary, "", ""],
         ),
-        // The harmless ones.
+        // Cases that put nothing at risk.
         case("app", &[FREE], &[], NONE),
         case("queue", &[&volume("/var/lib/queue/")], &[], NONE),
         case("queue", &[data, &command("serve --store=/data/queue")], &[], NONE),
@@ -124,7 +125,7 @@ async fn no_verb_is_silent_and_no_harmless_plan_warns() {
         let stop = operator.run(&["scale", "x_it=0", "--ack", "--verbose"]).await.exit(0);
         let all = [update, rollback, redeploy, stop, drain, dry(&["scale", "x_it=start"]).await, check];
         for (nth, (said, wanted)) in all.iter().zip(case.wanted).enumerate() {
-            // A task that is bound to its node is stranded by a drain.
+            // Ignore `task-stranded`, because a drain strands any task that is bound to its node.
             let warns = |line: &str| line.starts_with("warning") && !line.contains("task-stranded");
             if stakes(said) != wanted || (case.wanted == NONE && said.out.lines().any(warns)) {
                 wrong.push(format!(

@@ -1,4 +1,4 @@
-//! A Patroni cluster that is scaled to 0, and started again.
+//! Tests of scaling a Patroni cluster to 0 and starting it again.
 
 use swarm_sim::AfterCrash;
 

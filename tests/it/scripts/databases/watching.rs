@@ -1,8 +1,8 @@
-//! What `status` and the console show of a Patroni cluster, and what they do to know it.
+//! Tests of what `status` and the console show about a Patroni cluster, and of the requests that they make.
 
 use super::*;
 
-/// Returns state, role, whether it streams, and the source, for each service.
+/// Returns each service's state, role, whether it is streaming, and the source of this information.
 async fn status(operator: &Operator, options: &[&str]) -> Value {
     let all = operator.run(&[&["status", "db", "--json"], options].concat()).await.json();
     let row = |one: &Value| {

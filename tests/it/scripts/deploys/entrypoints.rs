@@ -1,9 +1,10 @@
-//! Migrations that run in the entrypoint of a server, and the siblings that crash until they are done.
+//! Tests of migrations that run in a long-running service's entrypoint, while other services crash until the migration
+//! is done.
 
 use super::*;
 use crate::support::sample;
 
-/// A server that migrates for so many seconds before it serves.
+/// A long-running service that migrates for `seconds` before it serves requests.
 pub(super) fn migrating(tag: &str, seconds: u64, has_check: bool) -> Value {
     let mut variables = vec![format!("SIM_MIGRATES={tag}"), format!("SIM_STARTS={seconds}")];
     variables.extend(has_check.then(|| format!("SIM_BEHAVIOUR=healthy-after:{seconds}")));
@@ -39,12 +40,13 @@ async fn a_scheduler_waits_for_the_migration_of_its_sibling() {
 async fn a_crash_is_waited_out_only_while_a_part_may_still_bring_what_it_lacks() {
     let crashing = |behaviour: &str| server("2", &[&format!("SIM_BEHAVIOUR={behaviour}")]);
     for (web, beat, seconds) in [
-        // The migration was forgotten: one more start after the health check, or the stuck time without one.
+        // The scheduler needs a migration that never runs. It gets one more start after `web` passes its health check.
+        // Without a health check, the deploy waits for the stuck timeout.
         (migrating("2", 30, true), scheduler("2", "3"), 30..75),
         (migrating("2", 30, false), scheduler("2", "3"), 115..160),
         (migrating("2", 30, false), crashing("exit:1"), 0..30),
         (migrating("2", 30, false), crashing("exit:137"), 0..30),
-        // Neither excuses the other.
+        // Two crashing services do not excuse each other.
         (scheduler("2", "3"), scheduler("2", "3"), 0..35),
     ] {
         let (swarm, operator) = deployed(&json!({ "web": migrating("1", 1, true), "beat": scheduler("1", "1") })).await;

@@ -1,8 +1,8 @@
-//! What `pinnace deploy` shows, posts and takes back.
+//! Tests of what `pinnace deploy` shows, sends and rolls back.
 
 use super::*;
 
-/// Changes the image, parts and settings of `api`, only the number of `worker`, and adds `mailer`.
+/// Returns a stack file that changes the image and several settings of `api`, scales `worker`, and adds `mailer`.
 fn release() -> Value {
     let mut file = shop();
     file["api"] = service("2");

@@ -1,4 +1,4 @@
-//! `pinnace set`.
+//! Tests of `pinnace set`.
 
 use super::*;
 

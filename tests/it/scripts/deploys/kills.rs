@@ -1,4 +1,4 @@
-//! Kills before and after each write of a deploy, and what another manager can do then.
+//! Tests that kill pinnace before and after each write of a deploy, and then recover from another manager.
 
 use super::*;
 
@@ -13,14 +13,14 @@ fn release(tag: &str) -> Value {
     file
 }
 
-/// Calls `then` with the swarm and its specs from before, after each kill.
+/// Kills a deploy of `file` at each write in turn. After each kill, calls `then` with the swarm and its original specs.
 fn after_each_kill(file: &Value, then: &impl AsyncFn(&Swarm, BTreeMap<String, Value>)) {
     let mut old = shop();
-    // A canary overwrites the previous spec.
+    // The probe causes a canary, which overwrites Docker's previous spec.
     old["web"]["deploy"]["labels"] = json!({ "pinnace.probe": "http://:8080/" });
     for (nth, at) in (1..).flat_map(|nth| [(nth, When::Before), (nth, When::After)]) {
         println!("killed {at:?} write {nth}");
-        // The swarms and the killed programs of earlier rounds would go on in a shared runtime.
+        // In a shared runtime, the swarms and killed processes of earlier rounds would keep running.
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().start_paused(true).build().unwrap();
         let was_killed = runtime.block_on(async {
             let (swarm, _) = deployed(&old).await;
@@ -77,7 +77,7 @@ fn another_manager_keeps_it() {
         let before = templates().await;
         let said = resume(swarm, "--keep").await;
         assert_eq!(templates().await, before);
-        // A canary cannot be kept.
+        // `--keep` cannot end a change that is held at a canary.
         if said.has("Held: the canary") {
             resume(swarm, "--continue").await;
         }

@@ -1,4 +1,4 @@
-//! Deploys that break nothing that a task shows, such as a wrong label for a proxy, and their rollbacks.
+//! Tests of rolling back a bad deploy whose tasks look healthy, such as a deploy with a wrong proxy label.
 
 use swarm_sim::ServiceUpdate;
 
@@ -61,7 +61,7 @@ async fn dockers_rollback_is_not_flipped_back() {
             world.update_service("shop_web", update).unwrap();
         });
         pass(700).await;
-        // Another write clears the engine's account of the rollback.
+        // In the second round, another edit erases Docker's record of the rollback.
         for replicas in [None, Some(3)] {
             if let Some(count) = replicas {
                 edit_web(&swarm, |spec| spec["Mode"]["Replicated"]["Replicas"] = json!(count)).await;

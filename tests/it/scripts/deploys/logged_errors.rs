@@ -1,4 +1,4 @@
-//! What a deploy makes of the logs of its old and new tasks.
+//! Tests of how a deploy interprets the logs of its old and new tasks.
 
 use super::*;
 

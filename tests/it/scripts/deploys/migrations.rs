@@ -1,4 +1,4 @@
-//! Jobs and periodic services in a deploy.
+//! Tests of jobs and periodic services in a deploy.
 
 use super::*;
 use crate::support::sample;
@@ -7,7 +7,7 @@ fn release(tag: &str, migrate: &Value) -> Value {
     json!({ "migrate": migrate, "api": server(tag, &[]) })
 }
 
-/// The same job with a job mode, and without one.
+/// Returns two builders for the same job: one uses a job mode, and the other uses a label.
 fn both_kinds() -> [fn(&str, u64, u8) -> Value; 2] {
     [job, |tag, seconds, exit| {
         let mut job = job(tag, seconds, exit);
@@ -45,7 +45,7 @@ async fn the_log_of_a_release_has_the_order_the_waits_and_what_runs() {
         timed.extend(time.map(|time| (time, line)));
         lines.push(if time.is_some() { &line[10..] } else { line });
     }
-    // A wait is printed once, so a longer silence has to follow a line that names it.
+    // Each wait is printed only once, so any gap of more than 15 s must follow a line that announces a wait.
     let names_wait = |line: &str| line.contains("waiting") || line.contains("watching");
     let is_explained = |pair: &[(u32, &str)]| pair[1].0 - pair[0].0 <= 15 || names_wait(pair[0].1);
     assert!(timed.len() > 10 && timed.windows(2).all(is_explained), "{}", said.out);
@@ -65,7 +65,7 @@ async fn a_failed_job_touches_no_server_and_is_tried_again() {
         }
         assert_eq!(runs(&swarm, "migrate").await, "1 complete, 2 failed, 2 failed");
         assert_eq!(runs(&swarm, "api").await, "1 running");
-        // A job may run for much longer than anything else is waited for.
+        // A job may run for much longer than the stuck timeout.
         deploy(&operator, &release("2", &job("2", 75, 0)), &["--stuck=10"]).await.exit(0);
     }
 }
@@ -117,7 +117,7 @@ async fn no_rollback_runs_the_old_job_unless_it_is_named() {
 async fn a_reverted_commit_deploys_without_its_job() {
     for job in both_kinds() {
         let (swarm, operator) = deployed(&release("1", &job("1", 1, 0))).await;
-        // Enough for Docker to forget the first run.
+        // Run the job often enough for Docker to forget the first run.
         for seconds in 1..7 {
             deploy(&operator, &release("2", &job("2", seconds, 0)), &[]).await.exit(0);
         }
@@ -256,7 +256,7 @@ async fn a_job_that_docker_keeps_repeating_needs_attention_until_it_has_no_job_m
     for node in ["node-2", "node-1"] {
         swarm.sim.with(|world| world.elect(node)).unwrap();
     }
-    // The second is the same again, and the third is not held up by the repeats.
+    // The second deploy repeats the first. The third shows that the repeated job does not block a new release.
     for tag in ["2", "2", "3"] {
         let said = deploy(&operator, &release(tag, &with_mode(tag, 4, 0)), &[]).await.exit(5);
         says(&said, &["times instead of 1", "becomes the leader a second time", "`docker service rm shop_migrate`"]);

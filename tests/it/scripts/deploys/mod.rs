@@ -1,4 +1,5 @@
-//! Stack files, hotfixes, updates that go together, and the wait for another tool's deploy. Files need the real `docker`.
+//! Tests of stack files, hotfixes, combined updates, and waiting for another tool's deploy. Tests with stack files need
+//! the Docker CLI.
 
 mod entrypoints;
 mod files;
@@ -37,7 +38,7 @@ use super::{HUB, Operator, Swarm};
 use crate::lab::Said;
 use crate::support::proxy::{Act, Call, When};
 
-/// Returns a swarm whose stack `shop` has these services, each with two replicas and further lines.
+/// Returns a swarm whose stack `shop` has these services, each with two replicas and the scenario lines in `more`.
 fn swarm(services: &[&str], more: &str) -> Swarm {
     let mut text = format!("network = ['net']\n{}", nodes_and_registry(3));
     let builds = [
@@ -59,7 +60,7 @@ fn swarm(services: &[&str], more: &str) -> Swarm {
     Swarm::of(&text)
 }
 
-/// Runs a verb, which must not print the marker.
+/// Runs a command, and checks that its output does not contain `MARKER`.
 async fn run(operator: &Operator, args: &[&str]) -> Said {
     let config = operator.home().join("config.toml");
     std::fs::write(&config, format!("probe_image = '{HUB}/app:1'\n")).unwrap();
@@ -72,7 +73,7 @@ fn service(tag: &str) -> Value {
     json!({ "image": format!("{HUB}/app:{tag}"), "environment": { "DB_URL": MARKER }, "deploy": { "replicas": 2 } })
 }
 
-/// A service with one task, these variables and this `deploy` section.
+/// A service with one task, these environment variables and this `deploy` section.
 fn app(tag: &str, variables: &[&str], deploy: &Value) -> Value {
     json!({ "image": format!("{HUB}/app:{tag}"), "environment": variables, "deploy": deploy })
 }
@@ -81,12 +82,12 @@ fn server(tag: &str, variables: &[&str]) -> Value {
     app(tag, variables, &json!({}))
 }
 
-/// A database that takes so many seconds to listen.
+/// A database that starts listening after `seconds`.
 fn database(patch: &str, seconds: u64) -> Value {
     json!({ "image": format!("{HUB}/redis:7.2.{patch}"), "environment": { "SIM_STARTS": seconds, "NAME": "api" } })
 }
 
-/// A job that ends after so many seconds with this exit code, and is not retried.
+/// A job that exits with this code after `seconds`, and is not retried.
 fn job(tag: &str, seconds: u64, exit: u8) -> Value {
     let variables = [format!("SIM_BEHAVIOUR=exit-after:{seconds}:{exit}"), format!("SIM_MIGRATES={tag}")];
     app(
@@ -110,7 +111,7 @@ async fn tasks(swarm: &Swarm, name: &str) -> Vec<Value> {
     tasks
 }
 
-/// Lists the tag and the state of each: `1 complete, 2 running`.
+/// Lists the tag and state of each of a service's tasks, for example `1 complete, 2 running`.
 async fn runs(swarm: &Swarm, name: &str) -> String {
     let describe = |task: &Value| {
         let tag = task["Spec"]["ContainerSpec"]["Image"].as_str().unwrap().split(['@', ':']).nth(2).unwrap();
@@ -119,7 +120,7 @@ async fn runs(swarm: &Swarm, name: &str) -> String {
     tasks(swarm, name).await.iter().map(describe).collect::<Vec<_>>().join(", ")
 }
 
-/// An operator who is killed after the update of a service.
+/// Returns an operator whose process is killed just after it updates the named service.
 fn killed_at(swarm: &Swarm, name: &'static str) -> Operator {
     swarm.behind("node-1", move |call, when| {
         let is_it = call.service().is_some() && call.body.contains(&format!("\"shop_{name}\""));
@@ -131,7 +132,7 @@ fn shop() -> Value {
     json!({ "api": service("1"), "web": service("1"), "worker": service("1") })
 }
 
-/// Writes a file with these services. The keys `secrets` and `configs` have the names and contents of those.
+/// Writes a stack file with these services. The special keys `secrets` and `configs` map names to file contents.
 fn stack_file(folder: &std::path::Path, services: &Value) -> std::path::PathBuf {
     let mut file = json!({ "version": "3.8", "services": services, "volumes": { "uploads": {} }, "networks": { "default": { "external": true, "name": "net" } } });
     for kind in ["secrets", "configs"] {
@@ -173,7 +174,7 @@ async fn deployed(services: &Value) -> (Swarm, Operator) {
     (swarm.clone(), swarm.at("node-1"))
 }
 
-/// Returns the specs of the services, without what that of the key notes about releases.
+/// Returns the specs of all services, without the labels that pinnace uses to track releases.
 async fn specs(swarm: &Swarm) -> BTreeMap<String, Value> {
     let mut services: Vec<Value> =
         serde_json::from_str(&swarm.ask("node-2", http::Method::GET, "/services", &[]).await.1).unwrap();
@@ -190,13 +191,13 @@ fn says(said: &Said, texts: &[&str]) {
     }
 }
 
-/// Another tool gives a service this tag.
+/// Changes a service's image tag, as another tool would.
 fn set_tag(swarm: &Swarm, name: &str, tag: &str) {
     let image = swarm.image(&format!("app:{tag}")).1;
     meddle(swarm, name, |spec| spec["TaskTemplate"]["ContainerSpec"]["Image"] = json!(image));
 }
 
-/// Returns the codes of the warnings that a command's plan has.
+/// Returns the codes of the warnings in a command's plan.
 async fn warnings(operator: &Operator, args: &[&str]) -> Vec<String> {
     let plan = run(operator, &[args, &["--dry-run", "--json"]].concat()).await.exit(0).json();
     let found = plan["findings"].as_array().unwrap().iter().filter(|finding| finding["severity"] == "warning");

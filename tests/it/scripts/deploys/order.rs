@@ -1,4 +1,4 @@
-//! Changes other than deploys have the order of a deploy.
+//! Tests that other changes update services in the same order as a deploy.
 
 use super::*;
 

@@ -1,4 +1,4 @@
-//! Ordinary releases, which no guess may stop.
+//! Tests that no heuristic blocks an ordinary release.
 
 use super::*;
 

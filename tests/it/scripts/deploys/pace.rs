@@ -1,4 +1,4 @@
-//! What a change does not wait for. The times are the simulator's.
+//! Tests that a change does not wait unnecessarily. All durations are in simulated time.
 
 use super::*;
 
@@ -52,7 +52,7 @@ async fn a_wrong_status_fails_early_and_the_way_back_leaves_no_gap() {
     tokio::select! {
         () = always_runs => panic!("no task ran"),
         said = apply(&swarm, &[("api", "500")], &["--probe", "http://:8080/"]) => {
-            // The way back has a monitor period too.
+            // The rollback has a monitor period too.
             assert!(said.took.as_secs() < 90, "{said:?}");
             says(&said.exit(1), &["status 500"]);
         }

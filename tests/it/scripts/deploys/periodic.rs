@@ -1,4 +1,4 @@
-//! The rollback of a stack with a service that a scheduler starts.
+//! Tests of rolling back a stack with a service that a scheduler starts periodically.
 
 use super::*;
 
@@ -8,7 +8,7 @@ fn stack(web: &str, bill: &str) -> Value {
     json!({ "web": server(web, &[]), "bill": app(bill, &["SIM_BEHAVIOUR=exit-after:30:0"], &deploy) })
 }
 
-/// Does what swarm-cronjob does.
+/// Starts a run of `shop_bill` the way swarm-cronjob does.
 fn start_run(swarm: &Swarm) {
     meddle(swarm, "shop_bill", |spec| {
         spec["Mode"]["Replicated"]["Replicas"] = json!(1);

@@ -1,4 +1,5 @@
-//! What a plan says of the values that the engine refuses. `changes/deploys/refusals.rs` proves the rules on a real engine.
+//! Tests of how a plan reports values that Docker would refuse. `tests/it/changes/deploys/refusals.rs` checks the rules
+//! against real Docker.
 
 use super::*;
 

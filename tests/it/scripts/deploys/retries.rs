@@ -1,4 +1,4 @@
-//! The deploy after one that failed.
+//! Tests of deploying again after a failed deploy.
 
 use super::*;
 

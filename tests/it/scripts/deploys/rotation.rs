@@ -1,4 +1,4 @@
-//! `deploy --rotate`: new versions of configs and secrets.
+//! Tests of `deploy --rotate`, which creates new versions of configs and secrets.
 
 use super::*;
 
@@ -19,7 +19,7 @@ async fn versions(swarm: &Swarm, kind: &str) -> String {
     names.join(" ")
 }
 
-/// Returns the version that `api` has, and where.
+/// Returns the name of the config or secret that `api` mounts, and its target file.
 async fn mounted(swarm: &Swarm) -> (Value, Value) {
     let container = &specs(swarm).await["shop_api"]["TaskTemplate"]["ContainerSpec"];
     let entry = &container.get("Configs").unwrap_or(&container["Secrets"])[0];

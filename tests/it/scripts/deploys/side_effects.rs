@@ -1,4 +1,4 @@
-//! What a plan says of requests, networks, passwords and other stacks.
+//! Tests of the side effects that a plan reports for requests, networks, passwords and other stacks.
 
 use super::*;
 

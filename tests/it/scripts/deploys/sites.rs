@@ -1,4 +1,4 @@
-//! `--verify`, and the errors that new tasks log.
+//! Tests of `--verify`, and of errors that new tasks log.
 
 use super::*;
 
@@ -150,7 +150,7 @@ async fn wait_asks_afterwards_and_goes_back_only_if_told_to() {
         says(&run(&operator, &["wait", "shop", &verify(), option]).await.exit(exit), &[SITE]);
         assert_eq!([tag(&swarm, "web").await, tag(&swarm, "worker").await], [kept; 2]);
     }
-    // No deploy is to blame.
+    // The last deploy ended long ago, so `wait` has nothing to roll back.
     let (swarm, operator) = deployed(&answering("1", 200)).await;
     deploy(&operator, &answering("2", 500), &[]).await.exit(0);
     pass(700).await;
@@ -221,7 +221,7 @@ async fn a_probe_sends_the_host_that_it_names() {
         &["probe http://shop.example:8000/up passed"],
     );
 
-    // A node skips the pull of a digest that it has.
+    // The probe jobs use a digest, because a node skips the pull if it already has the digest.
     let jobs: Vec<Call> = operator
         .writes()
         .into_iter()

@@ -1,4 +1,4 @@
-//! The order of a rollback when a deploy has changed the order of updates.
+//! Tests of whether a rollback uses start-first after a deploy has changed the update order.
 
 use super::*;
 
@@ -17,7 +17,7 @@ async fn a_mount_is_shared_only_with_a_target_that_was_start_first() {
             spec["TaskTemplate"]["ContainerSpec"]["Image"] = json!(image);
             spec["UpdateConfig"]["Order"] = json!("start-first");
         });
-        // The second time, only the release knows the earlier order.
+        // In the second round, the previous spec is overwritten, so only the release records the earlier order.
         for _ in 0..2 {
             pass(700).await;
             for target in ["--image-only", "--release=1"] {
@@ -65,7 +65,7 @@ async fn a_wait_that_would_cost_the_old_tasks_needs_a_sign_of_dependence() {
             let mut api = app(tag, &["SIM_BEHAVIOUR=healthy-after:14"], &json!({}));
             api["healthcheck"] = json!({ "test": ["CMD", "true"], "interval": "1s", "retries": 20 });
             if uses_api {
-                // With a health check, it would be ready before its user begins.
+                // Omit the health check, or `api` would be ready before the update of `web` begins.
                 api = app(tag, &[], &json!({}));
             }
             json!({ "web": web, "api": api })

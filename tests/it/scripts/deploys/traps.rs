@@ -1,4 +1,4 @@
-//! What plain Docker gets wrong without a word, and the warnings that an ordinary release must not raise.
+//! Tests of warnings about mistakes that Docker accepts silently. An ordinary release must not trigger these warnings.
 
 use super::*;
 

@@ -1,4 +1,4 @@
-//! A deploy with nobody to ask: timeouts, other pipelines, and what earlier ones left behind.
+//! Tests of unattended deploys: timeouts, concurrent pipelines, and leftovers from earlier pipelines.
 
 use super::*;
 use crate::support::sample;

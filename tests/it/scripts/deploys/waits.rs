@@ -1,4 +1,4 @@
-//! `pinnace wait`.
+//! Tests of `pinnace wait`.
 
 use super::*;
 

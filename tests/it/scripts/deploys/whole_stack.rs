@@ -1,4 +1,4 @@
-//! Which crashes fail a deploy, in the services that it changes and in the others.
+//! Tests of which crashes fail a deploy, in both changed and unchanged services.
 
 use super::*;
 

@@ -1,4 +1,4 @@
-//! Crashes in figures: what `status` and the console say of a service that ends again and again.
+//! Tests of the crash statistics that `status` and the console show for a crash loop.
 
 use crate::scripts::keys::Desk;
 use crate::scripts::*;
@@ -12,7 +12,7 @@ async fn a_crash_loop_is_counted_for_the_present_image_only() {
         let services = view["services"].as_array().unwrap().clone();
         services.into_iter().find(|service| service["name"] == name).unwrap()["crashes"].clone()
     };
-    // Its tasks live for 11 s, and are replaced half a second later. The engine knows four that ended.
+    // Each task lives for 11 s, and is replaced half a second later. Docker keeps four ended tasks.
     let found = crashes("loops").await;
     assert_eq!((&found["count"], &found["exits"]), (&4.into(), &serde_json::json!([1])), "{found:#}");
     let every = found["every_seconds"].as_u64().unwrap();
@@ -22,7 +22,7 @@ async fn a_crash_loop_is_counted_for_the_present_image_only() {
     assert!(text.starts_with("4 crashes in ") && text.ends_with(", exit 1 · at least 4 in the last hour"), "{text}");
     assert_eq!(crashes("shop_a").await, Value::Null);
 
-    // A console that watches counts on.
+    // An open console keeps counting, even after Docker has forgotten the tasks.
     let mut desk = Desk::open(&operator, (120, 40));
     desk.pass(120_000, |_| ()).await;
     desk.press("/");
@@ -40,7 +40,7 @@ async fn a_crash_loop_is_counted_for_the_present_image_only() {
 
 #[tokio::test(start_paused = true)]
 async fn a_crowded_list_keeps_the_exit_code() {
-    // With what exit code 137 may mean, the whole explanation is too long for its line.
+    // With the possible meanings of exit code 137, the explanation is too long for one line.
     let mut world = format!("{WORLD}\n[[image]]\nref = '{HUB}/app:killed'\nbehaviour = 'exit-after:11:137'\n");
     world.extend((0..30).map(|number| {
         format!(

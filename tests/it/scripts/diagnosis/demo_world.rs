@@ -1,4 +1,4 @@
-//! The demo clusters through the verbs: they show each kind of finding that a new user should see.
+//! Tests that commands on the demo clusters show each kind of finding that a new user should see.
 
 use pinnace_engine::version_manifest::VersionManifestLoader;
 use swarm_sim::{HUB as REGISTRY, demo_world};
@@ -20,7 +20,7 @@ pub(crate) fn cluster(nth: usize, manager: &str) -> (Swarm, Operator) {
     (swarm, operator)
 }
 
-/// Returns the sorted codes of the findings about a group with these pins.
+/// Runs `check` with these arguments, and returns the sorted codes of the findings.
 async fn codes(operator: &Operator, args: &[&str]) -> Vec<String> {
     let said = operator.run(&[&["check"], args, &["--json"]].concat()).await;
     let found = said.json();

@@ -1,4 +1,4 @@
-//! The demo's incident, from its first screen to the handover.
+//! Tests of the demo's incident, from the first screen to the report.
 
 #[path = "../../../../crates/tui/tests/it/pictures/svg.rs"]
 mod svg;
@@ -34,7 +34,7 @@ async fn the_screenshots_of_the_readme_show_an_incident() {
     assert!(place(&desk, "likely: the last deploy").1 < place(&desk, "R  Roll back to 2.8.0").1);
     compare_picture("demo", &desk);
 
-    // The animation has one incident, so the demo's other one is over.
+    // The animation shows only one incident, so first resolve the demo's other incident.
     operator.run(&["rollback", "support", "--ack"]).await.exit(0);
     desk.wait("one incident", 600, |text| text.contains("1 of 18 needs attention") && !text.contains("up-again")).await;
     let mut frames = vec![(captioned(&desk, "", "A service crashes, and the pane says why."), 4)];
@@ -58,7 +58,7 @@ async fn the_screenshots_of_the_readme_show_an_incident() {
     compare_file("demo-incident", &svg::animation(&frames, &svg::TERMINALS[0]));
 }
 
-/// Returns the screen, and below it the key that was pressed last.
+/// Returns the screen with a caption below, which shows the last key pressed and `text`.
 fn captioned(desk: &Desk, key: &str, text: &str) -> Buffer {
     let mut buffer = desk.buffer();
     buffer.resize(Rect { height: buffer.area.height + 2, ..buffer.area });
@@ -182,7 +182,7 @@ async fn a_plan_keeps_its_sources_digests_and_codes_one_key_away() {
     let brief = [desk.text(), operator.run(&["rollback", "shop_api", "--dry-run"]).await.out];
     desk.press("D");
     let full = [desk.text(), operator.run(&["rollback", "shop_api", "--dry-run", "--verbose"]).await.out];
-    // The console keeps the reminder for the result.
+    // The console shows the stack file reminder only with the outcome, but the command shows it in the plan.
     for ((brief, full), reminders) in brief.iter().zip(&full).zip([0, 1]) {
         assert!(brief.contains("2.8.1 → 2.8.0") && !brief.contains("hint:"), "{brief}");
         assert_eq!(brief.matches("in your stack file too").count(), reminders, "{brief}");

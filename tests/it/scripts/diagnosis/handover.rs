@@ -1,4 +1,5 @@
-//! What a shift leaves behind: the report, a node's failure as one entry, and tasks that are unevenly spread after it.
+//! Tests of what the next shift needs to know: the report, a node failure shown as one entry, and tasks left unevenly
+//! spread by the failure.
 
 use std::fmt::Write as _;
 
@@ -8,7 +9,8 @@ use crate::scripts::databases::{nodes_and_registry, says};
 use crate::scripts::keys::Desk;
 use crate::scripts::{HUB, Swarm};
 
-/// Returns a stack whose services have one task on each of four nodes. Those of `one` to `three` cannot share a node.
+/// Returns a stack whose services have one task on each of four nodes. The services `one` to `three` allow only one
+/// task per node.
 fn shop() -> Swarm {
     let mut text = nodes_and_registry(4);
     for (tag, behaviour) in [("1", "run"), ("2", "run"), ("crashes", "exit:1")] {
@@ -95,7 +97,7 @@ async fn the_report_has_what_the_next_one_must_know() {
     let text = run("report", 0).await.out;
     assert!(text.contains("## Rolled back") && text.contains("`“@all”`") && !text.contains("## Log"), "{text}");
     says(&run("report shop_two --logs", 0).await, "## Log of shop_two");
-    // Another service is named only in the chart of the stack.
+    // In a report about one service, other services appear only in the stack's chart.
     let alone = run("report shop_two --json", 0).await.json();
     let sections = ["charts", "wrong", "changed", "rolled_back", "open"]
         .map(|section| alone[section].to_string().contains("files"));
@@ -167,7 +169,7 @@ async fn a_plan_waits_for_the_change_of_another_service() {
     desk.wait("the way back", 10, |text| text.contains("R ")).await;
     desk.press("R");
     let is_plan = |text: &str| text.contains("Roll back shop_one");
-    // The key was quicker than the journal.
+    // The plan was opened before the console saw the other change in the journal, so the plan is stale.
     desk.wait("the stale plan", 10, |text| is_plan(text) && text.contains("is newer than the plan")).await;
     desk.press("ctrl-r");
     desk.wait("the blocked plan", 10, |text| is_plan(text) && text.contains("is not finished (running). Wait")).await;

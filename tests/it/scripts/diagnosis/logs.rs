@@ -1,11 +1,11 @@
-//! Logs: `pinnace logs` and the screen, over several tasks, a node that hangs, and a crash loop.
+//! Tests of `pinnace logs` and the logs screen, with several tasks, a hanging node and a crash loop.
 
 use pinnace_core::wire::v1::LogLineOutput;
 
 use crate::scripts::keys::Desk;
 use crate::scripts::*;
 
-/// Three tasks that write a line a second, a stack around them, and a service whose tasks fail.
+/// A stack with three tasks that each write one line per second, and a service whose tasks fail.
 pub(crate) const CHATTY: &str = r#"
 settled = 60.0
 [[node]]
@@ -47,7 +47,7 @@ image = "r.example:5000/app:1"
 Name = "none"
 "#;
 
-/// Returns the part of each line before the text: time and task.
+/// Returns each line's prefix, which holds the time and the task.
 fn times(out: &str) -> Vec<&str> {
     out.lines().map(|line| &line[..23]).collect()
 }
@@ -223,14 +223,13 @@ fn with_long_lines(length: usize) -> Swarm {
     Swarm::of(&format!("{CHATTY}{image}[[service]]\nname = 'long'\nimage = '{HUB}/app:long'\nreplicas = 2\n"))
 }
 
-/// Returns the lines that `logs --json` printed.
 fn parsed(out: &str) -> Vec<LogLineOutput> {
     out.lines().map(|line| serde_json::from_str(line).unwrap()).collect()
 }
 
 #[tokio::test(start_paused = true)]
 async fn a_long_line_is_whole_and_found_across_its_cuts() {
-    // The last cut goes through `end`, or lies behind it.
+    // Docker splits lines every 16,384 bytes. The last split falls inside the word `end`, or just after it.
     for length in [3 * 16_384 + 2, 16_384] {
         let operator = with_long_lines(length).at("node-1");
         let said = operator.run(&["logs", "long", "--since", "20s", "--grep", "xend", "--json"]).await.exit(0);
@@ -251,7 +250,7 @@ async fn a_line_above_the_limit_says_where_it_is_cut() {
 #[tokio::test(start_paused = true)]
 async fn long_lines_are_followed_through_a_reconnect_each_once() {
     let swarm = with_long_lines(50_000);
-    // Only the simulator's own connections break with its daemon.
+    // Connect to the simulator directly, because only direct connections break when its daemon stops.
     let (mut operator, sim) = (swarm.at("node-1"), Arc::clone(&swarm.sim));
     let host = EngineAddress::Memory(Arc::new(move |_: &http::Uri| connect(&sim, ServerKind::Engine(None))));
     operator.given.cluster = cluster_at(&swarm.sim, host, false);

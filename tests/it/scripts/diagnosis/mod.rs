@@ -1,4 +1,4 @@
-//! What pinnace says of services that are in trouble.
+//! Tests of what pinnace reports about failing services.
 
 mod crashes;
 pub(crate) mod demo_world;

@@ -1,5 +1,5 @@
-//! The scheduler's rules: what pinnace computes is what an engine says of its pending tasks, on the simulator and in
-//! the lab; `pinnace why`; and nodes with 32-bit ARM.
+//! Tests that pinnace's model of the scheduler agrees with Docker's reasons for pending tasks, in the simulator and in
+//! the lab. Also covers `pinnace why`, and 32-bit ARM nodes.
 
 use std::collections::BTreeMap;
 
@@ -10,8 +10,8 @@ use crate::conformance::lay;
 use crate::lab::{self, SpareLab, limit};
 use crate::scripts::*;
 
-/// Returns a spec for each filter of the scheduler, besides that of the node's availability: number of replicas and
-/// members. The port has to be another one in each spec.
+/// Returns a replica count and spec fields for each scheduler filter except node availability. Each service needs a
+/// different `port`.
 fn filters(port: u64) -> Vec<(u64, Value)> {
     let template = |members: Value| json!({ "TaskTemplate": members });
     let placed = |placement: Value| template(json!({ "Placement": placement }));
@@ -26,7 +26,8 @@ fn filters(port: u64) -> Vec<(u64, Value)> {
     ]
 }
 
-/// Returns specs of which at least one task can never start: each filter in each form, and every pair of filters.
+/// Returns specs that have at least one unschedulable task. The specs cover each form of each filter, and every pair of
+/// filters.
 fn stuck() -> Vec<(u64, Value)> {
     let template = |members: Value| json!({ "TaskTemplate": members });
     let constraint = |text: &str| template(json!({ "Placement": { "Constraints": [text] } }));
@@ -40,7 +41,7 @@ fn stuck() -> Vec<(u64, Value)> {
         (1, reserved(gpu)),
         (1, template(json!({ "Placement": { "Platforms": [{ "Architecture": "AMD64", "OS": "linux" }] } }))),
     ];
-    // The tasks of a constraint alone run where it is satisfied.
+    // Skip the constraint, because on its own it leaves a node where the tasks can run.
     let alone = filters(28_473).into_iter().enumerate().filter(|(at, _)| *at != 2);
     all.extend(alone.map(|(_, one)| one));
     let count = filters(0).len();
@@ -61,7 +62,8 @@ fn spec(name: &str, image: &str, (replicas, members): (u64, Value)) -> Value {
     spec
 }
 
-/// Waits until the engine has explained each of `count` services, and its reasons are the computed ones.
+/// Waits until Docker has explained the pending tasks of `count` services, and Docker's reasons match pinnace's
+/// reasons.
 async fn agree(cluster: &Cluster, prefix: &str, count: usize, part: &str) {
     let since = Instant::now();
     loop {
@@ -94,7 +96,7 @@ async fn post(swarm: &Swarm, path: &str, query: &[(&str, String)], body: &Value)
     assert!(answer.status().is_success(), "{path}: {}", answer.status());
 }
 
-/// Returns the request that pauses a node: its path, its version and its body.
+/// Returns the path, version and body of a request that pauses a node.
 fn paused(node: &Value) -> (String, String, Value) {
     let mut spec = node["Spec"].clone();
     spec["Availability"] = json!("pause");
@@ -117,7 +119,7 @@ async fn the_simulator_says_what_is_computed() {
     agree(&cluster, "stuck-", count, "1 node not available for new tasks").await;
 }
 
-/// A node that takes no tasks would disturb all other tests.
+/// This test uses a spare lab, because a paused node would disturb all other tests.
 #[tokio::test]
 #[ignore = "needs the spare lab"]
 async fn a_real_engine_says_what_is_computed() {
@@ -172,7 +174,8 @@ async fn the_verb_explains_pending_tasks_and_what_it_cannot_know() {
         assert!(said.out.contains(part), "{part}: {}", said.out);
     }
     assert!(!said.out.contains("note:"), "{}", said.out);
-    // Of a group, the services with pending tasks; nothing says which nodes can mount a cluster volume.
+    // For a group, `why` lists the services with pending tasks. Docker does not reveal which nodes can mount a cluster
+    // volume.
     let said = operator.run(&["why", "stack/shop", "--json"]).await;
     let view = said.json();
     let services = view["services"].as_array().unwrap();
@@ -217,7 +220,7 @@ async fn boards_with_32_bit_arm_are_updated() {
     assert_eq!(findings(format!("seven={tag}:1.2.0")).await, [""; 0]);
     let older = findings(format!("six={tag}:1.2.0")).await;
     assert!(older.len() == 1 && older[0].starts_with("\"warning\"") && older[0].contains("pi-6 (armv6l)"), "{older:?}");
-    // Without the architecture the engine no longer keeps the task off the manager.
+    // Without an architecture in the spec, Docker no longer keeps the task off the manager.
     let stray = findings(format!("any={tag}:boards")).await;
     assert!(stray.len() == 1 && stray[0].starts_with("\"warning\"") && stray[0].contains("mgr-1"), "{stray:?}");
 }

@@ -1,4 +1,4 @@
-//! Services that are down or stuck, and the causes that `status` and `why` give.
+//! Tests of the causes that `status` and `why` report for services that are down or stuck.
 
 use serde_json::json;
 use swarm_sim::{Engine, ServiceUpdate};
@@ -40,7 +40,7 @@ fn host_port() -> Value {
     json!({ "Ports": [{ "TargetPort": 80, "PublishedPort": 8080, "PublishMode": "host" }] })
 }
 
-/// Returns a container that exits with 0 when the engine stops it for its health check.
+/// Returns a container spec that exits with 0 when Docker stops the container after a failed health check.
 fn obedient() -> Value {
     json!({ "StopSignal": "SIGTERM", "Healthcheck": { "Test": ["CMD", "check"], "Interval": SECOND, "Retries": 3 } })
 }
@@ -49,7 +49,7 @@ async fn pass(seconds: u64) {
     tokio::time::sleep(Duration::from_secs(seconds)).await;
 }
 
-/// Updates `web` as another tool does.
+/// Updates `web`, as another tool would.
 fn update(swarm: &Swarm, members: Value) {
     swarm.sim.with(|world| {
         let found = world.find_service("web").unwrap();
@@ -64,7 +64,7 @@ fn set_node(swarm: &Swarm, name: &str, to: &str) {
     swarm.sim.with_faults(|world, faults| plan_fault(world, faults, planned)).unwrap();
 }
 
-/// Checks the exit code of a verb and parts of its output, which it returns.
+/// Runs a command, checks its exit code and parts of its output, and returns the output.
 async fn says(swarm: &Swarm, args: &[&str], code: i32, parts: &[&str]) -> String {
     let said = swarm.at("node-1").run(args).await.exit(code);
     let text = format!("{}{}", said.out, said.err);
@@ -196,7 +196,7 @@ async fn advice_names_every_obstacle_of_the_node_that_could_help() {
     pass(10).await;
     let why = says(&swarm, &["why", "web"], 1, &["run fewer tasks"]).await;
     assert!(!why.contains("add a node"), "{why}");
-    // Each of the other nodes has one obstacle, and this one has two.
+    // node-3 has two obstacles, and each of the other nodes has one.
     set_node(&swarm, "node-3", "pause");
     pass(10).await;
     let obstacles = "node-3 is the closest match: accepts no new tasks (paused); port 8080/tcp in use by web";

@@ -1,4 +1,5 @@
-//! Words and counts that must be true: what is called a rollback, what the history has, and what is said of nodes and registries.
+//! Tests that wording and counts are accurate: what counts as a rollback, what the history contains, and what is
+//! reported about nodes and registries.
 
 use serde_json::json;
 use tokio::time::sleep;
@@ -14,7 +15,7 @@ fn steps(said: &Value) -> Vec<&str> {
     said["steps"].as_array().unwrap().iter().map(|step| step["step"].as_str().unwrap()).collect()
 }
 
-/// Shows the service `cron-box` alone, with the cursor on it.
+/// Opens a console that shows only the service `cron-box`, with the cursor on the service.
 async fn console_on_the_service(operator: &Operator) -> Desk {
     let mut desk = Desk::open(operator, (120, 40));
     desk.wait("the first screen", 10, |text| text.contains("storefront")).await;
@@ -51,7 +52,7 @@ async fn an_image_that_was_rolled_back_is_pinned_again_only_with_a_warning() {
     assert!(refused.out.contains("2 was rolled back here"), "{}", refused.out);
     let done = pin(&operator, "2", &["--ack", "--json"]).await.exit(0).json();
     assert_eq!(steps(&done)[..2], ["verify", "recheck"]);
-    // It was brought back and stayed: the rollback is no news any more.
+    // The image was deployed again and stayed up, so the old rollback no longer causes a warning.
     pin(&operator, "1", &[]).await.exit(0);
     pin(&operator, "2", &[]).await.exit(0);
 }
@@ -74,7 +75,7 @@ async fn a_deploy_that_supersedes_a_change_or_follows_it_is_in_the_history() {
         let operator = swarm.at("node-1");
         let pins = [format!("a={HUB}/app:slow"), format!("b={HUB}/app:2")];
         let deploy = |service: &str, image: &str| {
-            // The stack file names the old image as the service had it.
+            // The stack file names the old image without a digest, as the service originally did.
             let image = if image == "app:1" { swarm.image(image).0 } else { swarm.image(image).1 };
             swarm.sim.with(|world| swarm_sim::edit_service(world, service, Some(&image), None)).unwrap();
         };

@@ -1,4 +1,4 @@
-//! A build that has failed in one service is suspect for every other service that could run it, under any tag.
+//! Tests that a build that failed in one service is suspect for every other service, under any tag.
 
 use super::*;
 use crate::scripts::keys::Desk;

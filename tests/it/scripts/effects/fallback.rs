@@ -1,4 +1,5 @@
-//! Rollbacks that fail because the newer version has converted the data, and plans that warn of having no rollback.
+//! Tests of rollbacks that fail because the newer version has converted the data, and of plans that warn that no
+//! rollback is possible.
 
 use super::*;
 
@@ -59,7 +60,7 @@ async fn a_client_does_not_return_because_its_server_is_slow_to_start() {
     let said = operator.run(&["rollback", "shop#1", "--ack"]).await;
     pass(120).await;
     assert!(said.has("shop_worker: crashed"), "{said:?}");
-    // Docker paused the update at the first crash, and keeps that state although the next task runs.
+    // Docker paused the update at the first crash, and still reports `paused` although the next task is running.
     assert_eq!([tag(&swarm, WORKER), state(&swarm, WORKER).await], ["1.0.0", "paused"], "{said:?}");
 }
 
@@ -130,7 +131,7 @@ async fn an_update_warns_if_its_rollback_would_lack_the_old_image() {
     says(&operator.run(&["refresh", "--ack"]).await.exit(0), &["left out", "cannot be rolled back"]);
     assert_eq!(tag(&swarm, STORE), "1.0.0");
 
-    // The only node of the service has a copy.
+    // There is no warning if the service is bound to one node, which still has the old image.
     let bound = text.replace("name = 'shop_store'", "name = 'shop_store'\nconstraints = ['node.hostname==node-2']");
     let operator = Swarm::of(&bound).at("node-1");
     operator.run(&UPDATE).await.exit(0);

@@ -1,4 +1,4 @@
-//! What a change makes of the logs of its new tasks, and of the services that keep theirs.
+//! Tests of how a change interprets the logs of its new tasks, and of services that it does not restart.
 
 use super::*;
 
@@ -6,7 +6,7 @@ const SERVED: &str = "env = ['SIM_LOGS=GET /products 200']";
 const TIMEOUT: &str = "ERROR upstream timed out while connecting to http://store:8080/";
 const NO_TICK: &str = "✓ shop_store";
 
-/// Returns a swarm with a proxy in another stack, whose task has been logging these lines for 300 s.
+/// Returns a swarm with a proxy in another stack. The proxy's task has been logging these lines for 300 s.
 async fn with_proxy(lines: &[&str]) -> Swarm {
     let proxy = format!(
         "[[image]]\nref = '{HUB}/nginx:1'\n[[service]]\nname = 'edge_proxy'\nstack = 'edge'\nimage = '{HUB}/nginx:1'\n\
@@ -62,7 +62,7 @@ async fn a_repair_reports_on_the_errors_of_another_service() {
     let (going_on, ending) = (format!("1000@100.. {TIMEOUT}"), format!("1000@100..305 {TIMEOUT}"));
     for (lines, exit, verdict, after) in [
         (&[going_on.as_str()][..], 5, "! edge_proxy: the errors continue, so this change did not fix them", "errors"),
-        // No later line shows that the error has stopped, so `status` knows that only from the change.
+        // No later log line shows that the error has stopped, so `status` learns this only from the change.
         (&[ending.as_str()], 0, "✓ edge_proxy: the errors have stopped: none in", "ok"),
         (&["1000@100..305 GET / 502", "1000@305.. GET / 200"], 0, "✓ edge_proxy: the errors have stopped: 0 of", "ok"),
         (&["1000@100..305 GET / 502"], 0, "! edge_proxy: too early to tell", "errors"),
@@ -104,7 +104,7 @@ async fn status_agrees_that_errors_have_stopped_although_they_came_in_bursts() {
 
 #[tokio::test(start_paused = true)]
 async fn a_drain_compares_the_logs_of_the_tasks_that_it_moves() {
-    // The store fails for the first five minutes of each task, or always.
+    // The store fails either for the first five minutes of each task, or always.
     for (variables, exit) in
         [(["SIM_LOGS=GET / 500", "SIM_LOGS_LATER=300 GET / 200"], 5), (["SIM_LOGS=GET / 500", "A=1"], 0)]
     {

@@ -1,4 +1,5 @@
-//! Whether a stack is better or worse after a change: the watch at its end, failed rollbacks, and the memory of failed builds.
+//! Tests of whether a change leaves a stack better or worse off: the final watch, failed rollbacks, and remembering
+//! failed builds.
 
 mod failed_builds;
 mod fallback;
@@ -15,9 +16,10 @@ use super::*;
 const STORE: &str = "shop_store";
 const WORKER: &str = "shop_worker";
 
-/// Returns a swarm in which `shop_worker` names `shop_store` in its spec, and `shop_docs` stands by.
+/// Returns a scenario in which `shop_worker` refers to `shop_store` in its spec, and `shop_docs` is unrelated.
 ///
-/// The store has the tags 1.0.0 and 1.0.1. `old` and `new` are further lines for their images, and `more` for the scenario.
+/// The store has the tags 1.0.0 and 1.0.1. `old` and `new` add lines to these two images, and `more` adds lines to the
+/// scenario.
 fn scenario(old: &str, new: &str, more: &str) -> String {
     let service = |name: &str, app: &str, lines: &str| {
         format!(
@@ -58,7 +60,7 @@ fn set_variables(swarm: &Swarm, service: &str, variables: &[&str]) {
     swarm.sim.with(|world| merge_spec(world, service, &over)).unwrap();
 }
 
-/// Lets another tool give the store a tag.
+/// Changes the store's image tag, as another tool would.
 fn deploy_store(swarm: &Swarm, tag: &str) {
     let over = json!({ "TaskTemplate": { "ContainerSpec": { "Image": swarm.image(&format!("store:{tag}")).1 } } });
     swarm.sim.with(|world| merge_spec(world, STORE, &over)).unwrap();

@@ -1,4 +1,4 @@
-//! Each kind of change against the four ways in which a client of the changed service can come out of it.
+//! Tests each kind of change against the four possible outcomes for a client of the changed service.
 
 use super::*;
 use crate::scripts::keys::Desk;
@@ -40,7 +40,7 @@ async fn store_tasks(swarm: &Swarm) -> Vec<(String, String, String)> {
     swarm.tasks(&[STORE]).await
 }
 
-/// Runs a change of the store. The worker begins or stops to crash as soon as the store has a new task.
+/// Runs a change of the store. The worker starts or stops crashing as soon as the store has a new task.
 async fn play(kind: Kind, client: Client) -> (Swarm, Said) {
     let text = scenario("", "", "");
     let swarm = Swarm::of(if kind == Kind::Deploy { text.split("[[service]]").next().unwrap() } else { &text });

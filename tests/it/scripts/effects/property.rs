@@ -1,7 +1,7 @@
-//! When a change ends, no service that worked before is failing, unless its last lines and its exit code say so.
+//! Tests that a change never leaves a previously working service failing, unless the final output and exit code say so.
 //!
-//! Each seed picks a change, a new version and a write at which the program is killed. `PINNACE_SEQUENCES=500` plays more seeds, and
-//! `PINNACE_SEED=17` a single one.
+//! Each seed picks a change, a new version, and a write at which pinnace is killed. Set `PINNACE_SEQUENCES=500` to run
+//! more seeds, or `PINNACE_SEED=17` to run a single seed.
 
 use super::fallback::{CONVERTS, CONVERTS_AND_CRASHES, CONVERTS_AND_LOGS_ERRORS, OLD};
 use super::*;
@@ -33,7 +33,8 @@ const CHANGES: [&[&str]; 7] = [
     &["apply", "shop", "--pin", "store=1.0.1", "--pin", "docs=1.0.1", "--ack"],
 ];
 
-/// Builds the world of a seed. A client in another stack uses the worker, and the store may be slow to start.
+/// Builds the swarm and the command for a seed. A client in another stack uses the worker, and the store may be slow to
+/// start.
 async fn world(seed: u64) -> (Swarm, &'static [&'static str]) {
     let mut dice = Dice(seed);
     let more = format!(
@@ -63,7 +64,7 @@ async fn working(swarm: &Swarm) -> Vec<&'static str> {
     all
 }
 
-/// Plays a seed, with a kill if one is given. Returns the number of writes, or what went wrong.
+/// Runs one seed, with an optional kill. Returns the number of writes, or a description of the failure.
 async fn play(seed: u64, kill: Option<(usize, When)>) -> Result<usize, String> {
     let (swarm, change) = world(seed).await;
     let worked = working(&swarm).await;
@@ -77,14 +78,16 @@ async fn play(seed: u64, kill: Option<(usize, When)>) -> Result<usize, String> {
     if said.code.is_none() {
         let history = swarm.at("node-2").run(&["history", "shop", "--json"]).await.json();
         if history["changes"][0]["outcome"] != "running" {
-            // The change has not begun, or had ended before the kill. A killed program claims no success.
+            // The kill came before the change began or after it ended. A killed process claims no success, so there is
+            // nothing to check.
             return Ok(0);
         }
         said = swarm.at("node-2").run(&["resume", "shop", "--continue"]).await;
         story = format!("{story}killed at {kill:?}\n{}", all_output(&said));
     }
 
-    // A crash loop looks healthy for moments, and a client needs a few seconds to notice that its server is gone.
+    // Check twice, because a crash loop can briefly look healthy, and a client takes a few seconds to notice that its
+    // server is gone.
     pass(15).await;
     let soon = working(&swarm).await;
     pass(300).await;
@@ -98,7 +101,7 @@ async fn play(seed: u64, kill: Option<(usize, When)>) -> Result<usize, String> {
 }
 
 fn played(seed: u64, kill: Option<(usize, When)>) -> Result<usize, String> {
-    // A runtime of its own ends the swarm, whose tasks would otherwise go on crashing.
+    // Dropping a separate runtime stops the swarm, whose tasks would otherwise keep crashing.
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().start_paused(true).build().unwrap();
     runtime.block_on(play(seed, kill))
 }
@@ -125,7 +128,7 @@ fn no_change_breaks_a_service_silently() {
     assert!(wrong.is_empty(), "{}", wrong.join("\n\n"));
 }
 
-/// The longest story: an update, its rollback, and the return to the update.
+/// Covers the longest sequence: an update, its failed rollback, and the return to the new version.
 #[tokio::test(start_paused = true)]
 async fn a_kill_at_any_write_of_a_failed_rollback_leaves_the_store_serving() {
     let first = shop(OLD, CONVERTS_AND_LOGS_ERRORS).at("node-1");

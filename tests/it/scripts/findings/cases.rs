@@ -7,7 +7,7 @@ use super::{At, CASE, Case, From};
 const DEV: &str = r#"{"schema_version":1,"images":{"postgres":[
     {"postgres_version":"17.9","spock_version":"5","image":"pgedge-postgres:17.9-spock5.0.6-custom-1","stability":"dev"}]}}"#;
 
-/// Returns all cases: each finding at least once, some with several severities.
+/// Returns all cases. Some findings have several cases, for example one for each severity.
 pub(super) fn all() -> impl Iterator<Item = &'static Case> {
     IMAGES.iter().chain(places::ALL)
 }
@@ -183,7 +183,7 @@ const IMAGES: &[Case] = &[
     Case {
         code: "major-jump",
         group: "lone",
-        // The check compares with the image that ran, not with the spec, whose image never started.
+        // The check compares against the image that actually ran. The image in the spec never started.
         before: &["meddle lone r.example:5000/ha/patroni-postgres:17", "wait 30"],
         pins: "image = 'r.example:5000/ha/patroni-postgres:17-alpine'\n",
         fine: "image = 'r.example:5000/ha/patroni-postgres:16-alpine'\n",
@@ -201,7 +201,7 @@ const IMAGES: &[Case] = &[
         code: "downgrade",
         weight: "warning",
         group: "player",
-        // The repository changed from dates to versions.
+        // The repository switched from date tags to version tags.
         world: "[[image]]\nref = 'r.example:5000/media/player:2021.12.16'\n\
                 [[image]]\nref = 'r.example:5000/media/player:2020.04.1'\n\
                 [[image]]\nref = 'r.example:5000/media/player:10.11.4'\n\
@@ -342,7 +342,7 @@ const IMAGES: &[Case] = &[
         code: "base-outdated",
         weight: "info",
         group: "shop",
-        // The image does not name its base: the pin document does, and the layers are compared.
+        // The image does not name its base image, so the pins name the base, and the layers are compared.
         world: "[[image]]\nref = 'r.example:5000/base/debian:12'\nsalt = '12.6'\nlater = true\n",
         pins: "[service.bare]\nimage = 'r.example:5000/shop/web:1.30.2'\nbase = 'r.example:5000/base/debian:12'\n",
         fine: "",

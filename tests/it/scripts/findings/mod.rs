@@ -1,5 +1,5 @@
-//! Each finding once in the rendered console at 80 columns, with its complete hint, and once through the verbs as
-//! JSON. Each case also has pins that must not cause the finding.
+//! Tests that each finding appears in the commands' JSON, and with its complete hint in an 80-column console. Each case
+//! also has pins that must not cause the finding.
 
 mod cases;
 
@@ -18,9 +18,9 @@ const PG: &str = "r.example:5000/pgedge/pgedge-postgres";
 /// The place in the console where a finding is shown.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum At {
-    /// Below its line in the pins.
+    /// Below the offending line in the pin editor.
     Text,
-    /// Beside the pins, for running images.
+    /// Beside the pins, in the list of running images.
     Images,
     /// The plan made from the pins.
     Plan,
@@ -35,7 +35,7 @@ enum From {
     BuiltIn,
     /// A file with this text.
     Text(&'static str),
-    /// A URL that answered once and is unreachable since.
+    /// A URL that responded once, and has been unreachable since.
     Lost,
 }
 
@@ -48,13 +48,17 @@ struct Case {
     /// Scenario text added to the base world.
     world: &'static str,
     versions: From,
-    /// Steps before the check, one verb each. `meddle SERVICE IMAGE` is a change by another tool, `wait SECONDS`
-    /// lets time pass, `remove SERVICE` removes one, `down HOST` makes a registry unreachable.
+    /// Commands to run before the check. Besides pinnace's own commands, these are available:
+    ///
+    /// - `meddle SERVICE IMAGE` changes an image, as another tool would.
+    /// - `wait SECONDS` lets time pass.
+    /// - `remove SERVICE` removes a service.
+    /// - `down HOST` makes a registry unreachable.
     before: &'static [&'static str],
-    /// The pins that cause the finding; `{REF}` is replaced by the digest of that image.
+    /// The pins that cause the finding. `{REF}` is replaced by the digest of the image `REF`.
     pins: &'static str,
     at: At,
-    /// Pins that do not cause it, in the same world.
+    /// Pins that do not cause the finding in the same world.
     fine: &'static str,
 }
 
@@ -131,7 +135,7 @@ impl Set {
         text
     }
 
-    /// Returns the findings of the verbs about these pins, or about the rollback.
+    /// Returns the findings that the commands report for these pins, or for the rollback.
     async fn told(&self, case: &Case, pins: &str, nth: usize) -> Vec<Value> {
         let file = self.folder.join(format!("pins-{nth}.toml"));
         std::fs::write(&file, self.filled(pins)).unwrap();
@@ -149,7 +153,7 @@ impl Set {
         lists.flatten().collect()
     }
 
-    /// Opens a console at the case's place.
+    /// Opens a console on the screen where the case's finding is shown.
     async fn open(&self, case: &Case) -> Desk {
         let mut desk = Desk::open(&self.operator, (80, 100));
         desk.wait("the first screen", 10, |text| text.contains(case.group)).await;
@@ -177,7 +181,8 @@ impl Set {
     }
 }
 
-/// Removes spaces and borders from a text, because lines may wrap anywhere; and the case and quotes that the console changes.
+/// Normalizes text for matching. Removes whitespace and borders, because lines may wrap anywhere. Also lowercases the
+/// text and removes backquotes, because the console changes both.
 fn squeezed(text: &str) -> String {
     text.to_lowercase().chars().filter(|c| !c.is_whitespace() && !"│`".contains(*c)).collect()
 }
@@ -208,7 +213,8 @@ async fn versions(from: From, swarm: &Swarm, folder: &Path) -> VersionManifestLo
     }
 }
 
-/// Matches a verb's whole hint on a squeezed screen. Each command is there as it is, or as the key that does the same.
+/// Returns a pattern that matches a command's complete hint on a `squeezed` screen. Each command in the hint may appear
+/// unchanged, or as the equivalent key.
 fn in_console(hint: &str) -> regex::Regex {
     const KEYS: [(&str, &str); 18] = [
         ("`--step`", "s(intheplan)?"),
@@ -287,7 +293,7 @@ async fn holds(case: &'static Case) {
 
 #[tokio::test(start_paused = true)]
 async fn every_finding_is_told_in_full_and_only_where_it_is_so() {
-    // All cases run, one after another, even if one fails.
+    // Run each case as a separate task, so that one failure does not stop the remaining cases.
     let local = tokio::task::LocalSet::new();
     let mut failed = Vec::new();
     for case in cases::all() {
@@ -301,9 +307,9 @@ async fn every_finding_is_told_in_full_and_only_where_it_is_so() {
 #[test]
 fn no_finding_is_left_out() {
     let told = |code: &&Code| cases::all().any(|case| case.code == code.name());
-    // The first needs a stack of hundreds of services and has its own test below; the others are in `run_evidence`,
-    // `unreadable_records`, `filtered`, `journal_faults`, `scale`, `databases`, `deploys`, `other_edits`, `revisions` and `versions`,
-    // those about nodes in the planner's own tests.
+    // `PlanTooLarge` needs a stack with hundreds of services, and has its own test below. Findings about nodes are
+    // covered by the planner's tests. The other codes are tested in `run_evidence`, `unreadable_records`, `filtered`,
+    // `journal_faults`, `scale`, `databases`, `deploys`, `other_edits`, `revisions` and `versions`.
     let elsewhere = [
         Code::PlanTooLarge,
         Code::NotKnownToRun,
@@ -395,7 +401,7 @@ fn no_finding_is_left_out() {
 #[ignore = "belongs to `tests/run exhaustive`"]
 async fn a_change_too_large_for_the_journal_is_told_before() {
     use std::fmt::Write as _;
-    // With long names a few services make a large record.
+    // Long names reduce the number of services needed for an oversized record.
     let long = format!("r.example:5000/{}/web", "long-name".repeat(24));
     let (mut world, mut pins, mut few) = (BASE.to_owned(), String::new(), String::new());
     let _ = write!(world, "[[image]]\nref = '{long}:1.31.0'\n[[image]]\nref = '{long}:1.32.0'\n");
@@ -410,7 +416,7 @@ async fn a_change_too_large_for_the_journal_is_told_before() {
         }
         pins.push_str(&pin);
     }
-    // The strings are leaked for the life of the process, because a case holds static strings.
+    // Leak the strings, because a `Case` holds static strings.
     let (world, pins, few) = (world.leak(), pins.leak(), few.leak());
     let case = Case { code: "plan-too-large", group: "big", at: At::Plan, world, pins, fine: few, ..CASE };
     holds(Box::leak(Box::new(case))).await;
@@ -418,7 +424,7 @@ async fn a_change_too_large_for_the_journal_is_told_before() {
 
 #[tokio::test(start_paused = true)]
 async fn in_a_world_without_fault_nothing_of_it_comes_up() {
-    // A finding that needs additional scenario text must be absent without it.
+    // A finding that needs extra scenario text must not appear in the base world.
     let set = Set::up(&CASE).await;
     for (group, pins) in [("storefront", "image = 'manifest'\n"), ("shop", ""), ("lone", ""), ("vault", "")] {
         let case = Case { group, ..CASE };
@@ -432,7 +438,7 @@ async fn in_a_world_without_fault_nothing_of_it_comes_up() {
     }
 }
 
-/// Checks that correct pins that differ from the manifest cause no warning.
+/// Valid pins cause no warning, even if they differ from the version manifest.
 #[tokio::test(start_paused = true)]
 async fn correct_pins_of_ones_own_give_no_warning() {
     let set = Set::up(&CASE).await;

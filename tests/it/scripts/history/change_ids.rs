@@ -1,4 +1,5 @@
-//! Changes named by group and number, or by the beginning of their ids. An id begins with the time, so changes that follow each other share it.
+//! Tests of referring to a change by group and number, or by an id prefix. Ids start with a timestamp, so consecutive
+//! changes share a prefix.
 
 use crate::scripts::*;
 
@@ -6,7 +7,7 @@ async fn pin(operator: &Operator, group: &str, pin: &str) -> Said {
     operator.run(&["apply", group, "--pin", pin, "--settle", "0", "--ack"]).await
 }
 
-/// Returns the ids of all changes, newest first, and the beginning that they share.
+/// Returns the ids of all changes, newest first, and their common prefix.
 async fn ids(operator: &Operator) -> (Vec<String>, String) {
     let history = operator.run(&["history", "--json"]).await.exit(0).json();
     let changes = history["changes"].as_array().unwrap().iter();
@@ -16,7 +17,7 @@ async fn ids(operator: &Operator) -> (Vec<String>, String) {
     (ids, shared)
 }
 
-/// Returns a swarm with a change of the shop that is done, and an unfinished one of another group.
+/// Returns a swarm with a finished change of `shop`, and an unfinished change of another group.
 async fn one_unfinished() -> Swarm {
     let swarm = Swarm::start();
     pin(&swarm.at("node-1"), "shop", &format!("a={HUB}/app:2")).await.exit(0);

@@ -1,4 +1,5 @@
-//! Drift: another tool changes a pinned image. It is flagged at once, and is either reverted or becomes the pin.
+//! Tests of drift, which occurs when another tool changes a pinned image. Drift is flagged immediately, and can be
+//! reverted or accepted as the new pin.
 
 use serde_json::json;
 
@@ -7,14 +8,14 @@ use crate::scripts::*;
 
 const TWO: &str = "r.example:5000/app:2";
 
-/// Sets a service's image, and optionally a label, from another tool.
+/// Sets a service's image and optionally a label, as another tool would.
 fn meddle(swarm: &Swarm, service: &str, image: &str, label: Option<&str>) {
     let label = label.map(str::to_owned);
     let fault = Fault::Meddle { service: service.to_owned(), image: Some(image.to_owned()), label, before_write: None };
     swarm.sim.with_faults(|world, faults| plan_fault(world, faults, PlannedFault { after: 0.0, fault })).unwrap();
 }
 
-/// Returns a swarm with the first service of the shop pinned and healthy.
+/// Returns a swarm in which `shop_a` is pinned and healthy.
 async fn pinned() -> (Swarm, Operator) {
     let swarm = Swarm::start();
     let operator = swarm.at("node-1");
@@ -49,7 +50,7 @@ async fn drift_goes_back_to_its_pin_by_a_verb() {
     let said = told(&operator).await.unwrap();
     assert!(said.contains("pinned to 2, but runs 1: likely changed by `docker stack deploy`, seen since"), "{said}");
     assert!(said.contains("last matched"), "{said}");
-    // Without an edit no plan is made, with or without drift.
+    // If the pins are unchanged, a plain `apply` does nothing, even if there is drift.
     let nothing = operator.run(&["apply", "shop", "--json"]).await.exit(0).json();
     assert_eq!(nothing["outcome"], "nothing-to-do");
     let done = operator.run(&["apply", "shop", "--drift", "--settle", "0", "--json"]).await.exit(0).json();
@@ -63,7 +64,7 @@ async fn drift_goes_back_to_its_pin_by_a_verb() {
     assert_eq!(after["Labels"]["com.docker.stack.image"], "r.example:5000/app:1", "the stack's label stays");
 }
 
-/// A deployment from CI repeats the same command each time.
+/// A CI pipeline repeats the same command on every run.
 #[tokio::test(start_paused = true)]
 async fn a_pin_that_is_set_again_brings_its_service_back() {
     let (swarm, operator) = pinned().await;
@@ -91,7 +92,7 @@ async fn what_runs_becomes_the_pin_by_a_verb() {
     let pins = operator.run(&["pins", "shop", "--json"]).await.exit(0).json();
     assert_eq!(pins["services"][0]["image"], json!(one), "digest and all");
     assert_eq!(told(&operator).await, None);
-    // The correction is a normal change in the journal; rolling it back restores the pin and touches nothing else.
+    // Accepting the drift is recorded in the journal as a normal change.
     let history = operator.run(&["history", "shop", "--json"]).await.exit(0).json();
     assert_eq!(history["changes"][0]["outcome"], "done");
 }

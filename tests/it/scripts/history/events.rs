@@ -1,4 +1,4 @@
-//! The timeline: what happened in the cluster, by whomever, in the console and as a verb.
+//! Tests of the cluster's event timeline, in the console and in `pinnace events`.
 
 use crate::scripts::keys::Desk;
 use crate::scripts::*;
@@ -20,7 +20,7 @@ async fn trouble_the_change_that_ended_it_and_its_end_stand_in_order() {
     };
     let (well, done, bad) = (line(&["healthy", "loops"]), line(&["done", "loops"]), line(&["crash-loop", "loops"]));
     assert!(well < done && done < bad, "the newest first:\n{text}");
-    // The service under the cursor opens.
+    // Enter opens the service of the selected event.
     desk.press("/");
     desk.type_in("healthy loops");
     desk.press("enter enter");
@@ -56,7 +56,7 @@ async fn times_that_nobody_watched_are_gaps() {
     tokio::time::sleep(Duration::from_secs(3600)).await;
     let ended = gaps().await;
     assert!(ended.len() == 2 && ended[1]["at"].is_string(), "nobody has watched since: {ended:?}");
-    // Another one without a screen closes the gap.
+    // `record --follow` watches without a console, and ends the gap.
     tokio::select! {
         said = operator.run(&["record", "--follow"]) => panic!("it ended: {said:?}"),
         () = tokio::time::sleep(Duration::from_secs(400)) => {}

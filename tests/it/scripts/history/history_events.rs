@@ -1,11 +1,12 @@
-//! The history keeps what it saw: deploys by others, drained nodes, takeovers and orders, in the same words everywhere.
+//! Tests that the history keeps deploys by other tools, node drains, takeovers and operator orders, and words them the
+//! same everywhere.
 
 use serde_json::json;
 
 use crate::scripts::keys::Desk;
 use crate::scripts::*;
 
-/// Returns the events of the history: word, and service or node.
+/// Returns the history's events, each as its kind and its service or node.
 async fn events(operator: &Operator, args: &[&str]) -> Vec<(String, String)> {
     let view = operator.run(&[&["history", "--json"], args].concat()).await.exit(0).json();
     let text = |value: &Value| value.as_str().unwrap_or_default().to_owned();
@@ -34,7 +35,7 @@ async fn what_others_do_is_in_the_history_from_the_moment_it_is_seen() {
     assert_eq!(events(&operator, &["shop_a"]).await, all[1..]);
     assert_eq!(events(&operator, &["whole"]).await, []);
 
-    // The console has the same list, and neither it nor a restart logs anything twice.
+    // The console shows the same list. Opening the console twice records no duplicates.
     for _ in 0..2 {
         let mut desk = Desk::open(&operator, (120, 40));
         desk.wait("the first screen", 10, |text| text.contains("shop")).await;
@@ -52,7 +53,7 @@ async fn what_others_do_is_in_the_history_from_the_moment_it_is_seen() {
     });
     assert_eq!(log.unwrap().matches(r#""kind":"happened""#).count(), 5, "with the trouble of three services");
 
-    // What is over stays known.
+    // Events stay in the history after they have been undone.
     swarm.fault(Fault::Node { name: "node-3".into(), to: "active".into() });
     swarm.deploy("shop_a", "app:2");
     tokio::time::sleep(Duration::from_secs(2)).await;
@@ -83,7 +84,7 @@ async fn a_change_of_ours_is_no_event_and_names_who_ordered_what() {
     assert!(text.contains("rolled-back") && text.contains("take over by "), "{text}");
 }
 
-/// A console that a signal ends stops its change: nobody ordered that.
+/// When a signal ends the console, its change stops, but the history must not record that as an operator's order.
 #[tokio::test(start_paused = true)]
 async fn a_signal_is_no_order_of_a_person() {
     let swarm = Swarm::start();

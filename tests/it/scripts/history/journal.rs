@@ -1,4 +1,4 @@
-//! The journal: retention, external deployments, and behaviour while the swarm refuses writes.
+//! Tests of the journal: retention, deploys by other tools, and behaviour while the swarm refuses writes.
 
 use std::collections::BTreeSet;
 
@@ -27,7 +27,7 @@ impl Swarm {
         self.sim.with_faults(|world, faults| plan_fault(world, faults, planned)).unwrap();
     }
 
-    /// Sets an image as a deployment by another tool does.
+    /// Sets a service's image, as a deploy by another tool would.
     pub(crate) fn deploy(&self, service: &str, image: &str) {
         let (service, image) = (service.to_owned(), Some(format!("{HUB}/{image}")));
         self.fault(Fault::Meddle { service, image, label: None, before_write: None });
@@ -46,13 +46,13 @@ async fn old_changes_are_pruned_and_what_is_needed_stays() {
     let apply = async |pin: &str| {
         operator.run(&["apply", "whole", "--pin", pin, "--ack", "--settle", "0"]).await.exit(0);
     };
-    // The last successful run of another service, and an image of the first change: both soon leave the retention.
+    // Pruning must keep these two changes however old they get, because each is the last successful run of its service.
     operator.run(&["apply", "shop", "--pin", &format!("a={}", pin("2")), "--settle", "0"]).await.exit(0);
     apply(&pin("2")).await;
     let first = operator.run(&["history", "whole", "--json"]).await.exit(0).json();
     let first = first["changes"][0]["id"].as_str().unwrap().to_owned();
     for at in 0..52 {
-        // These pins change no running image: the change has no units.
+        // These pins change no running image, so the change has no steps.
         let file = operator.home().join("pins.toml");
         std::fs::write(&file, if at % 2 == 0 { String::new() } else { format!("image = \"{}\"\n", pin("2")) }).unwrap();
         operator.run(&["apply", "whole", "--pins", file.to_str().unwrap(), "--ack"]).await.exit(0);
@@ -73,7 +73,7 @@ async fn old_changes_are_pruned_and_what_is_needed_stays() {
     let here: Vec<u64> =
         history["local_only"].as_array().unwrap().iter().map(|it| it["seq"].as_u64().unwrap()).collect();
     assert_eq!(here, [4, 3, 2], "this machine still knows what was pruned");
-    // Three tickets with their records, and all logs of the group but three.
+    // Pruning deleted three tickets with their records, and all but three of the group's logs.
     let deleted: Vec<String> =
         operator.calls().into_iter().filter(|it| it.method == "DELETE").map(|it| it.path).collect();
     assert_eq!(deleted.len(), 3 * 2 + 50);
@@ -100,7 +100,7 @@ async fn pruning_that_fails_fails_nothing() {
         );
     apply(&cut, 50).await;
     assert_eq!(swarm.configs("pinnace.s.").await.len(), 51);
-    // A missing ticket counts as removed; its record is removed the next time.
+    // A ticket that is already gone counts as removed. Its record is removed by the next pruning.
     let lost =
         swarm.behind(
             "node-1",
@@ -145,7 +145,7 @@ async fn what_others_deploy_is_noted() {
         history["external"].as_array().unwrap().iter().map(|one| one["image"].as_str().unwrap()).collect();
     assert_eq!(images, [format!("{HUB}/app:2"), format!("{HUB}/app:1")], "newest first, from any manager");
 
-    // The images of our own changes are known without being recorded.
+    // Images that pinnace deployed are already in the journal, so `record` has nothing to add.
     let pin = format!("b={HUB}/app:2");
     second.run(&["apply", "shop", "--pin", &pin, "--settle", "0"]).await.exit(0);
     tokio::time::sleep(Duration::from_secs(60)).await;
@@ -255,7 +255,7 @@ async fn a_journal_on_disk_needs_no_configs_and_says_what_that_means() {
     assert_eq!(swarm.spec("shop_a").await, before, "to the letter");
     assert_eq!(history(&first, &ON_DISK).await, ["done", "done"]);
 
-    // External deployments are recorded as well.
+    // Deploys by other tools are recorded as well.
     swarm.deploy("shop_b", "app:2");
     tokio::time::sleep(Duration::from_secs(60)).await;
     first.run(&[&["record", "shop"][..], &ON_DISK].concat()).await.exit(0);
@@ -322,7 +322,7 @@ async fn a_journal_on_disk_minds_the_swarms_own() {
     assert!(second.calls().iter().all(|call| !call.is_write()));
 }
 
-/// Checks the size limit: the simulator stores a record at the engine's limit and refuses one that is a byte larger.
+/// The simulator stores a record at Docker's size limit, and refuses a record that is one byte larger.
 #[tokio::test(start_paused = true)]
 async fn a_record_at_the_limit_is_stored_and_one_beyond_is_refused() {
     let swarm = Swarm::start();

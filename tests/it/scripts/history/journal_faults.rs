@@ -1,5 +1,5 @@
-//! Entries of the journal that anybody may have written: each is named by its config with the way out, and a change is
-//! refused only where the entry may matter.
+//! Tests of invalid or forged journal entries. pinnace must name each entry's config and the remedy, and refuse a
+//! change only if the entry could affect the change.
 
 use base64::Engine as _;
 use pinnace_core::swarm::GroupKey;
@@ -8,15 +8,15 @@ use swarm_sim::ConfigOrSecret;
 
 use crate::scripts::*;
 
-/// What the entry does to the next change of its group.
+/// How the entry affects the next change of its group.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Next {
     GoesOn,
-    /// Refused with a word of the reason.
+    /// The change is refused, with a message that contains this text.
     Refused(&'static str),
 }
 
-/// A forged entry: the end of its name, its labels and data, what it does to the next change, and its repair.
+/// A forged journal entry, with its expected effect on the next change and its expected repair.
 struct Forged {
     name: String,
     labels: Value,
@@ -25,14 +25,14 @@ struct Forged {
     repair: &'static str,
 }
 
-/// Stores a config as any client may.
+/// Creates a config directly, as any Docker client could.
 pub(crate) fn store(swarm: &Swarm, name: &str, labels: &Value, data: &str) {
     let data = base64::engine::general_purpose::STANDARD.encode(data);
     let config = json!({ "Name": name, "Labels": labels, "Data": data });
     swarm.sim.with(|world| world.create_config(ConfigOrSecret::Configs, &config)).unwrap();
 }
 
-/// The labels of a ticket that pinnace could have written.
+/// Returns the labels of a valid ticket, with `edits` applied.
 fn labels(group: &GroupKey, change: &str, edits: &[(&str, &str)]) -> Value {
     let mut labels = json!({
         "pinnace.v": "1", "pinnace.group": group.hash(), "pinnace.text": group.to_string(), "pinnace.change": change,
@@ -60,7 +60,7 @@ fn forged(group: &GroupKey, first: &str) -> Vec<Forged> {
         entry(ticket("2"), labels(group, "x", &[("pinnace.group", "0")]), data("x"), blocked, "remove"),
         entry(ticket("02"), labels(group, "x", &[]), data("x"), Next::GoesOn, "remove"),
         entry(ticket("18446744073709551615"), labels(group, "x", &[]), data("x"), Next::GoesOn, "remove"),
-        // A second ticket of the same change.
+        // A second ticket for the same change.
         entry(ticket("2"), labels(group, first, &[]), data(first), Next::Refused("current pins are unknown"), "remove"),
         entry(
             ticket("2"),
@@ -105,7 +105,7 @@ async fn a_forged_entry_stops_nothing_else_and_can_be_repaired() {
         };
         store(&swarm, &name, &labels, &data);
 
-        // Reading goes on, for this group and for others, and no hint speaks of the engine's address.
+        // Read-only commands still work for all groups, and no hint blames Docker's address.
         for verb in [&["status"][..], &["history"], &["history", "shop_a"], &["pins", "shop"], &["check", "shop"]] {
             let said = operator.run(verb).await;
             assert!(
@@ -120,7 +120,7 @@ async fn a_forged_entry_stops_nothing_else_and_can_be_repaired() {
         assert_eq!(faults.len(), 1, "{name}: {report:#}");
         assert_eq!((&faults[0]["config"], &faults[0]["repair"]), (&json!(name), &json!(repair)), "{report:#}");
 
-        // The next change is refused only if the entry may matter, and then the way out is named.
+        // The next change is refused only if the entry could affect it. The refusal names the remedy.
         let apply = ["apply", "shop", "--pin", &pin("b"), "--settle", "0", "--ack"];
         match next {
             Next::GoesOn => drop(operator.run(&apply).await.exit(0)),
@@ -132,7 +132,7 @@ async fn a_forged_entry_stops_nothing_else_and_can_be_repaired() {
             }
         }
 
-        // Nothing is repaired without consent, and never what a newer pinnace wrote.
+        // Nothing is repaired without `--yes`, and entries from a newer pinnace are never touched.
         let stays = async || swarm.configs("pinnace.").await.contains(&name);
         let shown = operator.run(&["journal", "repair"]).await.exit(if repair == "keep" { 0 } else { 3 });
         assert!(shown.out.contains(&name) && stays().await, "{shown:?}");
@@ -148,7 +148,7 @@ async fn a_forged_entry_stops_nothing_else_and_can_be_repaired() {
     }
 }
 
-/// A lost record of an unfinished change comes back from the log of the machine that began it.
+/// The lost record of an unfinished change is restored from the local log of the machine that started the change.
 #[tokio::test(start_paused = true)]
 async fn a_lost_record_is_written_again() {
     let swarm = Swarm::start();
@@ -168,7 +168,8 @@ async fn a_lost_record_is_written_again() {
     second.run(&["resume", &change, "--continue", "--settle", "0"]).await.exit(0);
 }
 
-/// A plan back to what only the journal claims, or to another repository, needs an acknowledgement that names the author.
+/// A rollback to another repository, or to an image that only the journal vouches for, raises a warning that names the
+/// entry's author.
 #[tokio::test(start_paused = true)]
 async fn a_forged_way_back_is_a_warning_that_names_its_author() {
     let swarm = Swarm::start();
@@ -176,7 +177,8 @@ async fn a_forged_way_back_is_a_warning_that_names_its_author() {
     operator.run(&["apply", "shop", "--pin", &format!("a={HUB}/app:2"), "--settle", "0", "--ack"]).await.exit(0);
     let record = swarm.configs("pinnace.r.").await.pop().unwrap();
     let change = record.trim_start_matches("pinnace.r.").to_owned();
-    // Eve writes the next change: the service went from her image to the present one, and her image is the pin.
+    // Eve forges the next change. Her record claims that the service ran her image before the current image, and that
+    // her image was pinned.
     let evil = format!("{HUB}/pg:1");
     let (_, text) = swarm.ask("node-1", Method::GET, &format!("/configs/{record}"), &[]).await;
     let stored: Value = serde_json::from_str(&text).unwrap();

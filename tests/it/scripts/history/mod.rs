@@ -1,4 +1,4 @@
-//! The journal, and what is known of the past.
+//! Tests of the journal and the history.
 
 mod change_ids;
 mod drift;

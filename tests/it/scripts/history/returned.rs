@@ -1,4 +1,5 @@
-//! A rollback is a decision: what another tool deploys again needs attention until somebody accepts it.
+//! Tests that when another tool redeploys something that was rolled back, the service needs attention until a user
+//! accepts the deploy.
 
 use std::fmt::Write as _;
 
@@ -13,7 +14,7 @@ use crate::scripts::*;
 const REASON: &str = "checkout fails";
 const BAD: &str = "SIM_BEHAVIOUR=exit:1";
 
-/// Returns a swarm with the stack `shop`, whose services run `app:1.0.0` without pins, and two lone services.
+/// Returns a swarm with two standalone services and the stack `shop`, whose services run `app:1.0.0` without pins.
 fn shop() -> (Swarm, Operator) {
     let mut text = format!("settled = 400.0\n[[registry]]\nname = '{HUB}'\ninsecure = true\n");
     for node in 1..=3 {
@@ -35,7 +36,7 @@ fn shop() -> (Swarm, Operator) {
     (swarm, operator)
 }
 
-/// Deploys a tag and variables to `shop_api` as another tool.
+/// Deploys a tag and environment variables to `shop_api`, as another tool would.
 fn post(swarm: &Swarm, tag: &str, variables: &[&str]) {
     let image = swarm.image(&format!("app:{tag}")).1;
     meddle(swarm, "shop_api", |spec| {
@@ -54,7 +55,7 @@ async fn roll_back(operator: &Operator) {
     tokio::time::sleep(Duration::from_secs(120)).await;
 }
 
-/// Returns the shop after `app:1.1.0` was deployed and rolled back.
+/// Returns the swarm after `app:1.1.0` was deployed and rolled back.
 async fn rolled_back() -> (Swarm, Operator) {
     let (swarm, operator) = shop();
     deploy(&swarm, "1.1.0", &["A=1"]).await;
@@ -62,7 +63,7 @@ async fn rolled_back() -> (Swarm, Operator) {
     (swarm, operator)
 }
 
-/// Returns the exit code of `status` at another manager, and its row of `shop_api`.
+/// Runs `status` on another manager, and returns the exit code and the row for `shop_api`.
 async fn status(swarm: &Swarm) -> (i32, Value) {
     let said = swarm.at("node-2").run(&["status", "--json"]).await;
     let all = said.json();
@@ -75,7 +76,7 @@ async fn assert_quiet(swarm: &Swarm) {
     assert_eq!((code, row.get("returned")), (0, None), "{row}");
 }
 
-/// Runs the command of a hint of `status`.
+/// Runs the `pinnace` command that `status` suggests and that starts with `verb`.
 async fn follow(operator: &Operator, verb: &str) {
     let said = operator.run(&["status"]).await.exit(1);
     let hint = said.err.split('`').find(|part| part.starts_with(&format!("pinnace {verb}"))).unwrap();
@@ -99,7 +100,7 @@ async fn status_says_who_rolled_back_what_is_back_until_it_is_accepted() {
         (&back["change"], &back["by"], &back["reason"]),
         (&rollback["id"], &rollback["operator"], &json!(REASON))
     );
-    // Times are given by the reader's clock, and each operator of a script has another one.
+    // Allow some difference, because times are shown by the reader's clock, and each operator's clock differs slightly.
     let own = operator.run(&["status", "shop", "--json"]).await.json();
     let [one, other] =
         [&own["services"][0]["returned"], &rollback].map(|it| Time::parse(it["at"].as_str().unwrap()).unwrap());

@@ -1,4 +1,5 @@
-//! What is offered as the way back: only images that are proven to have run, never one that crashed here.
+//! Tests that the rollback target is an image that is proven to have run, and never an image that crashed in this
+//! swarm.
 
 use serde_json::json;
 
@@ -6,10 +7,10 @@ use super::service_events::scale;
 use crate::scripts::keys::Desk;
 use crate::scripts::*;
 
-/// The time from which the lifetime of a task that was shut down proves that it ran.
+/// A task that lived this long before it was shut down proves that its image ran.
 const PROOF: Duration = Duration::from_secs(400);
 
-/// Gives a service another image, as a build server does, and lets some time pass.
+/// Changes the image of `shop_a` as a CI server would, and waits for `seconds`.
 async fn deploy(swarm: &Swarm, tag: &str, seconds: u64) {
     let fault = Fault::Meddle {
         service: "shop_a".into(),
@@ -21,7 +22,7 @@ async fn deploy(swarm: &Swarm, tag: &str, seconds: u64) {
     tokio::time::sleep(Duration::from_secs(seconds)).await;
 }
 
-/// Returns the rollback candidates of the service: tag and result.
+/// Returns the rollback candidates of `shop_a`, each as its tag and earlier result.
 async fn candidates(operator: &Operator) -> Vec<(String, String)> {
     let view = operator.run(&["history", "shop_a", "--json"]).await.exit(0).json();
     let row = |one: &Value| {
@@ -36,7 +37,7 @@ fn rows(rows: &[(&str, &str)]) -> Vec<(String, String)> {
     rows.iter().map(|(tag, result)| ((*tag).to_owned(), (*result).to_owned())).collect()
 }
 
-/// Returns the image of the rollback plan's only unit, and the codes of its findings; no image without a unit.
+/// Returns the target image of a rollback plan's only step, if there is a step, and the codes of the plan's findings.
 fn planned(plan: &Value) -> (Option<String>, Vec<String>) {
     let image = plan["units"][0]["to"]["image"].as_str().map(str::to_owned);
     let codes = plan["findings"].as_array().unwrap().iter().map(|one| one["code"].as_str().unwrap().to_owned());
@@ -73,7 +74,7 @@ async fn an_image_that_crashed_is_never_the_way_back() {
     assert!(unit.contains("  1  ") && !unit.contains("bad"), "{text}");
 }
 
-/// Version 2 has a second tag.
+/// A scenario in which version 2 has a second tag.
 const TWO_TAGS: &str = r#"
 settled = 60.0
 [[node]]
@@ -91,12 +92,12 @@ image = "r.example:5000/app:1"
 stack = "shop"
 "#;
 
-/// Returns a swarm whose service ran version 1, then 2, and now runs 2 by its other tag.
+/// Returns a swarm whose service ran version 1, then version 2, and now runs version 2 under its other tag.
 async fn one_build_by_two_tags() -> Swarm {
     let swarm = Swarm::of(TWO_TAGS);
     tokio::time::sleep(PROOF).await;
     deploy(&swarm, "2", PROOF.as_secs()).await;
-    // A client that does not resolve the tag.
+    // Imitate a client that does not resolve the tag to a digest.
     swarm.sim.with(|world| swarm_sim::edit_service(world, "shop_a", Some(&format!("{HUB}/app:latest")), None)).unwrap();
     swarm
 }
@@ -124,7 +125,7 @@ async fn a_registry_that_answers_again_is_asked_about_the_running_tag() {
     desk.press("g g j");
     desk.wait("a target that may be the running build", 60, |text| text.contains("roll back to 2 ")).await;
     registry(Misbehaviour::Fine);
-    // A look-up that failed just now is not repeated.
+    // Wait, because a lookup that has just failed is not repeated.
     desk.idle(8).await;
     desk.press("R");
     desk.wait("the plan", 30, |text| text.contains("preview")).await;
@@ -193,7 +194,7 @@ async fn what_a_console_saw_running_is_a_way_back_after_the_engine_forgot_it() {
     desk.wait("its tasks", 60, |text| text.contains("running")).await;
     tokio::time::sleep(Duration::from_secs(60)).await;
     desk.press("ctrl-r");
-    // A crash loop pushes the old task out of the five that the engine keeps.
+    // A crash loop pushes the old task out of the five tasks that Docker keeps.
     deploy(&swarm, "bad", 200).await;
     desk.press("esc");
     desk.wait("the target", 60, |text| text.contains("roll back to 1 ")).await;

@@ -1,4 +1,4 @@
-//! What other tools do to services besides deploys: scaling, edits, creation and removal, in the timeline and in the verbs.
+//! Tests that the timeline and the commands show when other tools scale, edit, create or remove a service.
 
 use crate::scripts::keys::Desk;
 use crate::scripts::*;
@@ -19,7 +19,7 @@ fn swarm() -> Swarm {
     Swarm::of(&format!("{WORLD}\n{MORE}"))
 }
 
-/// Edits the spec of a service, as another tool.
+/// Edits a service's spec, as another tool would.
 fn edit(swarm: &Swarm, service: &str, change: impl FnOnce(&mut Value)) {
     swarm.sim.with(|world| {
         let found = world.find_service(service).unwrap();
@@ -33,7 +33,7 @@ pub(crate) fn scale(swarm: &Swarm, service: &str, count: u64) {
     edit(swarm, service, |spec| spec["Mode"]["Replicated"]["Replicas"] = count.into());
 }
 
-/// Returns the words and summaries of the events that are about services and not about their health, the oldest first.
+/// Returns the kind and summary of each service event, oldest first. Leaves out health events.
 async fn events(operator: &Operator) -> Vec<(String, String)> {
     let said = operator.run(&["events", "--json"]).await.exit(0).out;
     let events = said.lines().map(|line| serde_json::from_str::<Value>(line).unwrap());
@@ -60,7 +60,7 @@ async fn the_last_edit_before_pinnace_was_started_is_known_from_the_engine() {
         row("edited", "worker: environment (TOKEN)"),
     ];
     assert_eq!(events(&operator).await, both);
-    // The new leader writes all services; that is no edit.
+    // A new leader rewrites every service, which must not count as an edit.
     swarm.fault(Fault::Elect { node: "node-2".into() });
     tokio::time::sleep(Duration::from_secs(600)).await;
     assert_eq!(events(&operator).await, both);
@@ -79,7 +79,7 @@ async fn a_console_shows_all_that_others_do_to_services_once_and_no_value_of_a_v
     let mut desk = Desk::open(&operator, (120, 40));
     desk.wait("the first screen", 10, |text| text.contains("db-proxy")).await;
     desk.pass(5000, |_| ()).await;
-    // Two edits within a second: both are seen.
+    // Two edits within one second are both seen.
     scale(&swarm, "db-proxy", 1);
     desk.pass(400, |_| ()).await;
     edit(&swarm, "db-proxy", |spec| {
@@ -102,7 +102,7 @@ async fn a_console_shows_all_that_others_do_to_services_once_and_no_value_of_a_v
         world.create_service(&spec, None).unwrap();
     });
     desk.pass(5000, |_| ()).await;
-    // A change of pinnace is a change, and no event beside it.
+    // A change by pinnace is listed only as a change, without a separate event.
     operator.run(&["scale", "helper=2", "--settle", "0"]).await.exit(0);
     desk.pass(5000, |_| ()).await;
     desk.press("v");
@@ -138,7 +138,7 @@ async fn the_timeline_reads_the_changes_that_may_have_edited_a_service() {
     let swarm = swarm();
     let operator = swarm.at("node-1");
     operator.run(&["apply", "shop", "--pin", &format!("a={HUB}/app:2"), "--settle", "0", "--ack"]).await.exit(0);
-    // More than the screen has lines.
+    // Make more changes than fit on the screen.
     for nth in 0..30 {
         operator.run(&["scale", &format!("shop_b={}", 1 + nth % 2), "--settle", "0", "--ack"]).await;
     }

@@ -1,4 +1,4 @@
-//! Entries of the journal that cannot be read: each is told by its config, and everything else goes on.
+//! Tests that each unreadable journal entry is reported with its config's name, and that everything else keeps working.
 
 use base64::Engine as _;
 use serde_json::json;
@@ -6,7 +6,7 @@ use swarm_sim::ConfigOrSecret;
 
 use crate::scripts::*;
 
-/// Damages the record of the newest change of the shop; returns its config's name.
+/// Damages the record of the newest change of `shop`, and returns the name of the record's config.
 async fn damage(swarm: &Swarm, operator: &Operator, data: &str) -> String {
     let view = operator.run(&["history", "shop", "--json"]).await.exit(0).json();
     let change = view["changes"][0]["id"].as_str().unwrap().to_owned();
@@ -41,7 +41,7 @@ async fn everything_else_goes_on_and_the_entry_is_named() {
             findings.iter().find(|one| one["code"] == "record-unreadable").unwrap_or_else(|| panic!("{plan:#}"));
         assert!(found["message"].as_str().unwrap().contains(&config), "{found}");
         assert!(found["hint"].as_str().unwrap().contains(&format!("docker config rm {config}")), "{found}");
-        // Edited pins are refused until the entry is gone; a way back needs only an acknowledgement.
+        // New pins are refused until the entry is removed, but a rollback needs only `--ack`.
         let pin = format!("b={HUB}/app:2");
         operator.run(&["apply", "shop", "--pin", &pin, "--settle", "0", "--ack"]).await.exit(1);
         operator.run(&["rollback", "shop_a", "--to", "1", "--settle", "0", "--ack"]).await.exit(0);

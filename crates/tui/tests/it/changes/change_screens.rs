@@ -1,4 +1,4 @@
-//! Snapshots of the screens of pins, plans and changes: text and styles.
+//! Text and style snapshots of the pins, plan and change screens.
 
 use crate::pictures::screens::picture;
 use crate::scenario;

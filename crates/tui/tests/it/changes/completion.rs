@@ -1,4 +1,4 @@
-//! Tests of the completions under a line of the pins: keys, effects, the list, and snapshots.
+//! Tests of the completion list in the pin editor.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -265,7 +265,7 @@ fn a_registry_that_counts_is_asked_about_the_chosen_one_only() {
         known(&state, ResolvedImage { allowance, ..ResolvedImage::new(digest('7'), None) }, FactSource::Registry);
     learn(&mut state, FactUpdate::Image(format!("{REPOSITORY}:other"), fact));
     let effects = tags(&mut state, REPOSITORY, TAGS);
-    // The running images were queried when the pins were opened.
+    // The running images add no queries here, because they were looked up when the pins were opened.
     let images =
         |effects: &[Effect]| asked(effects).iter().filter(|query| matches!(query, FactQuery::Image(_))).count();
     assert!(images(&effects) <= 1, "{effects:?}");

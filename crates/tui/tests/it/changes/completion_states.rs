@@ -1,4 +1,4 @@
-//! States with completions under a line of the pins, and the answers for them.
+//! Console states with an open completion list, and registry answers that fill the list.
 
 use std::sync::Arc;
 
@@ -73,7 +73,7 @@ pub fn image(state: &mut State, tag: &str, digit: char, days: i64) -> Vec<Effect
     effects
 }
 
-/// The pins with a new line under the failing member, into which this text was typed.
+/// The pin editor after `text` was typed on a new line for the failing member.
 pub fn typed(width: u16, height: u16, text: &str) -> State {
     let mut state = scenario::pins(width, height);
     press(&mut state, "ctrl-u enter up");
@@ -82,7 +82,7 @@ pub fn typed(width: u16, height: u16, text: &str) -> State {
     state
 }
 
-/// The completions with all facts known.
+/// The completion list after all lookups have been answered.
 pub fn full(width: u16, height: u16) -> State {
     let mut state = typed(width, height, "image = \"");
     press(&mut state, "tab");

@@ -1,4 +1,4 @@
-//! Tests of the log of the task that failed in a change: the engine deletes the task, and the console keeps what it read.
+//! Tests of the log of a task that failed during a change. The console keeps the log after Docker deletes the task.
 
 use pinnace_core::swarm::{Task, TaskState};
 use pinnace_core::world::Observation;
@@ -10,7 +10,7 @@ use crate::fixture::{One, log_line, press};
 use crate::pictures::screens::lines_of;
 use crate::scenario::{self, send};
 
-/// Sends the history of the failed unit's service, with one failed task; returns the tasks whose logs are requested.
+/// Reports one failed task for the service of the failed step. Returns the tasks whose logs the console then requests.
 fn fails(state: &mut State, id: &str) -> Vec<String> {
     let planned = state.model.clusters[ClusterId::FIRST].local_changes[0].plan.steps[1].clone();
     let failed = One::new(&planned.name, &planned.image().unwrap().to.image, 1)

@@ -1,4 +1,4 @@
-//! Tests of the list of images to pin without the editor: keys, effects, and the plan.
+//! Tests of the image picker, which pins an image without opening the editor.
 
 use pinnace_core::change::{ChangeEventKind, ChangeState};
 use pinnace_core::image::registry::{Fact, FactQuery, FactUpdate, LookupError};
@@ -15,7 +15,7 @@ use crate::scenario::{self, night, type_text};
 
 const NEWER: &str = "17.10-spock5.0.10-standard-1";
 
-/// Returns the console with the cursor on the failing service of the database.
+/// Returns the console with the cursor on the database's failing service.
 fn on_failing(width: u16, height: u16) -> State {
     let mut state = night(width, height);
     press(&mut state, "/");
@@ -24,7 +24,7 @@ fn on_failing(width: u16, height: u16) -> State {
     state
 }
 
-/// Opens the list, and answers its queries.
+/// Opens the image picker, and answers its queries.
 fn opened(width: u16, height: u16) -> State {
     let mut state = on_failing(width, height);
     let effects = press(&mut state, "I");
@@ -51,7 +51,7 @@ fn a_tag_that_moved_is_not_called_unlikely_to_move() {
     const TAG: &str = "17.9-spock5.0.6-standard-2";
     let old = format!("{REPOSITORY}:{TAG}@{}", digest('1'));
     let new = format!("{REPOSITORY}:{TAG}@{}", digest('c'));
-    // The second service got the tag's new image already.
+    // In the second case, one service already runs the tag's new digest.
     for images in [&[&old][..], &[&old, &new]] {
         let names = ["n1-a", "n1-b"].iter().zip(images);
         let services =
@@ -75,7 +75,7 @@ fn an_image_of_the_list_is_applied_with_few_keys_and_by_digest() {
     let Goal::Pins { text, .. } = &plan.goal else { panic!("{:?}", plan.goal) };
     assert!(text.contains(&format!("[node.n1]\nimage = \"{REPOSITORY}:{NEWER}\"")), "{text}");
     scenario::found(&mut state, &format!("{REPOSITORY}:{NEWER}"), 'c');
-    // With the key that opened the list, these are five.
+    // This is only the fifth key, counting the key that opened the picker.
     let effects = press(&mut state, "a");
     let applied = effects.iter().find_map(|effect| match effect {
         Effect::Execute { admitted, .. } => {

@@ -1,4 +1,4 @@
-//! Tests of the lines that the console prints after it has closed its screen.
+//! Tests of the lines that the console prints on exit.
 
 use pinnace_core::change::{ChangeEventKind, ChangeState};
 use pinnace_tui::app::last_lines::LeftChanges;

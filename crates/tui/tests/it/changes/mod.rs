@@ -1,4 +1,4 @@
-//! Pins, plans and changes.
+//! Tests of pins, plans and changes.
 
 pub(crate) mod change_screens;
 pub(crate) mod completion;

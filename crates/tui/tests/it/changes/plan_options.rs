@@ -1,4 +1,5 @@
-//! Tests of a plan's options by keys: credentials, start-first, the reason, saving to a file; and of redeploys.
+//! Tests of redeploys, and of the keys for a plan's options: credentials, start-first, the reason, and saving to a
+//! file.
 
 use pinnace_core::admission::Freshness;
 use pinnace_core::finding::{Code, Finding, Severity};

@@ -1,4 +1,4 @@
-//! Tests of unfinished changes on protected clusters: to resume one takes the same answers as to apply a plan there.
+//! Tests that on a protected cluster, resuming a change requires the same confirmations as applying a plan.
 
 use pinnace_core::change::OperatorCommand;
 use pinnace_core::plan::PlanKind;
@@ -13,14 +13,14 @@ use pinnace_tui::prompts::{ActionToConfirm, FooterInputPurpose};
 use crate::fixture::press;
 use crate::scenario::{self, send, type_text};
 
-/// Returns an unfinished change of another operator on a protected cluster.
+/// Returns a console that shows another operator's unfinished change on a protected cluster.
 fn left() -> State {
     let mut state = scenario::left(120, 40);
     state.model.clusters[ClusterId::FIRST].guard = WriteProtection::Protected;
     state
 }
 
-/// Returns the order and the reason with which the effects take a change over.
+/// If the effects take over a change, returns the operator's order and reason.
 fn resumed(effects: &[Effect]) -> Option<(OperatorCommand, &str)> {
     effects.iter().find_map(|effect| match effect {
         Effect::Execute { admitted, .. } => Some((admitted.takeover()?.order, admitted.reason())),

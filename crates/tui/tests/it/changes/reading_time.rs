@@ -1,4 +1,4 @@
-//! Tests that nothing is confirmed unseen: a plan and a question take their key once the operator could read them.
+//! Tests that a plan or question cannot be confirmed until the user has had time to read it.
 
 use pinnace_core::settings::WriteProtection;
 use pinnace_core::time::Time;
@@ -11,7 +11,7 @@ use pinnace_tui::msg::{ArrivedMsg, Effect, Msg};
 use crate::drawing::{draw_now, lines};
 use crate::scenario::{back, pass, scaled};
 
-/// Presses keys with this time before each, in milliseconds; returns how many plans were applied.
+/// Presses keys, waiting `gap` milliseconds before each key. Returns how many plans were applied.
 fn type_at(state: &mut State, gap: i64, keys: &str) -> usize {
     let mut effects = Vec::new();
     for key in keys.split_whitespace() {

@@ -1,4 +1,5 @@
-//! Tests of keys and effects, from pins to a plan and a change, with the answers to its questions.
+//! Tests of the keys and effects that lead from pins to a plan and a change, including answers to the change's
+//! questions.
 
 use std::collections::BTreeSet;
 
@@ -303,7 +304,7 @@ fn a_change_that_is_done_names_what_needs_attention_now() {
     assert!(screen(&state).contains(text), "{}", screen(&state));
 }
 
-/// Returns the observations of a service that another tool gave an image or a number of replicas just now.
+/// Returns the observations of a service whose image or replica count another tool has just changed.
 fn edited(state: &State, edit: impl FnOnce(&mut Service), task: Option<(TaskState, &str)>) -> Vec<Observation> {
     let one = bad_night(6).into_iter().find(|one| one.service.name == "storefront-n2-host-3").unwrap();
     let one = One { tasks: Vec::new(), ..one };
@@ -321,10 +322,10 @@ fn a_pause_names_what_else_needs_attention() {
     let paused = || {
         let mut state = scenario::scaled(200, 60, "storefront-n2-host-3", "left d");
         found(&mut state, &pinned(PG, '1'), '1');
-        // The tag of one instance has no version, so the plan reads it from the image.
+        // One instance's tag has no version, so the plan reads the version from the image.
         assert!(lines_of(&state).join("\n").contains("Reading image details"));
         found(&mut state, WRONG, '6');
-        // The connected node once ran that digest, and is asked whether it still has it.
+        // The current node once ran this digest, so the console asks whether the node still has the image.
         let asked = pinned("ghcr.io/pgedge/pgedge-postgres:my-custom-image", '6');
         let build = pinnace_core::image::registry::Build::new(
             pinnace_core::reference::digest_of(&asked).unwrap(),
@@ -455,7 +456,7 @@ fn quitting_finishes_no_unit_while_the_change_waits_for_an_answer() {
     }
 }
 
-/// Over a slow connection the log of a change is written seconds after its outcome.
+/// Over a slow connection, a change writes its log several seconds after the outcome is known.
 #[test]
 fn a_change_that_only_writes_its_log_is_over() {
     let mut state = scenario::working(120, 40);
@@ -559,7 +560,7 @@ fn a_plan_that_is_not_equal_to_what_is_live_is_refused_until_planned_again() {
     assert!(!effects.iter().any(|effect| matches!(effect, Effect::Execute { .. })));
     press(&mut state, "ctrl-r");
     found(&mut state, GOOD, '1');
-    // The plan compares the build times of what runs now and of its target.
+    // The plan compares the build times of the running image and the target image.
     found(&mut state, &pinned(WRONG, '9'), '9');
     let effects = press(&mut state, "a");
     assert!(effects.iter().any(|effect| matches!(effect, Effect::Execute { .. })), "{:?}", state.model.notice);
@@ -625,7 +626,7 @@ fn a_read_only_cluster_applies_nothing() {
     assert_eq!(state.model.notice.unwrap().text, "apply: this cluster is set to read-only");
 }
 
-/// Returns the copied permanent fix, and the notice about it.
+/// Presses the key that copies the permanent fix. Returns the copied JSON and the resulting notice.
 fn copied_fix(state: &mut State) -> Option<(serde_json::Value, String)> {
     let effects = press(state, "Y");
     let copied = effects.iter().find_map(|effect| if let Effect::Copy(text) = effect { Some(text) } else { None });
@@ -664,7 +665,7 @@ fn the_permanent_fix_is_copied_wherever_it_is_to_be_had() {
     let mut state = scenario::asking(120, 40);
     event(&mut state, ChangeEventKind::Ended { state: ChangeState::Failed, text: String::new() });
     assert_eq!(copied_fix(&mut state), None);
-    // Later, on the fleet screen, the fix is for the pins in force.
+    // Later, on the fleet screen, the fix is based on the current pins.
     let mut state = scenario::night(120, 40);
     let units = [("storefront-n1-host-2", "n1", WRONG, GOOD)];
     let mut seen = change("database/storefront", 1, ChangeState::Done, 1, &units);
@@ -707,7 +708,7 @@ fn a_pasted_spec_becomes_the_pins_and_its_passwords_are_kept_nowhere() {
     assert!(!format!("{effects:?}{:?}", state.model.messages).contains("hunter2"));
     press(&mut state, "ctrl-z ctrl-z");
     assert_eq!(text(&state), before);
-    // Text that is no spec is not inserted, so none of it gets into a draft.
+    // Text that is not a valid spec is rejected, so that no password in the text can end up in a draft.
     for (pasted, told) in [
         ("{ \"password\": \"hunter2\" }", "not pasted: this is not a pgEdge spec"),
         ("{ \"nodes\": [ \"hunter2\"", "not pasted: the text is not valid JSON"),
@@ -723,7 +724,7 @@ fn a_pasted_spec_becomes_the_pins_and_its_passwords_are_kept_nowhere() {
 #[test]
 fn a_second_plan_of_a_tag_asks_registry_and_engine_again() {
     let mut state = scenario::plan(120, 40);
-    // Queries that were sent are marked as asked; the next plan must send them nevertheless.
+    // The console remembers which queries it has sent, but each new plan must send them again.
     for _ in 0..2 {
         press(&mut state, "esc");
         pass(&mut state, 61_000);

@@ -1,4 +1,4 @@
-//! Tests of the keys that plan another number of replicas: the goals that they set, their refusals, and the screens.
+//! Tests of the keys that scale a service: the resulting goals, refusals and screens.
 
 use pinnace_core::change::ChangeState;
 use pinnace_core::plan::{Goal, ReplicaTarget, Replicas};
@@ -26,7 +26,7 @@ fn target(state: &State, service: &str) -> ReplicaTarget {
     replicas[service]
 }
 
-/// Changes a service as the swarm would report it.
+/// Edits a service, and sends the result to the console as an observation.
 fn report(state: &mut State, service: &str, change: impl Fn(&mut pinnace_core::swarm::Service)) {
     let mut service = state.model.clusters[ClusterId::FIRST].world.services[format!("{service}-id").as_str()].clone();
     change(&mut service);
@@ -119,7 +119,7 @@ fn screens_of_scaling() {
     }
 }
 
-/// The change reads the tasks of its service more often than the console does.
+/// A change polls its service's tasks more often than the console does, so the two views can disagree.
 #[test]
 fn a_task_that_a_change_starts_is_in_one_state() {
     let mut state = scenario::scaling(120, 40);

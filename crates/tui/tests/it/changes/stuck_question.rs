@@ -1,5 +1,5 @@
-//! Tests of questions: about a stuck unit, with an answer that is not needed any more, before a rollback is undone, and before
-//! a change is taken over.
+//! Tests of the console's questions: about a stuck step, before undoing a rollback, and before taking over a change.
+//! Also covers questions that no longer need an answer.
 
 use pinnace_core::change::{ChangeEventKind, ChangeState, OperatorCommand};
 use pinnace_core::swarm::GroupKey;

@@ -13,7 +13,7 @@ use pinnace_tui::msg::Effect;
 use crate::fixture::{self, bad_night, console, press, seen, six_nodes};
 use crate::scenario;
 
-/// Keys that lead to states of a night with trouble.
+/// Key sequences that lead to different states of the `bad_night` console.
 const NIGHT: [&str; 43] = [
     "",
     "g g",
@@ -60,7 +60,7 @@ const NIGHT: [&str; 43] = [
     "c end",
 ];
 
-/// Returns the states to test in, by name.
+/// Returns the states to test, each with a name.
 pub fn states() -> Vec<(String, State)> {
     let mut night = console(120, 40, seen(bad_night(6), six_nodes(), Vec::new()));
     scenario::send(&mut night, pinnace_tui::msg::Msg::Observed { cluster: ClusterId::FIRST, seen: fixture::history() });
@@ -84,14 +84,14 @@ pub fn states() -> Vec<(String, State)> {
     all
 }
 
-/// Runs an action, whether or not it has a key here.
+/// Runs an action through the palette, so that the action needs no key on the current screen.
 pub fn carry_out(state: &mut State, action: Action) -> Vec<Effect> {
     let entry = PaletteEntry::new(PaletteTarget::Action(action), "it");
     state.modal = Some(Dialog::Palette(Box::new(Palette::new(vec![entry]))));
     press(state, "enter")
 }
 
-/// Returns the state as text, without the fields that any key changes.
+/// Returns the state as text, without the fields that change on every key press.
 fn state_text(state: &State) -> String {
     let mut state = state.clone();
     (state.model.now, state.model.last_key, state.attended) = (Time(0), None, BTreeMap::new());
@@ -99,8 +99,8 @@ fn state_text(state: &State) -> String {
     format!("{state:?}")
 }
 
-/// Returns whether a move to the next trouble has an effect from the top: here the cursor may already be on the
-/// only one.
+/// True if the action jumps to a problem, and has an effect when started from the top of the list. In the original
+/// state, the cursor may already be on the only problem.
 fn moves_from_the_top(state: &State, action: Action) -> bool {
     let mut top = state.clone();
     press(&mut top, "home");
@@ -116,10 +116,10 @@ fn every_action_that_is_possible_does_something() {
         if state.modal.is_some() {
             continue;
         }
-        // The first key also sends the queries that wait for one.
+        // The first key press also sends deferred queries, so get it out of the way.
         press(&mut state, "f12");
         let context = state.screen_context();
-        // The editor does not report whether it can undo; `Open` in the text works only while completions are
+        // The editor does not report whether it can undo. In the editor, `Open` works only while completions are
         // listed.
         let excused = |action: Action| {
             is_motion(action)

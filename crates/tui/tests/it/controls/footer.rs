@@ -1,4 +1,4 @@
-//! Tests of the footer: the keys that help with what is selected come first, and name what they lead to.
+//! Tests that the footer starts with the most useful keys for the selected row, and says what each key will do.
 
 use pinnace_core::plan::{Goal, NodeAction};
 use pinnace_core::swarm::{Node, TaskState};
@@ -63,7 +63,7 @@ fn another_tag_of_the_present_build_is_no_rollback_target() {
     }
 }
 
-/// Returns a console with a service whose only node is drained, or has no room.
+/// Returns a console with a service whose only node is drained or full.
 fn without_node(says: &str, nodes: Vec<Node>) -> State {
     let one = One::new("solo", &pinned(PG, '2'), 1)
         .before("wrk-3", &pinned(PG, '1'), 86_400)
@@ -91,7 +91,7 @@ fn a_service_without_a_node_is_helped_by_the_node_and_not_by_another_image() {
     nodes.truncate(4);
     let full = footer(&without_node("no suitable node (insufficient resources on 4 nodes)", nodes.clone()));
     assert!(full.starts_with("W why  R roll back to"), "{full}");
-    // An image for another platform is helped by another image.
+    // If the image does not support the nodes' platform, the fix is a different image.
     let foreign = footer(&without_node("no suitable node (unsupported platform on 4 nodes)", nodes));
     assert!(foreign.starts_with("R roll back to"), "{foreign}");
 }

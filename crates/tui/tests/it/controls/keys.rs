@@ -1,4 +1,4 @@
-//! Tests of keys: keys in, effects and state out.
+//! Tests of the effects and state changes that keys cause.
 
 use std::collections::BTreeSet;
 
@@ -323,7 +323,7 @@ fn every_command_can_be_pressed_everywhere_without_harm() {
         press(&mut opened, screen);
         for command in &commands {
             let mut state = opened.clone();
-            // The second press meets whatever the first has opened.
+            // Press each command twice, so that it also runs in whatever the first press opened.
             for keys in command.iter().chain(command) {
                 press(&mut state, keys);
             }

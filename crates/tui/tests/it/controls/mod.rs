@@ -1,4 +1,4 @@
-//! What works on every screen: keys, mouse, footer, palette and tour.
+//! Tests of the controls that every screen shares: keys, mouse, footer, palette and tour.
 
 pub(crate) mod actions;
 pub(crate) mod footer;

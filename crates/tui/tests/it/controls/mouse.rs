@@ -1,4 +1,4 @@
-//! Tests of the mouse: clicks select and open, the wheel moves, and keys of the footer can be clicked.
+//! Tests of the mouse: clicking rows to select and open them, scrolling, and clicking the footer's keys.
 
 use pinnace_core::swarm::GroupKey;
 use pinnace_core::time::Time;
@@ -24,7 +24,7 @@ fn send(state: &mut State, input: MouseInput) -> Vec<Effect> {
     update(state, ArrivedMsg { at: state.model.now, msg: Msg::Mouse(input) })
 }
 
-/// Clicks on the first place where the screen has this text, a second after the last click.
+/// Clicks the first occurrence of `text` on the screen, one second after the previous click.
 fn click(state: &mut State, text: &str) -> Vec<Effect> {
     let lines = lines_of(state);
     let row =

@@ -1,4 +1,4 @@
-//! Tests of the keys that texts name: each works where the text is shown.
+//! Tests that every key mentioned in a message works on the screen that shows the message.
 
 use pinnace_tui::action::{Action, KeyContext};
 use pinnace_tui::app::{State, resolve};
@@ -14,7 +14,7 @@ fn bound(state: &State, context: KeyContext, key: &str) -> Option<Action> {
 
 #[test]
 fn findings_name_keys_that_work_beside_them() {
-    // What the console gives as a key for the commands and options in the findings of a plan.
+    // In a plan's findings, the console replaces commands and flags with the keys of these actions.
     let mut actions = vec![Action::Candidates, Action::CopyFix, Action::History, Action::Inspect, Action::Login];
     actions.extend([Action::Logs, Action::Rollback, Action::SetReplicas, Action::AcceptUnverified, Action::MarkAll]);
     actions.extend([Action::Override, Action::MoveUnitDown]);
@@ -50,7 +50,7 @@ fn a_refusal_names_keys_that_work_and_covers_none() {
         let mut reasons = Vec::new();
         for action in Action::ALL.iter().copied() {
             let Err(reason) = resolve(&state, action) else { continue };
-            // Most actions are refused for the same few reasons.
+            // Most actions are refused for the same few reasons, so test each reason only once.
             if reasons.contains(&reason) {
                 continue;
             }

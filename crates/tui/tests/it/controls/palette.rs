@@ -1,4 +1,4 @@
-//! Tests of the palette: it finds commands and everything in the cluster, and goes there.
+//! Tests that the palette finds commands and cluster objects, and opens them.
 
 use std::time::Instant;
 
@@ -98,7 +98,7 @@ fn what_vanished_meanwhile_is_not_opened() {
 #[test]
 fn five_thousand_services_are_searched_while_typing() {
     let mut state = console(120, 40, fixture::seen(fixture::bad_night(5000), fixture::six_nodes(), Vec::new()));
-    // The first key also sends queries.
+    // The first key press also sends queries, so leave it out of the measurement.
     press(&mut state, "f12");
     let mut times = Vec::new();
     for keys in [":", "w", "e", "down", "backspace"] {
@@ -145,7 +145,7 @@ fn commands_are_found_by_the_words_that_people_bring_along() {
 
 #[test]
 fn what_ends_or_changes_something_is_never_found_by_a_weak_match() {
-    // All are in the names or the descriptions of `quit`, `suspend` and `roll back`.
+    // Each of these strings occurs in the name or description of `quit`, `suspend` or `roll back`.
     for typed in ["typing", "ends", "console", "shell", "it", "uit", "ack", "o"] {
         let mut state = night();
         search(&mut state, typed);

@@ -1,4 +1,4 @@
-//! With every key remapped, no screen names a key of the default keymap.
+//! Tests that no screen mentions a default key after every key has been remapped.
 
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
@@ -14,7 +14,7 @@ use crate::screen_states::{self, Condition, SCREENS};
 const SIZE: (u16, u16) = (160, 48);
 const NAMED_KEYS: [&str; 4] = ["esc", "enter", "tab", "space"];
 
-/// Returns the default keymap with a letter of another alphabet in place of each key.
+/// Returns the default keymap, with each key replaced by a letter from another alphabet.
 fn remapped() -> Keymap {
     let mut letters = BTreeMap::new();
     let mut text = String::new();
@@ -32,7 +32,7 @@ fn remapped() -> Keymap {
     keymap
 }
 
-/// Finds the names of keys, and single characters where a sentence has a key.
+/// Finds mentions of default keys on the screen: key names, and single letters in phrases such as "press x".
 fn default_keys(state: &State) -> Vec<String> {
     let mut found = Vec::new();
     for line in lines(&draw_now(state, SIZE)) {
@@ -84,7 +84,7 @@ fn no_screen_names_a_default_key() {
     let mut found = std::collections::BTreeSet::new();
     for mut state in states {
         state.model.config.keymap = keymap.clone();
-        // It was worded when a key was pressed.
+        // The notice was written before the keymap changed, so it may still mention a default key.
         state.model.notice = None;
         found.extend(default_keys(&state));
     }

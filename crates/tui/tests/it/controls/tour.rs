@@ -1,4 +1,4 @@
-//! Tests of the tour through the demo, on made-up states.
+//! Tests of the demo's guided tour, on made-up states.
 
 use pinnace_tui::app::State;
 use pinnace_tui::app::tour::instruction;

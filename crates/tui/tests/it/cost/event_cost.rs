@@ -1,4 +1,4 @@
-//! What an event costs, counted in rows, and that the rows which are kept are those that would be built.
+//! Tests of how many rows an event rebuilds, and that cached rows equal freshly built rows.
 
 use std::cell::RefCell;
 use std::sync::Arc;
@@ -28,7 +28,7 @@ fn observe(state: &mut State, seen: Vec<Observation>) {
     send(state, Msg::Observed { cluster: ClusterId::FIRST, seen });
 }
 
-/// Returns an observation of a service's tasks in which the newest one has this state.
+/// Returns an observation of a service's tasks, with the newest task in this state.
 fn tasks(state: &State, service: &str, word: TaskState) -> Observation {
     let id = format!("{service}-id");
     let mut tasks = state.model.clusters[ClusterId::FIRST].world.tasks(&id.as_str().into()).to_vec();
@@ -40,7 +40,7 @@ fn built(state: &State) -> usize {
     state.fleet.list.rows_built()
 }
 
-/// Returns a console with a thousand failing services, which all have rows.
+/// Returns a console with a thousand failing services, each on its own row.
 fn thousand() -> State {
     let service =
         |at: usize| One::new(&format!("s{}_x{at}", at / 10), "r.example/app:1", 1).stack(&format!("s{}", at / 10));
@@ -48,7 +48,7 @@ fn thousand() -> State {
     console(200, 60, fixture::seen(services, six_nodes(), Vec::new()))
 }
 
-/// Does all that follows from the messages so far.
+/// Finishes all deferred work.
 fn settle(state: &mut State) {
     while is_behind(state) {
         follow_up(state);
@@ -127,7 +127,7 @@ fn an_event_builds_the_rows_of_its_group_only() {
     assert_eq!(built(&state), before, "a poll without news");
 }
 
-/// Returns the answers that show, one after another, that an image is built on an older build of its base.
+/// Returns three lookup results that, in this order, show that an image's base image is outdated.
 fn outdated_base(state: &State) -> [FactUpdate; 3] {
     let images =
         state.model.clusters[ClusterId::FIRST].world.services.values().map(|service| service.image().to_owned());

@@ -1,4 +1,5 @@
-//! Tests of what stays in view: the cursor while the swarm changes, its row below a notice, the end of a list.
+//! Tests that the cursor stays in place while the swarm changes, that a notice does not cover the selected row, and
+//! that the end of a list is visible.
 
 use pinnace_core::finding::Severity;
 use pinnace_core::swarm::TaskState;
@@ -19,7 +20,7 @@ fn chosen(state: &State) -> Option<FleetRowId> {
     state.fleet.row().map(FleetRow::id)
 }
 
-/// Sends what the swarm shows at a time, in seconds from the start.
+/// Sends observations at `seconds` after the start of the test.
 fn later(state: &mut State, seconds: i64, seen: Vec<Observation>) {
     let at = Time(NOW.0 + seconds * 1000);
     update(state, ArrivedMsg { at, msg: Msg::Observed { cluster: ClusterId::FIRST, seen } });
@@ -40,7 +41,7 @@ fn later_trouble_does_not_move_the_cursor_between_the_eye_and_the_key() {
     later(&mut state, 61, swarm(true));
     assert!(state.fleet.list.rows.iter().any(FleetRow::is_trouble));
     assert_eq!(chosen(&state), first, "no key was pressed");
-    // The first lists arrive one after another: until then, it finds the trouble.
+    // At startup, the lists arrive one after another. During that time, the cursor still moves to a failing service.
     let mut state = console(120, 40, swarm(false));
     later(&mut state, 0, swarm(true));
     assert_eq!(chosen(&state), Some(FleetRowId::Service("late-id".into())));
@@ -64,7 +65,7 @@ fn a_notice_covers_no_row() {
         );
         let lines = lines_of(&state);
         assert!(lines[lines.len() - 2].contains("something happened"), "{lines:#?}");
-        // The rows of a database name its db nodes.
+        // A database's rows show db node names instead of service names, so skip those rows.
         if let Some((_, name)) = name.as_ref().and_then(|name| name.split_once('_')) {
             assert!(lines[..lines.len() - 2].iter().any(|line| line.contains(name)), "{name}: {lines:#?}");
         }
@@ -72,7 +73,7 @@ fn a_notice_covers_no_row() {
     }
 }
 
-/// Makes a console whose filtered list is longer than the screen, with several lines for each service in trouble.
+/// Makes a console whose filtered list is longer than the screen. Each failing service takes several lines.
 fn crowded(height: u16) -> State {
     let error = "task: non-zero exit (1)";
     let failing = |at: usize| {

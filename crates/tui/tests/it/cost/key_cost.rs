@@ -1,4 +1,5 @@
-//! What a key and its frame cost, counted in instructions by Valgrind's callgrind, so that a slow machine fails nothing.
+//! Measures the cost of handling a key and drawing its frame. Valgrind's callgrind counts instructions, so that a slow
+//! machine cannot fail the test.
 
 use std::process::Command;
 
@@ -10,7 +11,8 @@ use ratatui::backend::TestBackend;
 
 use crate::fixture::{self, One, console, press, six_nodes};
 
-/// The variable that makes this test the one that is counted: the number of services, and whether they fail.
+/// The environment variable that marks the run under callgrind. Its value gives the number of services, and whether
+/// they fail.
 const WORLD: &str = "PINNACE_COUNTED_WORLD";
 
 #[inline(never)]
@@ -24,7 +26,8 @@ fn counted_keys(state: &mut State) {
 
 fn press_keys_in(services: usize, are_failing: bool) {
     let service = |at: usize| {
-        // Names of one length fill both screens alike, and small groups bring out work that is done for each group.
+        // Names of equal length make the small and large swarms look alike on screen. Small groups expose any work that
+        // is done per group.
         let stack = format!("s{:03}", at / 5);
         let one = One::new(&format!("{stack}_x{at:04}"), "r.example/app:1", 1).stack(&stack);
         if are_failing {
@@ -41,7 +44,7 @@ fn press_keys_in(services: usize, are_failing: bool) {
     counted_keys(&mut state);
 }
 
-/// Runs this test again under callgrind, and returns the instructions of its keys.
+/// Runs this test again under callgrind, and returns the number of instructions spent on the keys.
 fn instructions(services: usize, are_failing: bool) -> u64 {
     let counted = Command::new("valgrind")
         .args(["--tool=callgrind", "--callgrind-out-file=/dev/null", "--toggle-collect=*::counted_keys"])
@@ -63,7 +66,7 @@ fn ten_times_the_services_make_a_key_at_most_a_tenth_dearer() {
         return press_keys_in(services.parse().unwrap(), failing.parse().unwrap());
     }
     for (failing, what) in [(false, "healthy"), (true, "failing")] {
-        // Both have more groups than the screen has lines.
+        // Both swarms have more groups than the screen has lines.
         let (few, many) = (instructions(400, failing), instructions(4000, failing));
         println!("{what}: {few} instructions with 400 services, {many} with 4,000");
         assert!(few > 0 && many <= few + few / 10);

@@ -1,4 +1,4 @@
-//! Tests of what is typed, pasted, received and copied beyond any reasonable size or form.
+//! Tests with oversized or malformed text that is typed, pasted, received or copied.
 
 use pinnace_core::world::{ConnectionState, Observation};
 use pinnace_tui::app::State;

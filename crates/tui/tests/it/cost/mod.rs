@@ -1,4 +1,4 @@
-//! What a key or an event costs, and the limits on input.
+//! Tests of the cost of handling keys and events, and of the limits on input.
 
 pub(crate) mod event_cost;
 pub(crate) mod in_view;

@@ -181,7 +181,7 @@ fn what_failed_is_asked_for_again_when_it_is_opened_again() {
     press(&mut state, "i");
     learned(&mut state, FactUpdate::Image(QUEUE.into(), Fact::Failed { why: LookupError::NoCredentials, at: NOW }));
     let shown = text(&state);
-    // Neither the cause nor the hint is cut.
+    // Neither the cause nor the hint is truncated.
     let unwrapped = shown.replace('│', " ").split_whitespace().collect::<Vec<_>>().join(" ");
     assert!(unwrapped.contains("docker.io requires a login, and pinnace has no credentials for it"), "{shown}");
     assert!(unwrapped.contains("log in as the user that runs pinnace: `L` ") && shown.contains("L log in"), "{shown}");
@@ -191,7 +191,7 @@ fn what_failed_is_asked_for_again_when_it_is_opened_again() {
     assert_eq!(asked(&press(&mut state, "i")), [FactQuery::Image(QUEUE.into())].into());
 }
 
-/// Makes a console in which a completed change has set pins with a contract for the queue.
+/// Makes a console in which a completed change has pinned the queue's image with a contract.
 fn with_contract(width: u16, height: u16, contract: &str) -> State {
     let units = [("queue", "queue", "rabbitmq:4.0-management", QUEUE)];
     let mut change = crate::fixture::change("service/queue", 1, pinnace_core::change::ChangeState::Done, 3, &units);
@@ -277,7 +277,7 @@ fn files_are_read_only_when_asked_for() {
     assert!(shown.contains("1.2 kB  /usr/lib/x000.so") && !shown.contains(" /usr\n"), "{shown}");
     press(&mut state, "G");
     assert!(text(&state).contains("/usr/lib/x099.so"), "{}", text(&state));
-    // Answers about another image, or about one whose screen was closed, are ignored.
+    // Answers are ignored if they concern another image, or an image whose screen was closed.
     let other = Msg::Files { cluster: ClusterId::FIRST, image: "x:1".into(), manifest: digest('2'), files: files(&[]) };
     send(&mut state, other);
     assert!(text(&state).contains("/usr/lib/x099.so"));

@@ -1,4 +1,4 @@
-//! Tests of a login to a registry from the console: the form, its effects, and the secrecy of the password.
+//! Tests of logging in to a registry from the console, including that the password stays secret.
 
 use pinnace_tui::action::KeyContext;
 use pinnace_tui::app::stack::OpenScreen;
@@ -39,7 +39,7 @@ fn form(state: &State) -> (&str, &str, LoginField) {
     }
 }
 
-/// The pins with an image that a registry refuses, and the cursor outside of the text.
+/// The pins with an image that needs registry credentials, after leaving the editor.
 fn denied(width: u16, height: u16) -> State {
     let mut state = scenario::pins(width, height);
     scenario::pin(&mut state, IMAGE);

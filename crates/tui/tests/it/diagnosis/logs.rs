@@ -1,4 +1,4 @@
-//! Tests of the screen of logs: keys and lines in, effects and the screen out.
+//! Tests of the logs screen.
 
 use pinnace_core::swarm::id::ServiceId;
 use pinnace_core::swarm::logs::{LogGap, LogNews};
@@ -22,12 +22,12 @@ fn logs(state: &State) -> &LogsState {
     logs
 }
 
-/// Returns the texts of the shown lines.
+/// Returns the text of the shown lines, joined by spaces.
 fn shown(state: &State) -> String {
     logs(state).lines.shown().map(|line| line.entry.text.as_str()).collect::<Vec<_>>().join(" ")
 }
 
-/// Returns the services whose logs are followed after these keys, and the time of the first line.
+/// Presses keys. Returns the services whose logs the console starts to follow, and the start time that it requests.
 fn followed(state: &mut State, keys: &str) -> (Vec<ServiceId>, Option<Time>) {
     let follows = press(state, keys).into_iter().find_map(|effect| match effect {
         Effect::FollowLogs { cluster: ClusterId::FIRST, services, since, .. } => Some((services, since)),
@@ -52,7 +52,8 @@ fn logs_are_those_of_what_is_under_the_cursor() {
     let mut state = night();
     press(&mut state, "enter");
     followed(&mut state, "l");
-    // The task under the cursor runs for a few seconds only: the one before it says why the service crashes.
+    // The selected task has run for only a few seconds, so the previous task's log is shown, which explains the
+    // crashes.
     assert_eq!(logs(&state).lines.task(), Some("queue-2"), "from a task only its own lines are shown");
     press(&mut state, "] ]");
     assert_eq!(logs(&state).lines.task(), None);
@@ -77,7 +78,7 @@ fn the_task_that_failed_is_two_keys_away() {
 fn the_tasks_of_a_slot_are_shown_in_their_order_and_end_with_all() {
     let mut state = night();
     press(&mut state, "l");
-    // The lines of the newest task came first, and the swarm no longer has the oldest one.
+    // The newest task's lines arrive first, and Docker has already deleted the oldest task.
     let tasks = ["queue-3", "queue-2", "queue-1", "older"].map(|id| log_line(Some(0), &format!("{id} 1@wrk-1"), "x"));
     send_log(&mut state, tasks.into(), true);
     let mut after = |key: &str| {

@@ -1,4 +1,4 @@
-//! The screens that explain trouble: images, logs and placement.
+//! Tests of the screens that explain problems: images, logs and placement.
 
 pub(crate) mod image;
 pub(crate) mod logging_in;

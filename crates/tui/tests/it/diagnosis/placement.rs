@@ -1,4 +1,4 @@
-//! The placement tab: why a task is pending, node by node.
+//! Tests of the placement tab, which explains node by node why a task is pending.
 
 use pinnace_core::swarm::{Availability, Node, Port, Role, TaskState};
 use pinnace_tui::app::{Dialog, State};
@@ -11,7 +11,7 @@ use crate::pictures::screens::{lines_of, picture};
 const SAYS: &str = "no suitable node (insufficient resources on 21 nodes; unsupported platform on 2 nodes; \
                     1 node not available for new tasks)";
 
-/// Returns 24 nodes: half of them in another zone, two of another platform, one drained.
+/// Returns 24 nodes. Half are in a second zone, two have a different platform, and one is drained.
 fn nodes() -> Vec<Node> {
     let one = |at: usize| {
         let mut node = node(&format!("wrk-{at:02}"), Role::Worker);
@@ -28,7 +28,7 @@ fn nodes() -> Vec<Node> {
     (1..=24).map(one).collect()
 }
 
-/// Returns a console with a service that has a condition of most kinds, and a pending task.
+/// Returns a console with a service that has a pending task and most kinds of placement requirement.
 fn pending(width: u16, height: u16) -> State {
     let cache = (1..=24)
         .filter(|at| at % 12 != 0 && *at != 14)
@@ -66,7 +66,7 @@ fn a_pending_service_opens_on_the_reason_and_its_keys_work() {
     let text = shown(&state);
     assert!(text.contains("[placement]") && text.contains("✖ drained") && text.contains("more nodes"), "{text}");
     assert!(!text.contains("wrk-23"));
-    // The line in place of the other nodes lists them; every other line opens a window.
+    // Enter expands the "more nodes" line, and opens a dialog on every other line.
     while shown(&state).contains("more nodes") {
         press(&mut state, "enter");
         if let Some(Dialog::Detail(_)) = state.modal {

@@ -1,4 +1,5 @@
-//! Tests of several clusters in one console: what the others report, how they are found, and when they are connected.
+//! Tests of several clusters in one console: what the inactive clusters report, how to find a cluster, and when the
+//! console connects.
 
 use pinnace_core::sample::{NOW, service};
 use pinnace_core::settings::WriteProtection;
@@ -19,7 +20,7 @@ use crate::fixture::{self, console, node, press};
 use crate::pictures::screens::{lines_of, picture, table_of};
 use crate::scenario::type_text;
 
-/// A console on `prod`, with a service of `edge` in trouble, and a Docker context that was never opened.
+/// A console on `prod`, with a failing service on `edge`, and a Docker context that was never opened.
 pub fn two_and_a_context() -> State {
     let clusters = vec![
         ClusterState::new("prod", "ssh://prod"),
@@ -140,7 +141,7 @@ fn two_addresses_of_one_swarm_share_the_strictest_protection() {
     }
 }
 
-/// Sends observations of a cluster, by its name.
+/// Sends observations of the named cluster.
 pub fn see(state: &mut State, name: &str, at: Time, seen: Vec<Observation>) {
     let found =
         ClusterId::numbered(0..9).find(|(id, _)| state.model.clusters.get(*id).is_some_and(|one| one.name == name));
@@ -148,7 +149,7 @@ pub fn see(state: &mut State, name: &str, at: Time, seen: Vec<Observation>) {
     update(state, ArrivedMsg { at, msg });
 }
 
-/// Returns the headings of the clusters, from top to bottom, each with the names of the services below it.
+/// Returns the cluster headings from top to bottom, each with the names of the services listed below it.
 fn listed(state: &State) -> Vec<String> {
     let mut all: Vec<String> = Vec::new();
     for line in table_of(state) {
@@ -163,7 +164,7 @@ fn listed(state: &State) -> Vec<String> {
     all
 }
 
-/// A console that lists all clusters of [`two_and_a_context`], without the details beside the list.
+/// A console that lists all clusters of [`two_and_a_context`], with the details pane hidden.
 fn all_of_them() -> State {
     let mut state = two_and_a_context();
     press(&mut state, "| | c");

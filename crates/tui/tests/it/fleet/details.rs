@@ -1,4 +1,4 @@
-//! Tests of the details of the selected row: what they say, where they stand, and what is asked for them.
+//! Tests of the details pane for the selected row: its content, its position and its queries.
 
 use pinnace_core::change::{ChangeEventKind, ChangeState, StepPhase};
 use pinnace_core::image::registry::FactQuery;
@@ -72,7 +72,7 @@ fn a_service_shows_the_names_in_its_spec_and_asks_for_those_of_its_networks() {
     }
 }
 
-/// The engine reports `running` once more, with a new time, when it tells a task to stop.
+/// When Docker tells a task to stop, it reports `running` again with a new timestamp.
 #[test]
 fn a_task_that_is_being_stopped_does_not_look_as_if_it_had_just_started() {
     let web = || {
@@ -153,7 +153,7 @@ fn a_terminal_below_the_least_size_says_so() {
     }
 }
 
-/// Returns the percentage on the bar of a change.
+/// Returns the percentage on a change's progress bar.
 fn percentage(state: &State) -> u64 {
     let text = text(state);
     let before = text.split(" %").next().unwrap();
@@ -186,7 +186,8 @@ fn a_wait_says_since_when() {
     assert!(text(&state).contains("… 3s"), "{}", text(&state));
 }
 
-/// Returns the observations of a change that another console carries out, and that of its silence.
+/// Returns the observations of a change that another console is running, and the observation that this console has gone
+/// silent.
 fn run_by_ann() -> (Vec<Observation>, Observation) {
     let units = [("queue", "queue", "r.example/queue:1", "r.example/queue:2")];
     let mut seen = fixture::change("service/queue", 1, ChangeState::Running, 1, &units);

@@ -1,4 +1,5 @@
-//! Tests of filter and order: help while a filter is typed, its return with its screen, sorting, and what the next console remembers.
+//! Tests of filtering and sorting: the help shown while typing a filter, restoring a filter with its screen, and what
+//! is remembered for the next session.
 
 use pinnace_tui::app::State;
 use pinnace_tui::app::remembered::RememberedLayout;

@@ -1,4 +1,4 @@
-//! Tests of the flat list: what is wrong in any cluster, the worst first.
+//! Tests of the flat list, which shows the problems of all clusters, worst first.
 
 use pinnace_core::change::ChangeState;
 use pinnace_core::sample;
@@ -20,7 +20,7 @@ use crate::scenario::type_text;
 
 const MISSING: &str = "No such image: r.example/app:2";
 
-/// Services of the second cluster: two in trouble, and two that run.
+/// The services of the second cluster: two failing and two running.
 fn staging() -> Vec<One> {
     let failed = |name: &str| One::new(name, "r.example/app:2", 1).task("stg-1", TaskState::Rejected, 9, MISSING);
     vec![
@@ -31,14 +31,14 @@ fn staging() -> Vec<One> {
     ]
 }
 
-/// Makes a console with trouble in two clusters, and a third that never answered.
+/// Makes a console with problems in two clusters, and a third cluster that has never answered.
 fn night(width: u16, height: u16) -> State {
     let mut state = console(width, height, seen(fixture::bad_night(9), six_nodes(), Vec::new()));
     see(&mut state, "staging", NOW, seen(staging(), vec![node("stg-1", Role::Manager)], Vec::new()));
     state
 }
 
-/// Returns the flat list of [`night`], without anything beside it.
+/// Returns the flat list of [`night`], with the side panes hidden.
 fn flat() -> State {
     let mut state = night(99, 30);
     press(&mut state, "| | f");
@@ -56,7 +56,7 @@ const ALL: [&str; 8] = [
     "staging cluster",
 ];
 
-/// Returns which of these texts the list has, from top to bottom; each word of a text must be in the line.
+/// Returns the texts that occur in the list, from top to bottom. A text matches a line that contains all of its words.
 fn listed<'a>(state: &State, texts: &[&'a str]) -> Vec<&'a str> {
     let lines = table_of(state);
     let is_in = |line: &str, text: &str| text.split(' ').all(|word| line.split_whitespace().any(|one| one == word));
@@ -95,7 +95,7 @@ fn what_does_not_run_at_all_comes_before_what_runs_in_part() {
     assert_eq!(listed(&state, &["paused 2/3", "waits 0/1"]), ["waits 0/1", "paused 2/3"], "{:#?}", lines_of(&state));
 }
 
-/// A crash loop goes on when the engine pauses the update, also while its newest task runs for a while.
+/// Pausing an update does not end a crash loop, even if the newest task has been running for a while.
 #[test]
 fn a_paused_update_whose_tasks_keep_crashing_is_said_to_crash() {
     for newest in [5, 50] {
@@ -166,7 +166,7 @@ fn next_trouble_follows_the_order_of_the_rows() {
     }
     let services =
         ["staging mail", "staging shop_api", "prod-eu storefront-n1-host-2", "prod-eu queue", "prod-eu shop_api"];
-    // A node of the first cluster is down, and the last one does not answer.
+    // Two clusters follow the services: `prod-eu` has a node that is down, and `dr` does not answer.
     assert_eq!(found, [&services[..], &["prod-eu", "dr", "staging mail"]].concat());
 }
 
@@ -252,7 +252,7 @@ fn an_unfinished_change_has_a_row_that_opens_it() {
     assert_eq!((name(&state), state.screens.len()), ("staging", 1));
 }
 
-/// A key that was meant for a deleted service must not act on the next one, which may be of another cluster.
+/// A key meant for a deleted service must not act on the next service, which may belong to another cluster.
 #[test]
 fn no_other_service_is_selected_when_one_is_deleted() {
     let mut state = flat();
@@ -293,7 +293,7 @@ fn the_mark_of_a_cluster_is_for_the_rows_below_its_heading() {
         press(&mut state, "space");
         assert!(state.fleet.list.marks.services.is_empty());
     }
-    // A filter lists healthy services further up as well, so nothing is below the headings.
+    // With a filter, healthy services move up too, so no rows remain below the cluster headings.
     let mut state = flat();
     press(&mut state, "/");
     type_text(&mut state, "shop_");

@@ -1,4 +1,4 @@
-//! Tests of the marks: what a key marks, how long it stays, and the plan that one action opens for all marked rows.
+//! Tests of marks: which rows a key marks, how long marks last, and the plan that an action opens for the marked rows.
 
 use std::collections::BTreeSet;
 
@@ -17,7 +17,7 @@ use crate::fixture::{One, console, press, seen, six_nodes};
 use crate::pictures::screens::{lines_of, picture};
 use crate::scenario::{self, night, on_node, send, type_text};
 
-/// Marks these services, each with the cursor on its row.
+/// Moves the cursor to each of these services, and marks the service.
 pub fn mark(state: &mut State, services: &[&str]) {
     for service in services {
         state.fleet.cursor = Some(FleetRowId::Service(format!("{service}-id").into()));
@@ -76,7 +76,7 @@ fn marks_stay_through_filters_until_they_are_cleared() {
     assert_eq!(state.fleet.filter.typed(), "");
 }
 
-/// Lets services disappear, and then nodes.
+/// Reports that these services and nodes were removed.
 fn delete(state: &mut State, services: &[&str], nodes: &[&str]) {
     let services = services.iter().map(|name| format!("{name}-id").into()).collect();
     let left = state.model.world().nodes.values().filter(|node| !nodes.contains(&node.hostname.as_str())).cloned();
@@ -142,7 +142,7 @@ fn an_action_is_planned_for_the_marked_services_and_not_for_the_row_under_the_cu
         let [Goal::Redeploy { scope, group, .. } | Goal::Back { scope, group, .. }] = &opened(marks, key)[..] else {
             panic!("{key}")
         };
-        // Of the other one, no earlier image is known.
+        // The rollback covers only `shop_api`, because the other marked service has no known earlier image.
         let wanted = if key == "R" { Scope::Service("shop_api".into()) } else { Scope::Services(names(marks)) };
         assert_eq!((scope, group.name.as_str()), (&wanted, "shop"), "{key}");
     }

@@ -1,4 +1,5 @@
-//! Tests of one action on marked services of several clusters: a plan for each group, applied one after another.
+//! Tests of an action on marked services in several clusters. Each group gets a plan, and the plans are applied in
+//! turn.
 
 use pinnace_core::change::{ChangeEvent, ChangeEventKind, ChangeState};
 use pinnace_core::image::registry::{Fact, FactQuery, FactSource, FactUpdate, ResolvedImage};
@@ -27,7 +28,8 @@ fn id(name: &str) -> ClusterId {
     ClusterId::numbered(CLUSTERS).find(|(_, one)| *one == name).unwrap().0
 }
 
-/// Makes a console that lists three clusters with the same stack, and a service in the first one that has another image.
+/// Makes a console that lists three clusters with the same stack. The first cluster also has a service with a different
+/// image.
 fn all(width: u16, height: u16) -> State {
     let clusters = CLUSTERS.map(|name| ClusterState::new(name, &format!("ssh://{name}"))).into();
     let mut state = State::new(clusters, Config::default(), TerminalSize { width, height }, NOW, 0);
@@ -43,7 +45,7 @@ fn all(width: u16, height: u16) -> State {
     state
 }
 
-/// Marks the services with the image in all clusters, and plans one replica fewer.
+/// Marks the services that run `web:1` in all clusters, and plans to scale each down by one replica.
 fn planned(width: u16, height: u16) -> State {
     let mut state = all(width, height);
     press(&mut state, "/");
@@ -52,7 +54,7 @@ fn planned(width: u16, height: u16) -> State {
     state
 }
 
-/// Returns the cluster, the id of the plan and the reason that the effects apply.
+/// If the effects apply a plan, returns its cluster, id and reason.
 fn applied(effects: &[Effect]) -> Option<(&'static str, String, String)> {
     effects.iter().find_map(|effect| match effect {
         Effect::Execute { cluster, admitted, .. } => {
@@ -213,7 +215,7 @@ fn one_tag_is_pinned_in_all_clusters() {
     type_text(&mut state, "2");
     let effects = press(&mut state, "enter");
     let wanted = FactQuery::Image("r.example/web:2".into());
-    // The list of tags asked the first cluster already.
+    // The image picker has already queried the first cluster.
     for name in ["edge", "lab"] {
         let is_asked = |effect: &Effect| matches!(effect, Effect::SendQueries { cluster, wants } if *cluster == id(name) && wants.contains(&wanted));
         assert!(effects.iter().any(is_asked), "{name}: {effects:?}");
@@ -234,7 +236,7 @@ fn one_tag_is_pinned_in_all_clusters() {
     assert!(CLUSTERS.iter().all(|name| text.contains(&format!("shop in {name}  "))), "{text}");
 }
 
-/// Makes a console whose clusters of these names report the same swarm id.
+/// Makes a console in which the named clusters report the same swarm id.
 fn with_one_swarm_id(names: &[&str]) -> State {
     let mut state = all(120, 40);
     for name in names {

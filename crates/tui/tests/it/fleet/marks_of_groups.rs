@@ -1,4 +1,4 @@
-//! Tests of one action on marked services of several groups: a plan for each, applied one after another.
+//! Tests of an action on marked services in several groups. Each group gets a plan, and the plans are applied in turn.
 
 use pinnace_core::change::{ChangeEvent, ChangeEventKind, ChangeState};
 use pinnace_core::world::Observation;
@@ -12,7 +12,7 @@ use crate::fleet::marks::{goals, mark};
 use crate::pictures::screens::{lines_of, picture, table_of};
 use crate::scenario::{found, scaled, send};
 
-/// Returns the plans of three groups that stop a replica each.
+/// Returns a console with plans that scale three groups down by one replica each.
 fn planned(width: u16, height: u16) -> State {
     let mut state = scaled(width, height, "shop_web", "");
     mark(&mut state, &["shop_web", "svc00_api", "svc01_api"]);
@@ -20,7 +20,7 @@ fn planned(width: u16, height: u16) -> State {
     state
 }
 
-/// Returns the group and the id of the plan that the effects apply.
+/// If the effects apply a plan, returns its group and id.
 fn applied(effects: &[Effect]) -> Option<(String, String)> {
     effects.iter().find_map(|effect| match effect {
         Effect::Execute { admitted, .. } => Some((admitted.plan().group.name.clone(), admitted.plan().id.clone())),

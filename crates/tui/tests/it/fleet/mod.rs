@@ -1,4 +1,4 @@
-//! The fleet: its rows, clusters, nodes, filter and marks.
+//! Tests of the fleet screen: its rows, clusters, nodes, filter and marks.
 
 pub(crate) mod clusters;
 pub(crate) mod details;

@@ -1,4 +1,4 @@
-//! Keys that come just after their row has gone, and rows that must not go.
+//! Tests of keys pressed just after the selected row has disappeared, and of rows that must stay in the list.
 
 use pinnace_core::swarm::TaskState;
 use pinnace_core::world::Observation;

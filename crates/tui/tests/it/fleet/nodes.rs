@@ -1,4 +1,4 @@
-//! Tests of the keys that change a node: the list of actions, the plan that each opens, and the screens.
+//! Tests of the keys that change a node: the list of actions, each action's plan, and the screens.
 
 use pinnace_core::change::{ChangeEventKind, ChangeState};
 use pinnace_core::plan::{Goal, NodeAction, NodeStep, SpecEdit, StepKind, StepState};
@@ -74,7 +74,7 @@ fn a_lost_node_is_removed_by_its_own_plan_without_a_way_back() {
             .iter()
             .any(|effect| matches!(effect, Effect::Execute { admitted, .. } if admitted.plan().is_irreversible()))
     );
-    // It came back while the plan was on the screen.
+    // The node comes back while the plan for its removal is open.
     let mut state = on_node(120, 40, "wrk-2");
     press(&mut state, "o");
     type_text(&mut state, "remove");
@@ -161,12 +161,12 @@ fn what_was_taken_back_is_not_offered_again() {
         state
     };
     assert!(footer(&opened(drained_by_ann(Vec::new()))).contains("R roll back drain wrk-3"));
-    // On the screen of the change, the same key rolls it back.
+    // On the change screen, `R` rolls back the change itself.
     let mut rolled_back = drained_by_ann(Vec::new());
     if let Some(Observation::ChangeTicket(ticket)) = rolled_back.first_mut() {
         ticket.labels.state = ChangeState::RolledBackByUser;
     }
-    // Afterwards, it makes a change of its own.
+    // Later, `R` undoes the drain with a separate change.
     let mut undone = drained_by_ann(Vec::new());
     let mut back = change("swarm/nodes", 2, ChangeState::Done, 1, &[("wrk-3", "wrk-3", "", "")]);
     if let (

@@ -1,8 +1,10 @@
-//! Every text in the pictures of the documentation can be read. The test reads the files, as a browser does.
+//! Tests that all text in the documentation's screenshots has enough contrast. The test reads the SVG files, as a
+//! browser would.
 
 use super::screenshots::folder;
 
-/// WCAG asks for 4.5, which no fixed colour reaches on black and on white alike. The default theme has two such colours.
+/// WCAG asks for a contrast ratio of 4.5, but no fixed colour reaches that on both black and white. The default theme
+/// has two fixed colours.
 const LEAST_ON_LIGHT: f64 = 3.0;
 const LEAST_ON_DARK: f64 = 4.5;
 
@@ -20,7 +22,7 @@ fn luminance(element: &str) -> f64 {
     0.2126 * red + 0.7152 * green + 0.0722 * blue
 }
 
-/// True if a `path`, which is a rectangle, lies below the first character of a `text`.
+/// True if the rectangular `path` is the background of the first character of `text`.
 fn is_below(path: &str, text: &str) -> bool {
     let sides: Vec<u32> = attribute(path, "d").split(|c: char| !c.is_ascii_digit()).flat_map(str::parse).collect();
     let [x, y] = ["x", "y"].map(|name| attribute(text, name).parse::<u32>().unwrap());

@@ -1,4 +1,4 @@
-//! Every screen as a picture: snapshots, and the screenshots of the documentation.
+//! Snapshots of every screen, and the screenshots for the documentation.
 
 mod contrast;
 pub(crate) mod screens;

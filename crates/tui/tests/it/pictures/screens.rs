@@ -1,4 +1,4 @@
-//! Snapshots of the screens: text and styles, in a theme with a different colour for each role.
+//! Text and style snapshots of the screens.
 
 use std::fmt::Write as _;
 use std::sync::OnceLock;
@@ -19,7 +19,7 @@ use crate::fixture::{self, NOW, console, press};
 use crate::scenario;
 use crate::screen_states::{self, Condition, SCREENS};
 
-/// A theme with a different colour for each role, so that the styles in a snapshot name their roles.
+/// A theme with a different colour for each role, so that a snapshot can identify each cell's role.
 fn theme() -> &'static Theme {
     static THEME: OnceLock<Theme> = OnceLock::new();
     THEME.get_or_init(one_colour_a_role)
@@ -41,7 +41,7 @@ fn draw(state: &State) -> Buffer {
     draw_at(state, (state.model.size.width, state.model.size.height), theme())
 }
 
-/// Returns the text, and then for each line the roles with the columns where they start.
+/// Returns the screen's text, followed by each line's theme roles and their starting columns.
 pub fn picture(state: &State) -> String {
     let buffer = draw(state);
     let mut text = lines(&buffer).join("\n");
@@ -69,7 +69,6 @@ pub fn picture(state: &State) -> String {
     text
 }
 
-/// Returns the lines of text on the screen.
 pub fn lines_of(state: &State) -> Vec<String> {
     lines(&draw(state))
 }
@@ -138,7 +137,7 @@ fn fleet_with_a_lost_link_and_an_unreachable_registry() {
     insta::assert_snapshot!("fleet_link_lost_80x24", lines(&draw(&state)).join("\n"));
 }
 
-/// Takes all pictures again: `INSTA_UPDATE=always INSTA_FORCE_PASS=1 cargo test --workspace --test it every_screen`.
+/// To update the snapshots, run `INSTA_UPDATE=always INSTA_FORCE_PASS=1 cargo test --workspace --test it every_screen`.
 #[test]
 fn every_screen_in_every_condition() {
     for size in SIZES {
@@ -288,7 +287,7 @@ fn forty_services_fit_the_first_page_where_it_matters() {
             assert!(page.contains(text), "{text} at {width}x{height}\n{page}");
         }
         assert!(state.fleet.list.rows.iter().filter(|row| row.is_trouble()).count() == 3);
-        // Everything else needs a few keys: open what is folded, then move down.
+        // The remaining rows are reachable by expanding folded rows and moving down.
         press(&mut state, "home");
         while state.fleet.index() + 1 < state.fleet.list.rows.len()
             || !matches!(state.fleet.row(), Some(FleetRow::Service(_)))
@@ -332,7 +331,7 @@ fn a_registry_that_is_slow_is_named_with_the_time_it_takes() {
     assert!(!lines(&draw(&state))[0].contains("waiting for"), "{}", lines(&draw(&state))[0]);
 }
 
-/// Returns the lines of the table, from its headings on, without the lists beside it and the pane below.
+/// Returns the table's lines, starting at the column headings. Leaves out the side lists and the pane below.
 pub fn table_of(state: &State) -> Vec<String> {
     let lines = lines_of(state);
     let top = lines.iter().position(|line| line.contains('╭')).unwrap();

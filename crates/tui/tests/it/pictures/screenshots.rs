@@ -1,6 +1,6 @@
-//! The pictures of the documentation, drawn by the real views.
+//! The documentation's screenshots, drawn by the real views.
 //!
-//! `UPDATE=1 cargo test --workspace --test it screenshots` writes them again.
+//! To regenerate them, run `UPDATE=1 cargo test --workspace --test it screenshots`.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
@@ -18,10 +18,10 @@ use crate::pictures::svg::{TERMINALS, svg};
 use crate::scenario;
 use crate::screen_states::{self, Condition};
 
-/// The size of the pictures that the documentation shows.
+/// The terminal size for the screenshots.
 const SHOWN: (u16, u16) = (120, 22);
 
-/// Returns the steps of an incident, each made from the one before by the keys that `docs/guides/incident.md` names.
+/// Returns the stages of an incident, reached by pressing the keys that `docs/guides/incident.md` describes.
 fn tour(size: (u16, u16)) -> Vec<(&'static str, State)> {
     let mut state = screen_states::start(Condition::Populated, false, size);
 
@@ -42,7 +42,7 @@ fn tour(size: (u16, u16)) -> Vec<(&'static str, State)> {
     let seen = change("database/storefront", 3, ChangeState::Done, 0, &units);
     scenario::send(&mut state, Msg::Observed { cluster: ClusterId::FIRST, seen });
 
-    // Trouble counts as over once it has been for a while.
+    // A problem counts as resolved only after the service has been healthy for a while.
     for _ in 0..12 {
         scenario::pass(&mut state, 1000);
     }
@@ -51,7 +51,7 @@ fn tour(size: (u16, u16)) -> Vec<(&'static str, State)> {
     steps
 }
 
-/// Returns all pictures by their file names.
+/// Returns all screenshots, keyed by file name.
 fn pictures() -> BTreeMap<String, String> {
     let drain = ("drain", scenario::told("drain", SHOWN.0, SHOWN.1).unwrap());
     let states = tour(SHOWN).into_iter().chain([drain]);

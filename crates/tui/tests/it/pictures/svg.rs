@@ -1,16 +1,15 @@
-//! Pictures of a screen as SVG: text that is sharp at any size, and equal bytes for equal screens.
+//! Renders a screen as SVG, which stays sharp at any size. Equal screens produce identical files.
 
 use std::fmt::Write as _;
 
 use ratatui::buffer::{Buffer, Cell};
 use ratatui::style::{Color, Modifier};
 
-/// The size of a cell, in units of the picture.
+/// The width and height of a cell, in SVG units.
 const CELL: (usize, usize) = (8, 17);
-/// The room around the screen.
 const MARGIN: usize = 8;
 
-/// The colours of a terminal, which the default theme leaves to it.
+/// A terminal's colour palette. The default theme relies on the terminal for these colours.
 pub struct TerminalColors {
     pub name: &'static str,
     background: u32,
@@ -42,7 +41,7 @@ struct Look {
     is_bold: bool,
 }
 
-/// Cells beside each other on one line, drawn as one text.
+/// Adjacent cells on one line, drawn as one `text` element.
 struct TextRun {
     x: usize,
     text: String,
@@ -54,7 +53,8 @@ pub fn svg(buffer: &Buffer, terminal: &TerminalColors) -> String {
     picture(buffer, terminal, &cells(buffer, terminal))
 }
 
-/// Draws buffers one after another, each for so many seconds, in a loop. Without animations, the first one stays.
+/// Draws a looping animation that shows each buffer for its number of seconds. Viewers without animation support show
+/// the first buffer.
 pub fn animation(frames: &[(Buffer, u32)], terminal: &TerminalColors) -> String {
     let total: u32 = frames.iter().map(|(_, seconds)| seconds).sum();
     let (mut out, mut start) = (String::new(), 0);
@@ -104,7 +104,7 @@ fn cells(buffer: &Buffer, terminal: &TerminalColors) -> String {
 fn put_text(out: &mut String, run: &TextRun, (x, y): (usize, usize)) {
     let blanks = run.text.len() - run.text.trim_start().len();
     let text = run.text.trim();
-    // The length keeps the columns in line, whatever font the reader has.
+    // An explicit text length keeps the columns aligned in any font.
     let length = (run.cells - (run.text.len() - text.len())) * CELL.0;
     let weight = if run.look.is_bold { " font-weight=\"bold\"" } else { "" };
     let text = text.replace('&', "&amp;").replace('<', "&lt;").replace('>', "&gt;").replace(' ', "\u{a0}");
@@ -113,7 +113,8 @@ fn put_text(out: &mut String, run: &TextRun, (x, y): (usize, usize)) {
     let _ = writeln!(out, "<text x=\"{x}\" y=\"{y}\" fill=\"{fill}\"{weight} textLength=\"{length}\">{text}</text>");
 }
 
-/// Joins the cells of a line that have the same style. Each symbol stands alone: its glyph may come from another font.
+/// Joins adjacent cells that have the same style. Each symbol gets its own run, because its glyph may come from another
+/// font.
 fn runs(buffer: &Buffer, y: u16, terminal: &TerminalColors) -> Vec<TextRun> {
     let mut runs: Vec<TextRun> = Vec::new();
     let mut covered = 0;

@@ -1,4 +1,4 @@
-//! Images that crash, cannot start or cannot replicate, whoever deploys them.
+//! Tests of images that crash, cannot start or cannot replicate, deployed by pinnace or by another tool.
 
 use super::*;
 use crate::support::sample;
@@ -17,7 +17,7 @@ async fn advice(operator: &Operator) -> Option<Vec<String>> {
     Some(lines.next()?.split(' ').skip(1).map(str::to_owned).collect())
 }
 
-/// Follows what `status` advises, until the database is healthy, and its spec names what runs.
+/// Follows the advice of `status` until the database is healthy, and its spec matches the running images.
 async fn follow_hints(operator: &Operator, context: &str) {
     let mut followed = Vec::new();
     for _ in 0..3 {
@@ -58,7 +58,7 @@ async fn a_bad_image_ends_at_the_first_db_node_by_both_ways() {
     }
 }
 
-/// The first db node is n1, which has a replica, or n2, which has none.
+/// The bad image goes to either n1, which has a replica, or n2, which has none.
 #[test]
 fn so_it_does_with_backups_a_silent_server_and_either_kind_of_db_node() {
     for tag in BAD_IMAGES {
@@ -79,7 +79,7 @@ async fn from_one_db_node(tag: &str, db_node: &str, way: &str, silent: Option<&s
     let pin = format!("--pin={db_node}={}", image(tag));
     let said = operator.run(&["apply", "shop", &pin, "--via", way, "--ack", "--stuck", "30"]).await;
     let context = format!("{tag} on {db_node}, {way}, silent {silent:?}: {said:?}");
-    // Only the server of the other db node reports whether the writes arrive there.
+    // Only the other db node's control plane server can report whether writes arrive there.
     let (other, its_host) = if db_node == "n1" { ("n2", "host-2") } else { ("n1", "host-1") };
     if (tag, silent) == (NO_REPLICATION, Some(its_host)) {
         assert!(
@@ -96,7 +96,7 @@ async fn from_one_db_node(tag: &str, db_node: &str, way: &str, silent: Option<&s
     assert_eq!(spec(&operator), of_owner, "{context}");
 }
 
-/// True if the last lines say how to correct the spec. None of them may be there twice.
+/// True if the last lines say how to correct the spec. Also checks that no hint is repeated.
 fn tells_of_spec(said: &Said) -> bool {
     let hints: Vec<&str> = last_lines(said).into_iter().filter(|line| line.starts_with("hint:")).collect();
     assert_eq!(hints.len(), hints.iter().collect::<std::collections::BTreeSet<_>>().len(), "{said:?}");
@@ -118,7 +118,8 @@ fn so_does_one_that_cannot_replicate_after_a_kill_at_any_write() {
     killed_at_any_write(NO_REPLICATION);
 }
 
-/// A runtime of its own ends a swarm, which would go on through the hours of all later cases.
+/// Runs a case in a separate runtime. Otherwise, its swarm would keep running through the simulated hours of all later
+/// cases.
 fn alone<T>(case: impl Future<Output = T>) -> T {
     tokio::runtime::Builder::new_current_thread().enable_all().start_paused(true).build().unwrap().block_on(case)
 }
@@ -155,7 +156,7 @@ async fn killed_at((nth, at): (usize, When), command: &[&str], tag: &str) {
     assert!(!has_had(&second, INSTANCES[2], tag), "{context}");
 }
 
-/// The image fails only once its replica leads, so that the way back is long.
+/// The image fails only after an updated replica becomes the primary, so the rollback takes several steps.
 #[tokio::test(start_paused = true)]
 async fn to_continue_an_interrupted_update_passes_no_failed_member() {
     let pin = image(NO_REPLICATION);
@@ -226,7 +227,8 @@ async fn an_instance_with_an_error_is_never_ok() {
     assert!(states.contains("starting") && states.contains("degraded") && !states.contains("ok"), "{states:?}");
 }
 
-/// Returns the operator of a database whose task has failed at an instance, which is rolled back.
+/// Returns an operator for a database whose control plane task failed at one instance. The instance has been rolled
+/// back.
 async fn after_a_failed_task(db_node: usize) -> Operator {
     let operator = operator("v0.10.0", "");
     pinned_by_another(&operator, Some(db_node), BAD);

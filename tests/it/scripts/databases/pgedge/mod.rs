@@ -1,4 +1,5 @@
-//! A database of pgEdge with its simulated control plane, which is found from its service.
+//! Tests of a pgEdge database with a simulated control plane, which pinnace discovers through the control plane's
+//! service.
 
 mod bad_images;
 mod outages;
@@ -12,9 +13,9 @@ const OLD: &str = "17.9-spock5.0.6-standard-2";
 const NEW: &str = "17.10-spock5.0.10-standard-1";
 const OWN: &str = "17.9-spock5.0.6-custom-1";
 const OTHER: &str = "17.9-spock5.0.6-custom-2";
-/// A version that the manifest lacks.
+/// A version that is not in the version manifest.
 const UNLISTED: &str = "17.13-spock5.0.10-standard-1";
-/// The first version on which Spock needs a further setting.
+/// The first version for which Spock needs an extra setting.
 const GUARDED: &str = "17.11-spock5.0.13-standard-1";
 const BAD: &str = "17.9-spock5.0.6-bad-1";
 const NO_SERVER: &str = "17.9-spock5.0.6-no-server-1";
@@ -89,7 +90,7 @@ fn tag_of(image: &Value) -> &str {
     image.as_str().map_or("", |image| image.split('@').next().unwrap().rsplit(':').next().unwrap())
 }
 
-/// Returns the tags in the spec: of the database, and of each db node.
+/// Returns the tags that the spec pins for the database, `n1` and `n2`.
 fn pins(operator: &Operator) -> [String; 3] {
     let spec = spec(operator);
     let node = |name: &str| spec["nodes"].as_array().unwrap().iter().find(|node| node["name"] == name).unwrap();
@@ -106,7 +107,7 @@ fn posts(operator: &Operator) -> Vec<Call> {
     operator.writes().into_iter().filter(|call| call.path.starts_with("/v1/databases")).collect()
 }
 
-/// Lets the control plane update the database for a reason of its own.
+/// Makes the control plane run an unrelated update of the database, and waits for the update to end.
 async fn next_update(operator: &Operator) {
     let spec = spec(operator);
     operator.wire.swarm.sim.with(|world| world.begin_database_task("shop", "update", spec));
@@ -117,7 +118,7 @@ fn state(operator: &Operator) -> &'static str {
     operator.wire.swarm.sim.with(|world| world.database("shop").unwrap().state)
 }
 
-/// Begins the update of somebody else, who pins a tag in the database or in one of its db nodes.
+/// Starts an update by another user, who pins a tag for the database or one of its db nodes.
 fn pinned_by_another(operator: &Operator, db_node: Option<usize>, tag: &str) {
     let mut spec = spec(operator);
     let part = match db_node {
@@ -128,7 +129,7 @@ fn pinned_by_another(operator: &Operator, db_node: Option<usize>, tag: &str) {
     operator.wire.swarm.sim.with(|world| world.begin_database_task("shop", "update", spec));
 }
 
-/// Returns whether an instance has a task with a tag.
+/// True if the instance has a current or past task with this tag.
 fn has_had(operator: &Operator, instance: &str, tag: &str) -> bool {
     operator
         .wire
@@ -137,24 +138,24 @@ fn has_had(operator: &Operator, instance: &str, tag: &str) -> bool {
         .with(|world| world.tasks().any(|task| task.spec.name == instance && tag_of(&json!(task.spec.image)) == tag))
 }
 
-/// Runs more scheduled backups than one page of tasks holds.
+/// Runs enough scheduled backups to overflow one page of the control plane's task list.
 fn back_up(operator: &Operator) {
     operator.wire.swarm.sim.with(|world| (0..250).for_each(|_| world.back_up_database("shop")));
 }
 
-/// Stops the control plane's server on a host, or on none.
+/// Makes the control plane's server on `host` unreachable. `None` makes all servers reachable.
 fn silence(operator: &Operator, host: Option<&str>) {
     let hosts = Vec::from_iter(host.map(str::to_owned));
     operator.wire.swarm.sim.with(|world| world.control_plane.as_mut().unwrap().unreachable = hosts);
 }
 
-/// Returns what a command printed after its progress.
+/// Returns the lines that a command printed after its progress lines.
 fn last_lines(said: &Said) -> Vec<&str> {
     let out = said.out.lines().rev().take_while(|line| !line.starts_with(|first: char| first.is_ascii_digit()));
     out.chain(said.err.lines()).collect()
 }
 
-/// Waits until the task of the control plane has ended.
+/// Waits until the control plane's task has ended.
 async fn task_ends(operator: &Operator) {
     while state(operator) == "modifying" {
         pass(1).await;

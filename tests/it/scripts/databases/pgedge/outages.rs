@@ -1,4 +1,4 @@
-//! An outage is short, and its cause is stated.
+//! Tests that an outage caused by a bad image is short, and that pinnace reports the cause.
 
 use super::*;
 
@@ -10,7 +10,7 @@ fn deploy_directly(operator: &Operator, instance: &str, tag: &str) {
 
 #[tokio::test(start_paused = true)]
 async fn a_server_that_cannot_start_is_rolled_back_at_its_second_attempt() {
-    // The control plane takes 13 s to begin, and 3 s to cancel its task.
+    // The control plane takes 13 s to begin its task, and 3 s to cancel the task.
     for (way, seconds) in [("direct", 60), ("control-plane", 80)] {
         let operator = operator("v0.10.0", "");
         let pin = format!("--pin=n2={}", image(NO_SERVER));
@@ -49,7 +49,7 @@ async fn a_new_image_is_blamed_for_a_server_that_has_not_started_or_replicated()
 
 #[tokio::test(start_paused = true)]
 async fn an_image_is_not_blamed_if_it_may_have_worked_in_between() {
-    // A log of five hours is too long to be read from its beginning.
+    // A five-hour log is too long to read from the beginning.
     for (tag, seconds) in [(NO_SERVER, 5 * 3600), (NO_REPLICATION, 4000)] {
         let operator = operator("v0.10.0", "");
         deploy_directly(&operator, INSTANCES[2], tag);

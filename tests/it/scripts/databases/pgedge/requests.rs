@@ -1,4 +1,4 @@
-//! What is posted to the control plane, and what is not.
+//! Tests of which requests pinnace sends to the control plane, and which it does not.
 
 use super::*;
 use crate::support::sample;
@@ -107,7 +107,7 @@ async fn no_secret_and_no_limit_is_lost() {
     says(&apply(&operator, &options).await.exit(1), "the spec file cannot be used");
     assert!(posts(&operator).is_empty() && updated(&operator).is_empty());
 
-    // The manifest's image needs no spec.
+    // Upgrading to an image from the version manifest needs no spec file.
     apply(&operator, &["--pin", &image(NEW)]).await.exit(0);
     assert!(posts(&operator)[0].path.ends_with("/upgrade") && runs(&operator) == [NEW; 3]);
 

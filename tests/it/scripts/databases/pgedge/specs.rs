@@ -1,4 +1,4 @@
-//! What is deployed is what the plan showed, and the spec stays as its owner would have written it.
+//! Tests that the deployed images match the plan, and that the spec stays as its owner would have written it.
 
 use super::*;
 

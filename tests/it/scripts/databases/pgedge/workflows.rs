@@ -1,4 +1,4 @@
-//! The five ways in which pgEdge's image pins are used, by commands and in the console.
+//! Tests of the five workflows for pgEdge's image pins, on the command line and in the console.
 
 use super::*;
 
@@ -6,7 +6,7 @@ const MISSING: &str = "17.9-spock5.0.6-missing-1";
 const DATA: &str =
     "spec.TaskTemplate.ContainerSpec.Mounts = [{ Type = 'bind', Source = '/data/n', Target = '/opt/pgedge/data' }]\n";
 
-/// What an operator does with the pins of the database (`.`) or of a db node.
+/// An operator's edit to the pins of the database (`.`) or of a db node.
 #[derive(Clone, Copy, Debug)]
 enum Edit {
     Nothing,

@@ -1,4 +1,5 @@
-//! A restore is a rollback: it keeps what runs the target, and is guarded against the next deploy.
+//! Tests that restoring a release behaves like a rollback: tasks that already run the release are kept, and the next
+//! deploy cannot silently undo the restore.
 
 use super::*;
 

@@ -1,4 +1,4 @@
-//! Clean-ups that remove the key or the releases.
+//! Tests of cleanups that remove the encryption key or the releases.
 
 use super::*;
 

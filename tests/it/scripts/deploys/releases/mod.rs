@@ -1,4 +1,4 @@
-//! Releases: what is stored, what comes back, and what survives kills, other operators and forgers.
+//! Tests of storing and restoring releases, including kills, concurrent operators and forged releases.
 
 mod guards;
 mod losses;
@@ -11,10 +11,10 @@ mod targets;
 use super::*;
 use crate::scripts::keys::Desk;
 
-/// Returns a swarm with `shop_api` and `shop_web`, which are release 1.
+/// Returns a swarm with releases enabled. Release 1 contains `shop_api` and `shop_web`.
 async fn enabled() -> (Swarm, Operator) {
     let swarm = swarm(&["api", "web"], &format!("spec.TaskTemplate.ContainerSpec.Env = ['PASSWORD={MARKER}']\n"));
-    // A paused rollout would leave the good task in a second slot.
+    // Use one replica. With two, a paused update would leave a good task in the second slot.
     meddle(&swarm, "shop_api", |spec| spec["Mode"]["Replicated"]["Replicas"] = json!(1));
     pass(60).await;
     let operator = swarm.at("node-1");
@@ -30,7 +30,7 @@ async fn numbers(swarm: &Swarm) -> Vec<u64> {
     listed(swarm).await["releases"].as_array().unwrap().iter().map(|entry| entry["number"].as_u64().unwrap()).collect()
 }
 
-/// Another tool replaces all variables of a service.
+/// Replaces all of a service's environment variables, as another tool would.
 fn set_variables(swarm: &Swarm, name: &str, variables: &[&str]) {
     meddle(swarm, name, |spec| spec["TaskTemplate"]["ContainerSpec"]["Env"] = json!(variables));
 }
@@ -39,7 +39,8 @@ async fn hotfix(operator: &Operator, value: u8) -> Said {
     run(operator, &["set", "shop_api", "--env-add", &format!("MODE={value}")]).await
 }
 
-/// Deploys bad specs of `shop_api` until Docker has no copy of a good one. Only the first changes the port and the label.
+/// Deploys bad specs of `shop_api` until Docker has no copy of a good spec. Only the first deploy changes the port and
+/// the label.
 async fn lose_every_copy(swarm: &Swarm) {
     meddle(swarm, "shop_api", |spec| {
         spec["TaskTemplate"]["ContainerSpec"]["Env"] = json!(["SIM_BEHAVIOUR=exit:1"]);

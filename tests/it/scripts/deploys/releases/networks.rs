@@ -1,4 +1,4 @@
-//! The networks of a stack that was removed.
+//! Tests of restoring the networks of a removed stack.
 
 use super::*;
 
@@ -10,7 +10,7 @@ async fn back_network(swarm: &Swarm) -> Value {
     serde_json::from_str(&swarm.ask("node-1", http::Method::GET, "/networks/shop_back", &[]).await.1).unwrap()
 }
 
-/// Returns a swarm whose release 2 has the network that is returned with it.
+/// Returns a swarm whose stack was removed, and the network that release 2 of the stack uses.
 async fn removed_stack() -> (Swarm, Value) {
     let (swarm, operator) = enabled().await;
     let network = json!({

@@ -1,4 +1,4 @@
-//! Rollbacks that take their values from a release.
+//! Tests of rollbacks that take their values from a release.
 
 use super::*;
 
@@ -219,7 +219,7 @@ async fn an_older_major_version_of_a_database_stops_a_restore() {
     meddle(&swarm, "shop_db", |spec| spec["TaskTemplate"]["ContainerSpec"]["Image"] = json!(image));
     run(&operator, &["wait", "shop"]).await.exit(0);
     says(&run(&operator, &["rollback", "shop", "--release=1"]).await.exit(3), &["major-jump"]);
-    // Its volume outlives the service.
+    // The warning remains after the service is removed, because the volume outlives the service.
     remove(&swarm, "/services/shop_db").await;
     says(&run(&operator, &["rollback", "shop", "--release=1"]).await.exit(3), &["major-jump"]);
     run(&operator, &["rollback", "shop", "--release=2"]).await.exit(0);

@@ -1,12 +1,13 @@
-//! Kills, operators who race, forged releases and a lost key.
+//! Tests of releases with kills, racing operators, forgeries and a lost key.
 
 use std::sync::atomic::{AtomicUsize, Ordering};
 
 use super::*;
 use crate::support::sample;
 
-/// Plays a story with a kill before and after each write, until it says that its verb has ended by itself. The sample
-/// has every `stride`th kill.
+/// Runs `story` repeatedly, moving the kill to before and after each write in turn. Stops when `story` returns true,
+/// meaning that its command ended without being killed. The command must make at least `least` writes. A sampled run
+/// tries only every `stride`th kill.
 fn with_each_kill(least: usize, stride: usize, story: &impl AsyncFn(&dyn Fn(&Swarm) -> Operator) -> bool) {
     for moment in (0..).step_by(sample::amount(stride, 1)) {
         println!("killed at moment {moment}");
@@ -51,7 +52,7 @@ fn no_release_goes_before_its_successor_is_stored() {
     });
 }
 
-/// Ends on another manager what a killed verb has left.
+/// Finishes the work of a killed command from another manager.
 async fn finish(swarm: &Swarm, args: &[&str]) {
     let operator = swarm.at("node-2");
     match newest_change(&operator, "shop").await {

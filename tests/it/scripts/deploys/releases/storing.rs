@@ -1,4 +1,4 @@
-//! When a release is stored, and when none is.
+//! Tests of when a release is stored.
 
 use super::*;
 

@@ -1,4 +1,4 @@
-//! What speaks against a release as the target of a rollback.
+//! Tests of the reasons not to roll back to a release.
 
 use super::*;
 

@@ -1,4 +1,5 @@
-//! Random stacks, changed by pinnace and on a twin by plain Docker. `PINNACE_SEQUENCES=300` plays more, `PINNACE_SEED=17` a single one.
+//! Changes random stacks with pinnace on one swarm, and with plain Docker on a twin swarm. Set `PINNACE_SEQUENCES=300`
+//! to run more seeds, or `PINNACE_SEED=17` to run a single seed.
 
 mod serving;
 mod specs;

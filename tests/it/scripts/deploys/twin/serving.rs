@@ -1,4 +1,5 @@
-//! No service is without a serving task for longer than under Docker, which updates and rolls back the twin at the same moments.
+//! Tests that no service has more downtime with pinnace than with plain Docker. The twin is updated and rolled back at
+//! the same moments.
 
 use std::time::Duration;
 
@@ -15,7 +16,7 @@ enum NewTasks {
     Crash,
 }
 
-/// Who deploys, and what takes a deploy back that has passed.
+/// Which tool deploys, and how a successful deploy is then rolled back.
 #[derive(Clone, Copy, Debug, PartialEq)]
 enum Plot {
     DeployAndRollBack,
@@ -72,7 +73,7 @@ impl Story {
         story
     }
 
-    /// Returns what the verbs said.
+    /// Runs the plot's commands, and returns their output.
     async fn act(&self, operator: &Operator, swarm: &Swarm, twin: &Swarm) -> Vec<Said> {
         let first = if self.plot == Plot::DockerDeploysAndWaitRollsBack {
             docker_deploy(swarm, &self.new).await;
@@ -96,7 +97,8 @@ fn is_new(spec: &Value) -> bool {
     spec["TaskTemplate"]["ContainerSpec"]["Image"].as_str().unwrap().contains("/app:2")
 }
 
-/// Does on the twin what a write of pinnace is for: it posts Docker's new spec, or asks for Docker's rollback.
+/// Repeats a service update by pinnace on the twin, either by sending Docker's new spec or by requesting Docker's
+/// rollback.
 fn mirror(call: &Call, twin: &Swarm, new_specs: &BTreeMap<String, Value>) {
     let posted: Value = serde_json::from_str(&call.body).unwrap();
     let name = posted["Name"].as_str().unwrap();
@@ -111,7 +113,8 @@ fn mirror(call: &Call, twin: &Swarm, new_specs: &BTreeMap<String, Value>) {
     });
 }
 
-/// Docker takes a task out of its load balancer as soon as it is told to stop.
+/// True if the service has a task that receives requests. Docker removes a task from the load balancer as soon as the
+/// task is told to stop.
 fn serves(swarm: &Swarm, name: &str) -> bool {
     swarm.sim.with(|world| {
         let service = world.find_service(name).unwrap();
@@ -125,7 +128,7 @@ struct Downtime {
     docker: Duration,
 }
 
-/// Returns the number of services that only Docker took down, and what pinnace did wrong.
+/// Returns the number of services that went down only under Docker, and a list of pinnace's mistakes.
 async fn play(story: &Story) -> (usize, Vec<String>) {
     let [swarm, twin, scratch] = [(); 3].map(|()| swarm(&[], ""));
     docker_deploy(&swarm, &story.old).await;

@@ -1,4 +1,4 @@
-//! A deploy leaves the specs that Docker leaves, and its exit code says whether the stack works.
+//! Tests that a deploy produces the same specs as Docker, and that its exit code says whether the stack works.
 
 use super::*;
 use crate::support::sample;
@@ -22,17 +22,17 @@ enum Migration {
 #[derive(Clone)]
 struct Story {
     kinds: BTreeMap<String, Kind>,
-    /// Empty for a first deploy.
+    /// The stack file before the deploy. Empty for a first deploy.
     old: Value,
     new: Value,
-    /// Set if a server or a job of the new file fails by itself.
+    /// True if a long-running service or a job in the new file fails on its own.
     is_bad: bool,
-    /// The new file with the same images, and variables with which nothing fails by itself.
+    /// The new file with the same images, but with environment variables that make nothing fail on its own.
     fixed: Value,
 }
 
 impl Story {
-    /// A database, a migration and up to four others, each of which may use an earlier one.
+    /// Generates a database, a migration and up to four other services. Each service may depend on an earlier service.
     fn draw(seed: u64, migration: Migration) -> Self {
         let mut dice = Dice(seed);
         let mut pick = |count: usize| dice.below(count);
@@ -56,7 +56,7 @@ impl Story {
             depends_on.extend((needs_schema && pick(2) == 0).then(|| "migrate".to_owned()));
             depends_on.dedup();
             let seconds = [3, 3, 20, 45][pick(4)];
-            // Under Docker, a smoke test without retries passes only by testing the old server.
+            // Under Docker, a smoke test without retries passes only by testing the old version of its target.
             let is_smoke_test = kind == Kind::Job && used.as_ref().is_some_and(|used| used != "db");
             let deploy = deploy_section(kind, pick(4).max(usize::from(is_smoke_test)), nth == 0);
             let has_check = nth == 1 && migration == Migration::Entrypoint { has_check: true };
@@ -94,7 +94,7 @@ impl Story {
         story
     }
 
-    /// Deploys the old file a service at a time, so that it works whatever the policies are.
+    /// Deploys the old file one service at a time, so that the stack comes up regardless of its policies.
     async fn swarm(&self) -> Swarm {
         let swarm = swarm(&[], "");
         for name in ["db", "migrate", "d", "c", "b", "a"].into_iter().filter(|name| !self.old[name].is_null()) {
@@ -105,7 +105,8 @@ impl Story {
         swarm
     }
 
-    /// Names the servers that do not run the new file for the next 20 s, and the jobs that have not completed it.
+    /// Returns the long-running services that do not stay up on the new file for the next 20 s, and the jobs whose new
+    /// version has not completed.
     async fn broken(&self, swarm: &Swarm) -> Vec<&String> {
         let mut found = Vec::new();
         for _ in 0..2 {
@@ -146,7 +147,7 @@ fn deploy_section(kind: Kind, variant: usize, is_database: bool) -> Value {
     }
 }
 
-/// Returns Docker's specs if its stack comes up.
+/// Deploys the story with plain Docker, and returns the resulting specs if the stack works.
 async fn by_docker(story: &Story) -> Option<BTreeMap<String, Value>> {
     let twin = story.swarm().await;
     docker_deploy(&twin, &story.new).await;
@@ -154,7 +155,8 @@ async fn by_docker(story: &Story) -> Option<BTreeMap<String, Value>> {
     if story.broken(&twin).await.is_empty() && !story.is_bad { Some(specs(&twin).await) } else { None }
 }
 
-/// Returns what pinnace does wrong with the fix of a release that has failed. The failure must add no warning.
+/// Deploys the fix for a failed release, and returns pinnace's mistake, if any. The earlier failure must not add a
+/// warning.
 async fn retry(story: &Story, swarm: &Swarm) -> Option<String> {
     let fix = Story { new: story.fixed.clone(), is_bad: false, ..story.clone() };
     let expected = by_docker(&fix).await?;
@@ -167,7 +169,7 @@ async fn retry(story: &Story, swarm: &Swarm) -> Option<String> {
     (!is_right).then(|| format!("its fix does not come up, with {broken:?} broken:\n{}{}", said.out, said.err))
 }
 
-/// Returns whether Docker's stack came up, and what pinnace did wrong.
+/// Returns whether the stack came up under Docker, and a list of pinnace's mistakes.
 async fn play(story: &Story) -> (bool, Vec<String>) {
     let expected = by_docker(story).await;
     let comes_up = expected.is_some();

@@ -197,7 +197,7 @@ pub(super) const ALL: &[Case] = &[
     Case {
         code: "concurrent-change",
         weight: "warning",
-        // It waits after the first step, a pause.
+        // The drain pauses a node as its first step, and then waits because of `--step`.
         before: &["node drain node-3 node-2 --ack --settle 0 --step"],
         pins: "[node.n2]\nimage = 'r.example:5000/pgedge/pgedge-postgres:17.9-spock5.0.6-custom-1'\n",
         fine: "[node.n1]\nimage = 'r.example:5000/pgedge/pgedge-postgres:17.9-spock5.0.6-custom-1'\n",
@@ -206,7 +206,7 @@ pub(super) const ALL: &[Case] = &[
     },
 ];
 
-/// A client that had a good deploy crashes, because the service that it uses no longer serves.
+/// A client that had a harmless deploy crashes, because a service that it depends on has stopped serving.
 const BROKEN_ROOT: Case = Case {
     weight: "warning",
     group: "desk",
