@@ -23,7 +23,8 @@ pub struct ChangeAdvance {
 }
 
 impl ChangeAdvance {
-    /// Measures the change from its latest observations. `settle` is how long the new tasks of a step must stay up.
+    /// Measures how far the change has got, from the latest observations of its tasks. `settle` is how long the new
+    /// tasks of a step must stay up.
     pub fn of(plan: &Plan, progress: &Progress, (now, settle): (Time, Duration)) -> Self {
         let steps = plan.steps.iter().zip(&progress.steps);
         let active = steps.filter(|(step, _)| step.action.is_active());

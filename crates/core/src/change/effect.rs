@@ -60,7 +60,8 @@ impl ServiceEffect {
         self.repair.as_ref().is_some_and(|repair| repair.end == RepairEnd::Failed)
     }
 
-    /// Returns advice for when a rollback would not end a new error, or would bring back an older error.
+    /// Returns a hint to show instead of suggesting a rollback. A rollback does not help if a job caused the new error,
+    /// or if the previous revision logged errors too.
     pub fn instead_of_undo(&self, service: &str) -> Option<Hint> {
         if let Some(job) = self.new_error.as_ref().and_then(|error| error.job.clone()) {
             return Some(Command::Logs(job) + " shows what the job did; a rollback does not undo it");
@@ -70,8 +71,8 @@ impl ServiceEffect {
         self.follows_errors.then_some(choose)
     }
 
-    /// Describes the harm, or else a new error for which the change is not blamed. The text is printed after the
-    /// service's name.
+    /// Describes how the change harmed the service. If there is no harm, describes any new error, although the change
+    /// is not blamed for that error. The text is printed after the service's name.
     pub fn describe_harm(&self) -> Option<String> {
         match &self.harm {
             Some(Harm::Crashes(text) | Harm::Refusals { text, .. }) => Some(text.clone()),

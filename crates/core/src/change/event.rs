@@ -76,7 +76,7 @@ pub struct TaskLine {
     pub service: String,
     /// The number of the replica; `None` for a task of a global service.
     pub slot: Option<u64>,
-    /// The node's host name; empty if the task has no node, or an unknown one.
+    /// The node's host name; empty if the task has no node, or the node is unknown.
     pub node: String,
     pub state: String,
     /// Docker's error message for the task; empty if there is none.
@@ -147,7 +147,7 @@ pub enum ChangeEventKind {
         phase: StepPhase,
         direction: Direction,
     },
-    /// The latest observation of a step's tasks, which replaces the previous observation.
+    /// The current state of a step's tasks. Each event replaces the step's previous `Tasks` event.
     Tasks {
         unit: usize,
         /// As many of the service's tasks as the screen shows. Tasks that should be running come first, then the
@@ -210,7 +210,7 @@ pub enum ChangeEventKind {
         unit: usize,
         comparison: crate::swarm::Comparison,
     },
-    /// A step replaces tasks that were crashing, so the new tasks are watched for the duration `watch`.
+    /// The step replaces tasks that were crashing. `watch` is how long the new tasks are watched for further crashes.
     Repairs {
         unit: usize,
         watch: std::time::Duration,
@@ -248,7 +248,7 @@ pub enum ChangeEventKind {
     Lost {
         why: String,
     },
-    /// The working specs after the change were stored as the release with this number.
+    /// The group's working specs were stored as a release after the change. The event carries the release's number.
     Kept {
         release: u64,
     },

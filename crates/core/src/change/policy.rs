@@ -9,11 +9,11 @@ use crate::swarm::{GroupKey, GroupKind};
 pub enum OnFailure {
     /// Rolls back every step that has begun.
     RollBackAll,
-    /// Rolls back the failed step, then asks.
+    /// Rolls back only the failed step, then asks the operator how to proceed.
     RollBackUnit,
-    /// Leaves every step as it is, and asks.
+    /// Rolls nothing back, and asks the operator how to proceed.
     Stop,
-    /// Continues with the remaining steps, then asks about the failed ones.
+    /// Continues with the remaining steps, then asks the operator about the failed steps.
     Continue,
 }
 
@@ -34,8 +34,8 @@ pub struct ExecutionPolicy {
     pub on_failure: OnFailure,
     /// True to pause after each step.
     pub step: bool,
-    /// True if an operator can answer questions. Otherwise the change ends where it would ask, or detaches where it
-    /// would pause.
+    /// True if an operator can answer questions. If false, the change ends instead of asking a question, and detaches
+    /// instead of pausing.
     pub asks: bool,
 }
 
@@ -61,8 +61,9 @@ impl PolicyChoice {
         }
     }
 
-    /// True if a pinnace version that ignores these overrides would roll back different steps. Different timeouts alone
-    /// do not keep such a version from continuing the change.
+    /// True if the operator chose a failure policy other than the group's default. An older pinnace that ignores the
+    /// overrides would then roll back different steps, so it must not continue the change. Overridden timeouts do not
+    /// count.
     pub(crate) fn is_binding(self, group: &GroupKey) -> bool {
         self.on_failure.is_some_and(|chosen| chosen != OnFailure::of(group))
     }

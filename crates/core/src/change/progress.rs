@@ -65,7 +65,7 @@ pub struct StepProgress {
     pub marks: BTreeSet<StepMark>,
     /// The directions (update, rollback) in which a new task of this step was seen to crash.
     pub(crate) crashed_in: Vec<Direction>,
-    /// Since when all of the step's new tasks have been up and passing their checks.
+    /// The time since which all of the step's new tasks have been up and passing their checks.
     pub(crate) up_since: Option<Time>,
 }
 
@@ -91,8 +91,8 @@ impl StepProgress {
         self.state == StepState::Done && self.doubt.is_some()
     }
 
-    /// True if the step must not be shown as a success even when it is done: it broke a service, or is only in place
-    /// because its rollback failed.
+    /// True if the step must not be shown as a success even when done. Either the step broke a service, or its new spec
+    /// only remains because the rollback failed.
     pub fn is_no_success(&self) -> bool {
         !self.harmed.is_empty() || self.has_returned()
     }
@@ -369,8 +369,8 @@ impl Progress {
         }
     }
 
-    /// Returns when the change began, if a step other than `own` has disturbed a service. The change itself may then
-    /// have caused the crashes of the old tasks of step `own`.
+    /// Returns the change's start time if any step other than `own` has begun and may have made its service
+    /// unavailable. If the old tasks of step `own` crashed after that time, the change itself may be the cause.
     pub fn disturbing_since(&self, plan: &Plan, own: usize) -> Option<Time> {
         let mut others = plan.active().filter(|(at, step)| *at != own && step.disturbs());
         self.begun.filter(|_| others.any(|(at, _)| self.state(at) != StepState::Untouched))

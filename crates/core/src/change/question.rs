@@ -25,8 +25,8 @@ pub enum Question {
     StepPause,
     /// A step's canary tasks are updated, and its other tasks wait for the operator. The step is still watched.
     Held { unit: usize },
-    /// A step that neither fails nor converges. The step is still watched; the question is withdrawn when
-    /// the step progresses.
+    /// A step has neither failed nor finished its rollout. The step is still watched, and the question is withdrawn if
+    /// the step makes progress.
     Stuck { unit: usize },
 }
 
@@ -73,7 +73,7 @@ impl Question {
 pub enum Concern {
     /// Another unfinished change touches the same tasks.
     OtherChange(ChangeId),
-    /// A host that no longer runs tasks.
+    /// The node with this host name can no longer run tasks, because it was drained, is down or left the swarm.
     AbsentHost(String),
     /// The step with this index stops a cluster member although Patroni cannot be queried.
     WithoutPatroni(usize),
@@ -83,7 +83,7 @@ pub enum Concern {
     BrokenCluster(usize),
     /// This primary's database server was seen to crash. The concern lasts until the service is rolled back.
     FailingPrimary(ServiceId),
-    /// A replica that replays its WAL later than it receives it.
+    /// This replica applies the write-ahead log (WAL) with a delay.
     DelayedReplica(ServiceId),
     /// A task of pgEdge's control plane could not be cancelled.
     OpenTask(String),
@@ -100,7 +100,7 @@ pub struct OpenQuestion {
 }
 
 impl OpenQuestion {
-    /// A long text is shortened to this many bytes from its beginning, plus this many from its end.
+    /// When a long question is shortened, this many bytes are kept at each end of the text.
     const KEPT: usize = 400;
 
     pub fn new(question: Question, concern: Option<Concern>, text: &str) -> Self {
@@ -137,8 +137,8 @@ pub enum OperatorCommand {
 }
 
 impl OperatorCommand {
-    /// True if sending this command to an unfinished change restores what ran before. Rolling back a rollback does not
-    /// count, because that restores what the operator wanted to get rid of.
+    /// True if sending this command to an unfinished change restores what ran before. Undoing a rollback does not
+    /// count, because that would bring back the version that the operator wanted to remove.
     pub(crate) fn returns_to_what_ran(self, plan: &Plan) -> bool {
         self == Self::RollBack && !plan.is_rollback()
     }

@@ -13,7 +13,7 @@ pub enum ChangeState {
     Running,
     /// The change is unfinished and has no owner. Any manager may resume it.
     Detached,
-    /// Every step is at its target.
+    /// Every step was applied successfully.
     Done,
     /// A step failed, and no step has the new spec.
     Failed,

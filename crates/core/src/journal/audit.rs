@@ -41,7 +41,7 @@ pub(crate) enum AuditedContent {
     },
     Record(Box<ChangeRecord>),
     BadRecord(String),
-    /// An entry in a newer format. For a ticket, the value is the part that this version can read.
+    /// An entry in a newer format. For a ticket, the value holds the fields that this version of pinnace can read.
     Newer(Option<Box<ChangeTicket>>),
     Log,
 }
@@ -227,7 +227,7 @@ impl<'a, F: Fn(&str) -> Option<ChangeRecord>> Audit<'a, F> {
         self.numbers.get(group).copied().unwrap_or(0)
     }
 
-    /// True if the change's pins are the current ones, because it is the group's newest change that is done.
+    /// True if the ticket's change set the current pins, which means that it is the group's newest successful change.
     fn is_in_force(&self, ticket: &ChangeTicket) -> bool {
         use crate::change::ChangeState::Done;
         let tickets =

@@ -14,7 +14,8 @@ use crate::plan::{Plan, Step};
 use crate::swarm::{Availability, GroupKey, GroupKind, Node, NodeState, ServiceId};
 use crate::text::clean;
 
-/// Something that happened after the plan was made, and that the operator is asked about before the next update.
+/// An event since planning that affects the plan's tasks, such as another change or a drained node. The operator is
+/// asked about the event before the next update is posted.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Interference {
     pub concern: Concern,
@@ -22,8 +23,8 @@ pub struct Interference {
 }
 
 impl Interference {
-    /// Checks whether another group's change affects the tasks of `steps`. Returns `None` if that change has ended or
-    /// affects none of them. Without its record, the change is assumed to affect any task that it could.
+    /// Checks whether another group's unfinished change affects the tasks of `steps`, and returns `None` if not. If
+    /// `record` is missing, the change is assumed to affect every task that it possibly could.
     pub fn of_change(
         group: &GroupKey,
         steps: &[Step],
@@ -71,8 +72,9 @@ impl Plan {
     }
 }
 
-/// True if the ticket's change is unfinished and could affect the tasks of a plan for `group`. That requires exactly
-/// one of the two to change nodes. A change that was released before its first update does not count.
+/// True if the ticket's change is unfinished and could affect the same tasks as a plan for `group`. This is only
+/// possible if one of them changes nodes and the other changes services. A change that has no owner and has posted no
+/// update does not count.
 pub fn may_touch(group: &GroupKey, ticket: &ChangeTicket) -> bool {
     let is_released = ticket.labels.owner.is_empty() && ticket.is_unbegun();
     let is_of_nodes = ticket.group_hash == GroupKey::nodes().hash();

@@ -25,7 +25,7 @@ pub struct ExternalDeploy {
     pub node: String,
     /// The image, the platforms and the force counter in the service's spec.
     pub editable_fields: EditableFields,
-    /// `None` if the image was known only by its tag.
+    /// The image's digest; `None` if the image was known only by its tag.
     pub digest: Option<Digest>,
     /// The hash of the service's spec without the editable fields.
     pub rest: UntouchedHash,

@@ -162,10 +162,11 @@ impl EventTime {
         one.since(other).max(other.since(one)) <= MOMENT
     }
 
-    /// True if an event with the time `found` may be this event, detected again.
+    /// True if an event detected with the time `found` may be a repeat of the known event that has this time.
     ///
-    /// Close times match, because Docker dates an update in its status, which appears a moment after the update. An
-    /// event without a time from Docker may have happened long before it was found.
+    /// Times that are close together match, because Docker's update status gets its timestamp a moment after the
+    /// update. If Docker gave no time for `found`, earlier times match too, because the event may have happened long
+    /// before it was detected.
     pub(crate) fn may_be_same_event(self, found: Self) -> bool {
         let (known, at) = self.with(found);
         self.is_near(found) || (found.is_seen_time && (self.is_seen_time || known <= at))
@@ -258,8 +259,8 @@ impl ExternalEvent {
         }
     }
 
-    /// True if the event reports a normal state, such as an active node. Such an event is logged only after an abnormal
-    /// one.
+    /// True if the event reports a normal state, such as an active node. Such an event is logged only after an event
+    /// that reported a problem.
     pub(super) fn is_normal(&self) -> bool {
         match &self.what {
             ExternalEventKind::Node { condition, .. } => condition == "active",
@@ -351,8 +352,8 @@ impl<'a> KnownEvents<'a> {
         self.all
     }
 
-    /// True if an event at this time is too old to be held in memory. Such an event would be dropped, and then found
-    /// again at every check.
+    /// True if an event at the time `at` is too old to be held in memory. Such an event would be dropped, and then
+    /// found again at every check.
     pub(crate) fn would_drop(&self, at: Time) -> bool {
         self.all.iter().nth_back(MOST - 1).is_some_and(|oldest| at <= oldest.at)
     }
@@ -368,8 +369,8 @@ impl<'a> KnownEvents<'a> {
 
     /// True if the event is already known and does not add a more exact time.
     ///
-    /// The event is compared with the newest known event of its subject, because the same deploy can happen again. Only
-    /// an event that is older than that one is compared with the earlier events too.
+    /// The same deploy can happen twice, so `event` is normally compared only with the newest known event of its
+    /// subject. The earlier events are searched only if `event` is older than the newest known event.
     pub(crate) fn has(&self, event: &ExternalEvent) -> bool {
         let is_among = || {
             self.all

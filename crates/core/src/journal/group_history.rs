@@ -20,8 +20,9 @@ impl ChangeTicket {
         self.created.is_some_and(|began| began <= at) && self.ended().is_none_or(|ended| at < ended)
     }
 
-    /// True if the change is unfinished and its owner's last heartbeat is at least [`OWNER_SILENCE_LIMIT`] old. The leader dates the
-    /// heartbeat, so by any other clock this is only a suspicion.
+    /// True if the change is unfinished and its owner's last heartbeat is at least [`OWNER_SILENCE_LIMIT`] old. The
+    /// heartbeat's timestamp comes from the swarm leader's clock, so the result is only a hint if `now` comes from
+    /// another clock.
     pub fn is_overdue(&self, now: Time) -> bool {
         !self.labels.state.is_terminal()
             && self.written.is_some_and(|written| now.since(written) >= OWNER_SILENCE_LIMIT)
@@ -32,15 +33,15 @@ impl ChangeTicket {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ChangeEntry {
     pub ticket: ChangeTicket,
-    /// `None` if the record has not been read yet, or no longer exists.
+    /// The change's record; `None` if the record has not been read yet, or no longer exists.
     pub record: Option<ChangeRecord>,
     /// Whether a process is still carrying out the change. This is meaningless once the change has ended.
     pub owner: OwnerState,
 }
 
 impl ChangeEntry {
-    /// Creates the entry for a newly read ticket, keeping what `old` knew if it is the same change. `now` is `None` if
-    /// the leader's clock is unknown.
+    /// Creates the entry for a newly read ticket. If `old` is an entry for the same change, its record is kept. `now`
+    /// is `None` if the swarm leader's clock is unknown.
     fn new(ticket: ChangeTicket, old: Option<Self>, now: Option<Time>) -> Self {
         let old = old.filter(|old| old.ticket.change == ticket.change);
         let owner = match &old {
@@ -87,12 +88,12 @@ impl ChangeEntry {
     }
 
     /// Returns whether the step at this index caused the change to fail. Returns `None` if the record is unread, or if
-    /// the plan marks no culprits because the order of its steps shows which one failed.
+    /// the ticket does not mark failed steps, because the plan runs only one step at a time.
     pub(crate) fn is_culprit(&self, step: usize) -> Option<bool> {
         self.record.as_ref()?.plan.names_culprits().then(|| self.ticket.labels.has_mark(step, StepMark::Culprit))
     }
 
-    /// True if the change has ended, and its ticket does not rule out that it rolled something back.
+    /// True if the change has ended and may have rolled something back, judging by its ticket alone.
     pub(crate) fn may_have_gone_back(&self) -> bool {
         match self.ticket.labels.state {
             ChangeState::Failed | ChangeState::RolledBackByUser | ChangeState::Partial => true,
@@ -106,8 +107,8 @@ impl ChangeEntry {
         self.step_state(step) == StepState::RolledBack && !self.ticket.labels.is_refused(step)
     }
 
-    /// Returns a step's state with regard to the spec alone. A rollback whose tasks failed counts as rolled back,
-    /// because it still restored the old spec.
+    /// Returns a step's state, considering only which spec the service has. A rollback whose tasks failed counts as
+    /// rolled back, because the old spec was still restored.
     pub(crate) fn spec_state(&self, step: usize) -> StepState {
         let has = |mark| self.ticket.labels.has_mark(step, mark);
         match self.step_state(step) {
@@ -150,7 +151,7 @@ pub struct UnreadableRecord {
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct GroupHistory {
     entries: BTreeMap<u64, ChangeEntry>,
-    /// The changes whose records do not exist, so that they are not requested again.
+    /// The changes whose records do not exist. These records are not requested again.
     gone: BTreeSet<ChangeId>,
     /// The records that exist but cannot be read, by change id.
     unreadable: BTreeMap<ChangeId, UnreadableRecord>,
@@ -159,7 +160,7 @@ pub struct GroupHistory {
     misplaced: BTreeMap<u64, (ChangeId, UnreadableRecord)>,
     /// The group's external deploys, newest first. `None` until they have been read.
     seen: Option<Vec<ExternalDeploy>>,
-    /// The images that the local log knows each service to have had.
+    /// The images that each service has had, according to the local log.
     known_here: BTreeSet<(ServiceId, String)>,
 }
 
@@ -244,8 +245,8 @@ impl GroupHistory {
         self.unreadable.get(change).or_else(misplaced)
     }
 
-    /// Replaces the group's external deploys with `seen`, which covers all sources. `known_here` has the images that
-    /// the local log knows.
+    /// Replaces the group's external deploys with `seen`, which must combine all sources. `known_here` lists the images
+    /// that each service has had, according to the local log.
     pub(crate) fn learn_sightings(&mut self, mut seen: Vec<ExternalDeploy>, known_here: BTreeSet<(ServiceId, String)>) {
         self.known_here = known_here;
         seen.sort_by(|one, other| (other.at, &other.record).cmp(&(one.at, &one.record)));
@@ -257,7 +258,8 @@ impl GroupHistory {
         self.seen.iter().flatten()
     }
 
-    /// Iterates over the images that the local log knows each service to have had. Empty until the log has been read.
+    /// Iterates over the images that each service has had, according to the local log. Empty until the log has been
+    /// read.
     pub(crate) fn known_here(&self) -> impl Iterator<Item = &(ServiceId, String)> {
         self.known_here.iter()
     }
@@ -301,7 +303,7 @@ impl GroupHistory {
         find_change([self], change).ok().flatten()
     }
 
-    /// Returns the change that has not ended yet. A group has at most one.
+    /// Returns the group's unfinished change. A group has at most one unfinished change.
     pub fn unfinished(&self) -> Option<&ChangeEntry> {
         self.newest_first().find(|entry| !entry.ticket.labels.state.is_terminal())
     }
@@ -317,7 +319,7 @@ impl GroupHistory {
         needed.into_iter().flatten().find(|entry| entry.record.is_none() && !self.is_gone(entry))
     }
 
-    /// Returns the change whose pins are current, which is the newest change that is done.
+    /// Returns the change that set the current pins, which is the group's newest successful change.
     pub fn in_force(&self) -> Option<&ChangeEntry> {
         self.newest_first().find(|entry| entry.ticket.labels.state == ChangeState::Done)
     }

@@ -3,7 +3,8 @@
 use super::TicketContent;
 use crate::change::HoldState;
 
-/// The ticket label with one letter per step for the state of its hold, up to the last step that was held.
+/// The ticket label that stores each step's canary hold state as one letter. The letters end with the last step that
+/// was held.
 const HOLD: &str = "pinnace.hold";
 
 const LETTERS: [(char, HoldState); 3] =

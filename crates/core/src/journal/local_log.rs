@@ -156,7 +156,6 @@ pub struct LoggedChange {
     pub prepared: Option<Box<ChangeRecord>>,
     /// The change's number and the config id of its ticket. `None` if the change was not claimed from this machine.
     pub claimed: Option<(u64, String)>,
-    /// Why the claim failed, if it did.
     pub refused: Option<String>,
     /// The last known state of each step, by its index in the plan.
     pub units: BTreeMap<usize, StepState>,

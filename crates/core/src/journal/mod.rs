@@ -84,7 +84,7 @@ pub const RECORD_LIMIT: usize = 1_023_999;
 pub struct UpdateIntent {
     /// The step's index in the plan.
     pub unit: usize,
-    /// The service's version index at which the update is posted.
+    /// The service's version index, which is sent with the update as `?version=N`.
     pub index: u64,
     pub direction: Direction,
 }

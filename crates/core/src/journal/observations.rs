@@ -36,8 +36,8 @@ impl TicketContent {
         self.add_step(label(mark), step);
     }
 
-    /// Lists the names of the services whose errors had stopped when the change ended. The ticket stores them because
-    /// their logs may not show that.
+    /// Lists the names of the services that had stopped logging errors when the change ended. The ticket stores the
+    /// names, because the logs alone may not show that the errors stopped.
     pub(crate) fn quiet_services(&self) -> Vec<String> {
         self.json(QUIET).unwrap_or_default()
     }

@@ -11,8 +11,8 @@ use crate::plan::{PlanKind, Step, StepState, Target};
 use crate::swarm::id::ChangeId;
 use crate::time::Time;
 
-/// The number of a group's newest changes that are always kept. This ensures that a claim based on a stale read still
-/// finds its number taken.
+/// The number of a group's newest changes that are always kept. A process with a stale view of the journal therefore
+/// cannot claim a change number that was already used.
 const NEWEST: usize = 20;
 /// Once a group has more changes than this, the oldest are removed.
 const MOST: usize = 50;
@@ -41,7 +41,7 @@ pub enum JournalEntryContent {
     Record {
         /// The change id, taken from the config's name.
         change: ChangeId,
-        /// `None` if the record cannot be parsed.
+        /// The parsed record; `None` if the record cannot be parsed.
         record: Option<Box<ChangeRecord>>,
     },
     /// The events that one owner logged while working on a change.

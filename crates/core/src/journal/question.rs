@@ -58,8 +58,8 @@ impl TicketContent {
 }
 
 impl ChangeTicket {
-    /// Returns the index of the step whose canary hold the change is waiting in. Any operator may decide about the
-    /// hold, whether or not the change's owner is alive.
+    /// Returns the index of the step that is held after its canary, if the change is waiting for a decision about that
+    /// step. Any operator may make the decision, whether or not the change's owner is alive.
     pub fn held_unit(&self) -> Option<usize> {
         let labels = &self.labels;
         let Question::Held { unit } = labels.question()?.question else { return None };

@@ -48,7 +48,7 @@ pub struct ReleasedService {
     pub standing: SpecStanding,
     /// True if the spec later went into a crash loop that nothing else explains, and has not been seen working since.
     pub crashed_later: bool,
-    /// How the spec differs from the kept release with the next lower number.
+    /// How the spec differs from the service's spec in the preceding release that is still stored.
     pub changes: Vec<PartChange>,
 }
 
@@ -64,10 +64,10 @@ impl ReleasedService {
 pub struct Release {
     pub number: u64,
     pub stored: Option<Time>,
-    /// When the group last entered the state that the release holds.
+    /// When the group most recently changed to the specs in this release, for example through a deploy or a rollback.
     pub reached: Option<Time>,
     pub by: String,
-    /// Sorted by name, so that services can be found by binary search.
+    /// The release's services, sorted by name for binary search.
     pub services: Vec<ReleasedService>,
 }
 
@@ -132,8 +132,8 @@ impl ReleaseLoss {
 
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct GroupReleases {
-    /// The readable releases, most recently reached first. After a rollback, the first release does not have the
-    /// highest number.
+    /// The readable releases, sorted by `Release::reached` with the latest first. After a rollback, the first release
+    /// does not have the highest number.
     pub kept: Vec<Release>,
     pub skipped: Vec<SkippedRelease>,
     /// The specs that the group had in the swarm when the releases were read.
@@ -157,8 +157,8 @@ impl GroupReleases {
         }
     }
 
-    /// Returns the most recently reached release that would restore a service in `scope`, and in which no service in
-    /// `scope` has crashed since.
+    /// Returns the most recently active release that would restore a service in `scope`. Skips releases in which the
+    /// spec of any service in `scope` later went into a crash loop.
     pub fn last_with(&self, scope: &Scope) -> Option<&Release> {
         self.kept.iter().find(|release| {
             let mut named =
@@ -167,14 +167,14 @@ impl GroupReleases {
         })
     }
 
-    /// Iterates over the releases in which the named service worked when they were stored, most recently reached first.
+    /// Iterates over the releases that recorded the named service as working, most recently active first.
     pub(crate) fn passed(&self, name: &str) -> impl Iterator<Item = (&Release, &ReleasedService)> {
         self.kept.iter().filter_map(move |release| {
             Some((release, release.service(name).filter(|service| service.standing == SpecStanding::Worked)?))
         })
     }
 
-    /// Iterates over the named service's released specs that worked and have not crashed since, most recently reached
+    /// Iterates over the named service's released specs that worked and have not crashed since, most recently active
     /// first.
     pub(crate) fn worked(&self, name: &str) -> impl Iterator<Item = (&Release, &SpecOutline)> {
         self.passed(name)

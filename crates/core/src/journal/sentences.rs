@@ -53,7 +53,8 @@ impl Plan {
 }
 
 impl ChangeTicket {
-    /// True if the change may be of this kind. If the ticket has no kind label, the summary is searched for the word.
+    /// True if the change may be of the given kind, such as `rollback`. If the ticket has no kind label, the summary is
+    /// searched for `kind`.
     fn may_be(&self, kind: &str) -> bool {
         self.labels.kind().map_or_else(|| self.labels.summary.contains(kind), |own| own == kind)
     }

@@ -33,7 +33,7 @@ impl<'a> ServiceChange<'a> {
         Self { entry, plan, at, step, image, state: entry.spec_state(at) }
     }
 
-    /// Returns when the change began, by the owner's clock if available and otherwise by the leader's.
+    /// Returns when the change began, by the owner's clock. Falls back to the time at which the ticket was created.
     pub fn began(&self) -> Option<Time> {
         self.entry.ticket.labels.at.or(self.entry.ticket.created)
     }
@@ -58,7 +58,8 @@ impl ChangeEntry {
     }
 }
 
-/// These iterators go from the newest change to the oldest. Those over steps skip changes whose records are unread.
+/// The iterators below go from the newest change to the oldest. The iterators over steps skip changes whose records are
+/// unread.
 impl GroupHistory {
     pub(crate) fn steps(&self) -> impl Iterator<Item = JournaledStep<'_>> {
         let plans = self.newest_first().filter_map(|entry| Some((entry, &entry.record.as_ref()?.plan)));

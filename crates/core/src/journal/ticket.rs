@@ -66,10 +66,10 @@ pub struct TicketContent {
     pub why: String,
     /// When the change started, by the owner's clock.
     pub at: Option<Time>,
-    /// A one-line summary for display. At most 200 bytes of it are stored.
+    /// A one-line summary for display. At most 200 bytes are stored.
     pub summary: String,
-    /// The owner's process as `host boot-id pid`. On the same machine, this shows immediately whether the owner has
-    /// exited.
+    /// The owner's process as `host boot-id pid`. Another process on the same machine can use this value to tell
+    /// immediately whether the owner has exited.
     pub home: String,
     /// Optional labels, and labels from a newer version. They are preserved when the ticket is written.
     pub extra: BTreeMap<String, String>,
@@ -123,7 +123,8 @@ impl TicketContent {
 
 /// The ticket label that lists the temporary update policies as JSON. It is absent if there are none.
 const POLICIES: &str = "pinnace.policies";
-/// The ticket label for a canary's hold policy that remains in the service's previous spec.
+/// The ticket label that stores the update policy of an ended canary hold. Docker keeps that policy in the service's
+/// previous spec, so a rollback by Docker can bring the hold back.
 const FORMER_HOLD: &str = "pinnace.former-hold";
 
 /// The ticket label that names the change's helper job. It is written before the job is created.
@@ -381,7 +382,7 @@ pub fn operator_name(by: &str) -> String {
     clean(behind.unwrap_or(by).split([' ', ',', ')']).next().unwrap_or_default())
 }
 
-/// How long a ticket must go unwritten before its owner counts as showing no sign of life.
+/// If a ticket is not written for this long, its owner counts as unresponsive.
 pub const OWNER_SILENCE_LIMIT: Duration = Duration::from_secs(30);
 /// The longest response time for a ticket read to count towards the idle time. A slower or failed read restarts the
 /// wait.
@@ -450,8 +451,9 @@ impl Progress {
 }
 
 impl ChangeTicket {
-    /// Returns the steps of failed database members that no operator has been asked about. An order to continue must
-    /// not pass these steps, so that an interruption cannot spread their image to another member.
+    /// Returns the indexes of the failed steps of database members that no operator has been asked about. An order to
+    /// continue must not skip these failures. Otherwise, resuming an interrupted change could give the failed image to
+    /// another member.
     pub fn unanswered_failures(&self, plan: &crate::plan::Plan) -> Vec<usize> {
         let back = crate::change::OperatorCommand::RollBack.label();
         if self.labels.question().is_some() || self.labels.orders().iter().any(|entry| entry.order == back) {

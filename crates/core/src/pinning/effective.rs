@@ -42,9 +42,9 @@ pub struct EffectiveImage {
 /// The versions to look up in the version manifest for a database.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct RequestedVersions {
-    /// For example, `17.9`.
+    /// The PostgreSQL version, such as `17.9`.
     pub postgres: String,
-    /// For example, `5`.
+    /// The Spock version, such as `5`.
     pub spock: String,
 }
 

@@ -37,7 +37,7 @@ impl Completed {
     }
 }
 
-/// How to interpret a single word that is not a tag of any known repository.
+/// How to interpret an image that was typed as a single word, if no known repository has that word as a tag.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum UnlistedWord {
     /// The word is a repository name, as Docker would read `redis`.

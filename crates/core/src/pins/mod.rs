@@ -199,8 +199,8 @@ pub fn covers(key: &PinScope, group: &GroupKey, service: &Service) -> bool {
     }
 }
 
-/// Returns the scope that pins `service` when the operator calls it `name`, which is either a service name or a db node
-/// name.
+/// Returns the pin scope for `service`. `name` is the name that the operator used, either of the service or of its db
+/// node.
 pub(crate) fn key_by(group: &GroupKey, service: &Service, name: &str) -> PinScope {
     match group.kind {
         GroupKind::Database if is_postgres(service) && service.name != name => PinScope::Member(name.to_owned()),

@@ -67,8 +67,8 @@ fn set_in_section(text: &str, name: &Range<usize>, value: &str) -> String {
     with_line(text, end, &format!("image = {value}"))
 }
 
-/// Inserts `line` at the offset `at`, which must be the start of a line or the end of the text. Adds a newline first if
-/// the text does not end with one.
+/// Inserts `line` at the offset `at`, which must be the start of a line or the end of the text. When appending, first
+/// adds a newline if the text lacks a final newline.
 fn with_line(text: &str, at: usize, line: &str) -> String {
     let gap = if at == 0 || text[..at].ends_with('\n') { "" } else { "\n" };
     format!("{}{gap}{line}\n{}", &text[..at], &text[at..])

@@ -16,8 +16,8 @@ const BRIEF_INFOS: usize = 6;
 /// The maximum number of services that the brief view names in front of a note.
 const NAMED: usize = 4;
 
-/// Findings that, at the severity info, describe the service or the checks rather than what the plan would do. The
-/// brief view omits them.
+/// The codes of findings that give background on the service or the checks, rather than on what the plan would do. The
+/// brief view omits these findings if their severity is info.
 const BACKGROUND: [Code; 16] = [
     Code::BaseOutdated,
     Code::DangerousPolicy,
@@ -49,7 +49,7 @@ pub struct PlanDocument<'a> {
     pub opening: Vec<String>,
     pub steps: Vec<StepEntry<'a>>,
     pub findings: Vec<&'a Finding>,
-    /// The notes of all steps that rank as risk or info, without duplicates. Risks come first.
+    /// The notes of rank `Risk` or `Info` from all steps, without duplicates. Risks come first.
     pub notes: Vec<PlanNote>,
 }
 
@@ -135,10 +135,10 @@ impl Plan {
         notes
     }
 
-    /// Returns the findings that matter for deciding whether to apply the plan. At most one info warns that the change
-    /// will be overwritten.
+    /// Returns the findings that matter for deciding whether to apply the plan. Of the informational
+    /// `WillBeOverwritten` findings, only the first is kept.
     ///
-    /// If the plan does nothing, all findings are returned, because any of them may explain why.
+    /// If the plan does nothing, all findings are returned, because any finding may explain why.
     pub fn decisive_findings(&self) -> impl Iterator<Item = &Finding> {
         let is_idle = self.steps.iter().all(|step| step.action == StepAction::None);
         let mut is_lasting_told = false;

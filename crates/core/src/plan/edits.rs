@@ -14,7 +14,8 @@ const PLATFORMS_KEY: &str = "Platforms";
 /// One edited field of a service's spec.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct SpecEdit {
-    /// A JSON pointer to the field, or to its highest parent that was absent before.
+    /// A JSON pointer to the field. If parents of the field were missing before the edit, points to the outermost
+    /// missing parent.
     pub path: String,
     /// The value before; `None` if the field was absent.
     #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "present")]
@@ -22,7 +23,7 @@ pub struct SpecEdit {
     /// The value after; `None` if the field is removed.
     #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "present")]
     pub after: Option<Value>,
-    /// Set if the field keeps its new value when the step is rolled back.
+    /// True if the field keeps its new value when the step is rolled back.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub kept: bool,
 }
@@ -70,8 +71,8 @@ pub fn edits(now: &EditableFields, target: &EditableFields) -> Vec<SpecEdit> {
     edits
 }
 
-/// Returns the edit of the placement platforms. If the target has no `Placement` object, the edit removes that whole
-/// object, unless it contains other keys.
+/// Returns the edit that changes the placement platforms from `now` to `target`. If `target` has no `Placement` object,
+/// the edit removes the whole object, unless the object contains other keys.
 fn platforms(now: &SpecField, target: &SpecField) -> Option<SpecEdit> {
     let whole = now.path == PLATFORMS;
     let edit = |path: &str, before, after| Some(SpecEdit::new(path, before, after));

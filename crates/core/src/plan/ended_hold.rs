@@ -5,7 +5,7 @@ use serde::{Deserialize, Serialize};
 use crate::swarm::id::ChangeId;
 use crate::text::sanitize::clean;
 
-/// An earlier change that is held after its canary, and that the plan ends before its first step.
+/// An earlier change that is still held after its canary. The plan ends that change before running its own first step.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct EndedHold {
     pub change: ChangeId,

@@ -1,11 +1,11 @@
 //! The versions of the format in which plans and the journal are stored.
 
-/// The newest version of the journal's protocol that this program knows. Objects of a higher version are displayed, but
+/// The newest journal format that this version of pinnace knows. Journal entries in a newer format are displayed, but
 /// never resumed, closed or pruned.
 pub const VERSION: u32 = BACKUP_VERSION;
 
-/// The oldest format. Plans that need no newer feature are written in it, so that older pinnace versions can finish
-/// them.
+/// The oldest format. Plans that need no newer feature use this format, so that older pinnace versions can finish the
+/// change.
 pub(crate) const FIRST_VERSION: u32 = 1;
 
 /// The format that added the `kind` tag of steps, restored revisions and temporary update policies.
@@ -16,10 +16,10 @@ pub(crate) const GATED_VERSION: u32 = 4;
 
 /// The format that added deploys, hotfixes, node labels and parallel updates.
 pub(crate) const DEPLOY_VERSION: u32 = 5;
-/// The format from which jobs are not rolled back, and a deploy states what it expects of each service.
+/// The first format in which jobs are not rolled back, and in which a deploy stores an `Expectation` for each service.
 pub(crate) const JOBS_VERSION: u32 = 6;
 
-/// The format from which a rebuilt local image, and its rollback target, are identified by image id.
+/// The first format that identifies a rebuilt local image, and its rollback target, by image id.
 pub(crate) const REBUILT_VERSION: u32 = 7;
 
 /// The format that added site checks after a deploy, probes that name a host, and early removals of services.
@@ -27,7 +27,7 @@ pub(crate) const VERIFIED_VERSION: u32 = 8;
 /// The format that added the step which finishes an update that Docker has paused.
 pub(crate) const FINISH_VERSION: u32 = 9;
 
-/// The format from which a step of a pgEdge database can wait for replication, cancel a control plane task, or be
+/// The first format in which a step of a pgEdge database can wait for replication, cancel a control plane task, or be
 /// watched while such a task runs.
 pub(crate) const REPLICATION_VERSION: u32 = 10;
 

@@ -28,7 +28,8 @@ pub enum Goal {
         #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
         set: BTreeSet<PinScope>,
     },
-    /// One update of a refresh. The update becomes an edit of whichever pins are in force when it is planned.
+    /// One update of a refresh. The planner converts the update into an edit of the pins that are current at the time
+    /// of planning.
     Refresh {
         group: GroupKey,
         /// The new image of each service, by service name.
@@ -130,13 +131,15 @@ impl Goal {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum RollbackChoice {
-    /// The state before the change with this id.
+    /// Rolls back to the state before the change with this id.
     Change(ChangeId),
-    /// The state before these changes, which belong to one refresh and each updated different services.
+    /// Rolls back to the state before these changes. The changes belong to one refresh, and each updated different
+    /// services.
     Refresh(Vec<ChangeId>),
-    /// An image of a service's history, or a tag of its repository, given as reference, tag or digest.
+    /// Rolls back to an image from the service's history, or to a tag in the service's repository. The string is a full
+    /// reference, a tag or a digest.
     Image(String),
-    /// The revision with this id, of which Docker must still have a copy.
+    /// Rolls back to the revision with this id. Docker must still have a copy of the revision.
     Revision(String),
 }
 
@@ -157,15 +160,15 @@ pub enum RedeployImage {
 pub enum ReplicaTarget {
     /// An absolute number of replicas; 0 stops the service.
     Count(u64),
-    /// The number that the service had before it was stopped, from the journal.
+    /// The number of replicas that the service had before it was stopped, according to the journal.
     Start,
 }
 
 impl ReplicaTarget {
     /// Parses `5`, `+1`, `-1` or `start` for a service that has `now` replicas.
     ///
-    /// A relative value becomes an absolute number here, so that planning again or applying twice does not add it
-    /// twice.
+    /// A relative value becomes an absolute number here, so that planning or applying a second time does not add the
+    /// difference again.
     ///
     /// # Errors
     ///

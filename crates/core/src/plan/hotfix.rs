@@ -26,7 +26,7 @@ pub enum Hotfix {
     /// Adds a placement constraint, replacing any constraint that requires a different value for the same key.
     AddConstraint(String),
     RemoveConstraint(String),
-    /// Replaces the service's registry credentials with the operator's.
+    /// Replaces the service's registry credentials with the operator's credentials.
     SendLogin,
 }
 

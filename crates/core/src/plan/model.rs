@@ -63,7 +63,7 @@ impl PlanKind {
 pub struct Plan {
     /// The format version that the plan needs, from [`PlanKind::format`] and its steps.
     pub v: u32,
-    /// A hash over everything that decides what is done: equal inputs give an equal id.
+    /// A hash of everything that determines what the plan does. Equal inputs give an equal id.
     pub id: String,
     /// The time of planning; not part of the id.
     pub created: Time,
@@ -112,20 +112,20 @@ pub struct Plan {
     #[serde(default, skip_serializing_if = "ServicesBefore::is_empty")]
     pub before: ServicesBefore,
     pub findings: Vec<Finding>,
-    /// Keys that a newer pinnace wrote. They are kept when the plan is written again.
+    /// Unknown JSON keys that a newer pinnace wrote. These keys are preserved when the plan is written again.
     #[serde(flatten)]
     pub extra: UnknownKeys,
 }
 
-/// The health of services before a change, for comparison by the final watch. It is stored because Docker soon forgets
-/// the tasks that would show it.
+/// The health of services before a change, which the final watch uses as its baseline. The plan stores this baseline
+/// because Docker soon removes the old tasks.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct ServicesBefore {
     /// The names of the watched services whose tasks were failing.
     #[serde(skip_serializing_if = "BTreeSet::is_empty")]
     pub failing: BTreeSet<String>,
-    /// The names of the services that a rollback replaces although their tasks stay up.
+    /// The names of the services whose tasks were staying up before this rollback.
     #[serde(skip_serializing_if = "BTreeSet::is_empty")]
     pub serving: BTreeSet<String>,
 }
@@ -241,8 +241,8 @@ impl Plan {
         self.findings.iter().any(|finding| finding.is(code) && finding.services.iter().any(|name| name == service))
     }
 
-    /// True if the service that `step` updates was already failing. Always false for a database member, which never
-    /// counts as rolled back while it fails.
+    /// True if the service that `step` updates was already failing. Only applies to pin edits, deploys and hotfixes.
+    /// Always false for a database member, whose rollback only counts as complete once the member works.
     pub fn was_failing(&self, step: &Step) -> bool {
         let failed = step.image().is_some_and(|image| image.fared.failed)
             || step.rewrite().is_some_and(|rewrite| rewrite.origin_worked == Some(false))
@@ -375,16 +375,17 @@ impl Plan {
         values
     }
 
-    /// True if the plan only restores what ran before. A protected cluster then asks for neither its name nor a reason.
+    /// True if the plan only restores what ran before. A protected cluster then requires neither the cluster's name nor
+    /// a reason.
     ///
-    /// Undoing a rollback does not count, because that restores what an operator got rid of.
+    /// Undoing a rollback does not count, because that would bring back a version that an operator removed.
     pub(crate) fn returns_to_what_ran(&self) -> bool {
         self.kind == PlanKind::Rollback
             && !self.active().any(|(_, step)| step.undoes_rollback())
             && self.findings.iter().all(|finding| finding.severity == Severity::Info)
     }
 
-    /// Returns the steps that roll back to an image that no registry confirms.
+    /// Returns the rollback steps whose target image no registry could verify.
     pub fn unchecked(&self) -> impl Iterator<Item = &ImageStep> {
         self.image_updates().map(|placed| placed.image).filter(|image| image.unchecked.is_some())
     }
@@ -422,8 +423,8 @@ impl Plan {
     }
 }
 
-/// Computes the plan's id: the first 12 hexadecimal digits of a SHA-256 over everything that decides what is done.
-/// Values that only change with time are left out.
+/// Computes the plan's id: the first 12 hexadecimal digits of a SHA-256 of everything that determines what the plan
+/// does. Values that only change with time are left out.
 pub fn identity(plan: &Plan) -> String {
     let steps: Vec<Value> = plan.steps.iter().map(stored::identity).collect();
     let all = serde_json::json!([plan.group, plan.parent, plan.kind, plan.pins_before, plan.pins_after, steps]);

@@ -27,7 +27,8 @@ pub struct PlanOptions {
     /// Not serialized if empty, so that the checksums of plans saved by earlier versions stay valid.
     #[serde(skip_serializing_if = "BTreeSet::is_empty")]
     pub allow: BTreeSet<String>,
-    /// Not serialized unless an option is set, so that the checksums of plans saved by earlier versions stay valid.
+    /// The options for a rollback. Not serialized unless an option is set, so that the checksums of plans saved by
+    /// earlier versions stay valid.
     #[serde(skip_serializing_if = "RollbackOptions::is_default")]
     pub rollback: RollbackOptions,
     /// Whether pinnace or the control plane updates a pgEdge database; `None` uses the settings.
@@ -93,8 +94,8 @@ pub struct RollbackOptions {
     pub last_deploy: bool,
     /// The parts of the spec that the operator included or excluded, overriding the default. Later entries win.
     pub parts: Vec<PartChoice>,
-    /// The names of the services that were seen to fail. If any are listed, the other services are rolled back only to
-    /// accompany them.
+    /// The names of the services that were seen to fail. If the list is not empty, other services are only rolled back
+    /// together with a listed service.
     #[serde(skip)]
     pub failed: Vec<String>,
 }
@@ -119,12 +120,13 @@ pub struct PartChoice {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum CredentialPolicy {
-    /// Keeps the credentials stored in the service, but sends the operator's if the service moves to another registry.
+    /// Keeps the credentials stored in the service, but sends the operator's credentials if the service moves to
+    /// another registry.
     #[default]
     Auto,
     /// Always keeps the credentials stored in the service.
     Stored,
-    /// Sends the operator's credentials whenever the operator has any, replacing the stored ones.
+    /// Sends the operator's credentials if there are any, replacing the credentials stored in the service.
     Operator,
 }
 
@@ -135,9 +137,9 @@ pub enum UpdateOrderOption {
     /// Uses the order in the service's own update policy.
     #[default]
     AsItIs,
-    /// New tasks start before old ones stop, where nothing forbids it.
+    /// Starts new tasks before the old tasks stop, in each service that can run both side by side.
     StartFirst,
-    /// Old tasks stop before new ones start, where two tasks could clash.
+    /// Stops old tasks before the new tasks start, in each service whose old and new tasks could clash.
     StopFirst,
 }
 

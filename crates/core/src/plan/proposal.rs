@@ -44,7 +44,7 @@ pub struct Proposal {
 pub struct ProposedSite {
     /// The site's URL, without credentials and query string.
     pub name: String,
-    /// The site's last bad response, if it gave one.
+    /// The site's last bad response; `None` if there was no bad response.
     pub fault: Option<String>,
     /// True if the site gave at least one good response.
     pub has_worked: bool,
@@ -139,7 +139,7 @@ pub struct EmptiedValue {
     /// The affected part of the spec, for display, such as `environment DB_URL`.
     pub part: String,
     pub gap: VariableGap,
-    /// True if the running service has the value that the deploy would empty.
+    /// True if the running service has a value here, which the deploy would erase.
     pub is_live: bool,
 }
 
@@ -204,7 +204,9 @@ pub struct DeploySource {
 }
 
 impl Proposal {
-    /// True if this proposal still calls for `step`, which comes from an earlier plan and needs no spec values.
+    /// True if this proposal still requires `step`, which comes from an earlier plan. Only checks steps that need no
+    /// values from a spec: scaling, removing or watching a service, and steps for an unchanged service. Returns true
+    /// for any other step.
     pub fn asks_for(&self, step: &Step) -> bool {
         let own = self.services.iter().find(|service| service.after.name == step.name);
         match (step.replicas(), step.object()) {

@@ -4,7 +4,8 @@ use super::{Impact, Plan, PlanKind, Rank};
 use crate::finding::{Code, Finding, Severity};
 
 impl Plan {
-    /// Returns a copy of the plan without the notes and infos that an `earlier` plan had word for word.
+    /// Returns a copy of the plan without the notes and informational findings that appeared word for word in one of
+    /// the `earlier` plans.
     ///
     /// A plan with warnings or errors keeps everything, and an outage is always mentioned.
     #[must_use]

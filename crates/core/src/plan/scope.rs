@@ -12,7 +12,6 @@ pub enum Scope {
     Group,
     /// The services of one member: a db node of a database, or a stack's service by its short name.
     Member(String),
-    /// The service with this full name.
     Service(String),
     /// The services with these names, each chosen by the operator.
     Services(BTreeSet<String>),

@@ -6,7 +6,7 @@ use crate::swarm::GroupKind;
 use crate::text::sentence::capitalised;
 use crate::text::{clean, plural};
 
-/// A title shortens an image that is longer than this many characters by dropping the name in front of the tag.
+/// If an image reference is longer than this many characters, a title omits the name in front of the tag.
 const NAMED_IMAGE: usize = 24;
 
 impl Plan {

@@ -19,7 +19,7 @@ pub(crate) struct Draft<'a> {
     pub findings: Vec<Finding>,
     pub wants: BTreeSet<FactQuery>,
     pub pins_after: Option<String>,
-    /// The services that get a different task template or update policy, as they will be during their steps.
+    /// The services whose step changes their task template or update policy, with those changes applied.
     pub projected: BTreeMap<ServiceId, Service>,
     /// The image, platforms and force-update counter that each service has after its step.
     pub targets: BTreeMap<ServiceId, EditableFields>,
@@ -69,8 +69,8 @@ impl Draft<'_> {
         input.facts.login(host).known().copied().unwrap_or(false)
     }
 
-    /// Returns the database report that answers `query`. If the report is not known yet, requests it and returns
-    /// `None`.
+    /// Returns the database report that answers `query`. If the report is not known yet, adds the query to the plan and
+    /// returns `None`.
     pub(super) fn report<'a>(&mut self, input: &Inputs<'a>, query: DatabaseQuery) -> Option<&'a DatabaseReport> {
         let report = input.facts.database(&query);
         self.want(input, FactQuery::Database(query));

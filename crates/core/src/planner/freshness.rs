@@ -53,10 +53,10 @@ fn id_as_update(plan: &Plan) -> Option<String> {
     Some(identity(&plan))
 }
 
-/// Describes a service that a drain would stop in the new step `now`, but that the original `step` did not list.
+/// Compares a drain's original `step` with the same step in a fresh plan, `now`. Returns a message if the drain would
+/// stop a service that the original step did not list.
 ///
-/// The plan's id does not reveal this, because it ignores tasks that simply move: the tasks of a listed service come
-/// and go.
+/// Comparing plan ids is not enough, because the id ignores tasks that simply move to another node.
 fn also_stopped(step: &Step, now: &Step) -> Option<String> {
     let is_named = |task: &TaskForecast| step.forecast().iter().any(|known| known.service_id == task.service_id);
     let stops = |task: &&TaskForecast| task.fate.stops() && !task.was_failing;

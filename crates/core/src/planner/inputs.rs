@@ -133,8 +133,8 @@ impl<'a> Inputs<'a> {
         matches!(self.goal, Goal::Redeploy { spreads: true, .. })
     }
 
-    /// True if the plan switches the service to start-first: the operator asked for that order, the service does not
-    /// use it yet, and nothing forbids it.
+    /// True if the plan switches the service to start-first: the operator asked for that order, the service has a
+    /// different order, and its old and new tasks can run side by side.
     pub(super) fn switches_to_start_first(&self, service: &Service) -> bool {
         self.options.replacing == UpdateOrderOption::StartFirst
             && !service.policy.start_first
@@ -147,8 +147,8 @@ impl<'a> Inputs<'a> {
         self.options.replacing == UpdateOrderOption::StopFirst && self.can_switch_to_stop_first(service)
     }
 
-    /// True if the service needs stop-first and the plan may set that order. A deploy may not, because a proposed spec
-    /// is written with its own update policy.
+    /// True if the service needs stop-first and the plan may set that order. A deploy never sets the order, because a
+    /// proposed spec is written with its own update policy.
     pub(super) fn can_switch_to_stop_first(&self, service: &Service) -> bool {
         self.proposal.is_none() && needs_stop_first(service)
     }

@@ -20,7 +20,7 @@ pub(super) struct Interruption<'a> {
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum How {
-    /// The tasks are replaced by new ones.
+    /// The service's tasks are replaced.
     Restart,
     /// The tasks' node is drained, or no longer meets their constraints. `moves` is true if a task may start on another
     /// node.

@@ -127,7 +127,7 @@ fn plan_as_asked(goal: &Goal, options: &PlanOptions, world: &World, facts: &Fact
     PlanDraft { plan: record.plan, wants: draft.wants }
 }
 
-/// Creates a finding about one service. If the finding is an error, it blocks only that service's step.
+/// Creates a finding about one service. An error of this kind blocks only that service's step.
 pub(super) fn about(service: &Service, severity: Severity, code: Code, message: impl Into<String>) -> Finding {
     Finding::new(severity, code, member_of(service), message).on([service.name.clone()])
 }

@@ -16,7 +16,8 @@ fn may_fall_back(step: &Step) -> bool {
     has_two_versions && step.may_relapse() && step.via().is_none()
 }
 
-/// Returns the decision that a failed rollback requires; `None` if no step has to fall back.
+/// Decides whether a step returns to the version that it had before its rollback, because the rollback failed. Returns
+/// `None` if no step has to return.
 pub(super) fn next(plan: &Plan, progress: &Progress, mode: ExecutionPolicy) -> Option<Decision> {
     let mut steps = plan.active().filter(|(_, step)| may_fall_back(step) && progress.halt.is_none());
     steps.find_map(|(at, step)| {

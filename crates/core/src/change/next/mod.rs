@@ -105,9 +105,9 @@ pub(crate) fn failed_members(plan: &Plan, progress: &Progress) -> Vec<usize> {
     worked.map(|(at, _)| at).filter(|at| is_member(plan, *at) && has_failed(*at)).collect()
 }
 
-/// Applies the failure policy to the first open failure. A failure is open until the operator continues past it.
+/// Applies the failure policy to the first failed step that the operator has not chosen to continue past.
 ///
-/// Returns `None` if no failure is open, or if the policy is to continue.
+/// Returns `None` if there is no such step, or if the policy is to continue.
 fn failed(plan: &Plan, steps: &[usize], progress: &Progress, mode: ExecutionPolicy) -> Option<Decision> {
     let open = |at: &usize| !progress.passed.contains(at) && !progress.fails_as_before(plan, *at);
     let overtaken = steps.iter().copied().filter(open).find(|at| progress.state(*at) == StepState::Superseded);
@@ -161,8 +161,8 @@ fn failed(plan: &Plan, steps: &[usize], progress: &Progress, mode: ExecutionPoli
     }
 }
 
-/// Splits the steps that have begun into those that a rollback leaves in place, and those that it undoes. Both lists
-/// are in reverse plan order.
+/// Splits the steps that have begun into two lists: the steps that a rollback leaves in place, and the steps that it
+/// undoes. Both lists are in reverse plan order.
 fn kept_and_carrying(plan: &Plan, progress: &Progress) -> (Vec<usize>, Vec<usize>) {
     let (mut kept, mut carrying) = (Vec::new(), Vec::new());
     for (at, step) in
@@ -215,8 +215,8 @@ pub fn taken_with(
     all
 }
 
-/// The order in which steps are rolled back. A service that is still starting may be migrating data, so it finishes
-/// starting first, and its dependencies are not rolled back until then.
+/// When a step gets its turn in a rollback. A service that is still starting may be migrating data, so neither that
+/// service nor its dependencies are rolled back until the start has finished.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 enum TurnBack {
     First,
@@ -238,8 +238,8 @@ fn turn_back(plan: &Plan, progress: &Progress, at: usize) -> TurnBack {
     }
 }
 
-/// Returns the next step to begin early, while the current services do not work yet, because those services may depend
-/// on a step that is still to come.
+/// Returns the next untouched step if the services that are starting may be waiting for a later step, such as a job or
+/// a new service. The returned step should then begin early, although those services do not work yet.
 pub fn next_to_provide(plan: &Plan, progress: &Progress, is_awaited: impl Fn(usize) -> bool) -> Option<usize> {
     let untouched = || plan.active().filter(|(at, _)| progress.state(*at) == StepState::Untouched);
     untouched()

@@ -44,7 +44,7 @@ pub enum FixFormat {
 }
 
 impl FixFormat {
-    /// Returns the format of the tool that owns a group.
+    /// Returns the format for the tool that manages the group, such as stack file lines for a stack.
     pub fn of(group: &GroupKey) -> Self {
         match group.kind {
             GroupKind::Database => Self::PgedgeApi,
@@ -77,7 +77,7 @@ impl PermanentFix {
 /// Builds the permanent fix for the pins in `doc`, and for anything that rollbacks restored in the group.
 ///
 /// `before` is the current pin document, which differs from `doc` during an edit. Returns `None` if there is nothing to
-/// keep.
+/// make permanent.
 pub fn of_pins(group: &GroupKey, doc: &PinDoc, before: &PinDoc, world: &World, facts: &Facts) -> Option<PermanentFix> {
     let restored = returned::restored(world, group);
     FixInput { group, scope: &Scope::Group, doc, before, units: &[], restored, world, facts }.fix()
@@ -129,7 +129,7 @@ pub(crate) fn temporary<'a>(group: &'a GroupKey, world: &'a World) -> Vec<(&'a S
 }
 
 /// Builds the permanent fix for the result of a plan, whether or not the plan has been applied. Returns `None` if there
-/// is nothing to keep.
+/// is nothing to make permanent.
 pub fn of_plan(plan: &Plan, world: &World, facts: &Facts) -> Option<PermanentFix> {
     if plan.deploys_file() {
         return None;
@@ -314,8 +314,8 @@ impl<'a> FixInput<'a> {
 
     /// Returns the image in `wished`, with a digest added where possible.
     ///
-    /// The digest comes from the service if the service runs the same tag, and otherwise from the registry. The build
-    /// that was deployed matters more than the build that the tag points to today.
+    /// If the service already runs the same tag, the service's digest is used, so that the fix keeps the deployed build
+    /// even if the tag has moved since. Otherwise the digest comes from the registry.
     fn resolved(&self, service: &Service, wished: &EffectiveImage) -> Option<String> {
         let text = wished.image.clone()?;
         let floating = self.doc.rules_for(self.group, service).floating.unwrap_or(false);

@@ -120,8 +120,8 @@ impl DroppedParts {
 }
 
 impl UnsetUse {
-    /// True if the deployed `value` shows that this variable was also empty in the earlier deploy, whatever values the
-    /// other variables had.
+    /// True if `value`, the result of an earlier deploy, proves that this variable was empty in that deploy too. For
+    /// example, `app:` proves that `TAG` was empty in `app:${TAG}`. Other variables in the text may have had any value.
     pub fn was_empty_in(&self, value: &str) -> bool {
         let Ok(mut parts) = parts(&self.text) else { return false };
         parts.retain(|part| *part != Part::Text(""));

@@ -33,8 +33,8 @@ struct Open {
 pub(super) struct Tree {
     pub nodes: Vec<Node>,
     pub lines: Vec<usize>,
-    /// The anchored nodes that are used for something other than an `image`, either through an alias or where the node
-    /// is defined.
+    /// The indexes of the YAML nodes that have an anchor and are used for something other than an `image`, either at
+    /// their definition or through an alias.
     pub used_otherwise: BTreeSet<usize>,
 }
 

@@ -2,7 +2,6 @@
 
 use std::collections::BTreeMap;
 
-/// Environment variables, as a map from name to value.
 pub type Variables = BTreeMap<String, String>;
 
 #[derive(Debug, PartialEq, Eq)]
@@ -83,7 +82,7 @@ pub(super) fn value<'a>(part: &Part<'a>, variables: &'a Variables) -> Result<&'a
 ///
 /// # Errors
 ///
-/// Fails if a variable is malformed, or is unset and has no default.
+/// Fails if a reference to a variable is malformed, or if a variable is unset and has no default.
 pub(crate) fn replaced(text: &str, variables: &Variables) -> Result<String, String> {
     parts(text)?.iter().map(|part| value(part, variables)).collect()
 }

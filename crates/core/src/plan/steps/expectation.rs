@@ -16,19 +16,19 @@ pub struct Expectation {
     /// The services that this service depends on, among those that the deploy starts or disturbs.
     #[serde(skip_serializing_if = "is_default")]
     pub needs: Vec<NeededService>,
-    /// True for a long-running service that was failing before the deploy. If the service still fails, that triggers no
-    /// rollback.
+    /// True for a long-running service that was failing before the deploy. If the service keeps failing, the deploy is
+    /// not rolled back.
     #[serde(skip_serializing_if = "is_default")]
     pub was_failing: bool,
-    /// True for a long-running service that an earlier deploy saw stay up, and that still runs. An exit with code 0
-    /// then does not make the service a job.
+    /// True for a long-running service that stayed up in an earlier deploy, and that still runs. The service is then
+    /// not mistaken for a job if a task exits with code 0.
     #[serde(skip_serializing_if = "is_default")]
     pub has_served: bool,
     /// True for a new long-running service that must work before a job starts.
     #[serde(skip_serializing_if = "is_default")]
     pub precedes_job: bool,
-    /// True for a database that is watched for the whole `--stuck` time, because nothing shows when it is ready and a
-    /// job that depends on it has only one attempt.
+    /// True for a database that has no readiness check, and that a job without retries depends on. The database is
+    /// watched for the whole `--stuck` time, so that it can finish starting before the job runs.
     #[serde(skip_serializing_if = "is_default")]
     pub needs_head_start: bool,
     /// True for a long-running service with a health check or a gate, which shows when the service is ready.
@@ -52,7 +52,8 @@ impl Expectation {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct NeededService {
     pub name: String,
-    /// True if the service is ready once its step is done, because it is a job, or has a health check or a probe.
+    /// True if a finished step proves that the service is ready, because the service is a job, or has a health check or
+    /// a probe.
     pub is_checked: bool,
 }
 
@@ -70,14 +71,14 @@ impl Step {
             && !self.removes_service()
     }
 
-    /// True if a crash after the step is done still fails the deploy. False for database members, which their gates
-    /// judge.
+    /// True if a crash still fails the deploy after the step is done. False for database members, because their gates
+    /// decide whether they work.
     pub fn may_relapse(&self) -> bool {
         self.settles() && !self.is_member()
     }
 
-    /// True if the step runs only after all long-running services work, because it would not be undone if one of them
-    /// failed.
+    /// True if the step runs only after all long-running services work, because the step would not be undone if one of
+    /// those services failed.
     pub fn follows_servers(&self) -> bool {
         self.stage() >= Stage::Periodic
     }
@@ -92,8 +93,8 @@ impl Step {
         self.expects.needs.iter().any(|need| need.name == other.name)
     }
 
-    /// True if the step runs a job or creates a long-running service, either of which the first tasks of a new service
-    /// may be waiting for.
+    /// True if the step runs a job or creates a long-running service. A new service may be unable to start until such a
+    /// step has run.
     pub(crate) fn provides(&self) -> bool {
         self.is_job() || (self.creates_service() && self.expects.workload == Workload::Server)
     }

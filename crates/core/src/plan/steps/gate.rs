@@ -57,8 +57,7 @@ pub enum PlannedGate {
 pub struct Pull {
     /// All nodes that may get a task, because the scheduler chooses among them only later.
     pub nodes: Vec<NodeId>,
-    /// True if the operator asked for the pull. Otherwise the change continues without it if no helper job can be
-    /// created.
+    /// True if the operator asked for the pull. If false, the pull is skipped when no helper job can be created.
     #[serde(rename = "required")]
     pub is_required: bool,
 }
@@ -70,11 +69,12 @@ pub struct Backup {
 }
 
 /// Updates only a few tasks first. Docker has no canaries, so pinnace sets an update policy with the longest possible
-/// delay, which replaces one batch and then waits.
+/// delay. Docker then replaces one batch of tasks and waits.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Canary {
     pub tasks: u64,
-    /// The seconds after which the remaining tasks follow if nothing has failed; `None` waits for the operator.
+    /// How many seconds to wait before updating the remaining tasks, if nothing has failed. `None` waits for the
+    /// operator.
     pub release_after: Option<u64>,
 }
 
@@ -164,12 +164,12 @@ impl Step {
         self.gates.iter().filter_map(|gate| if let PlannedGate::Ready(rule) = gate { Some(rule) } else { None })
     }
 
-    /// True if the step restarts a cluster member, for which a gate then waits.
+    /// True if the step restarts a member of a database cluster, and has a gate that waits for the member.
     pub fn is_member(&self) -> bool {
         self.image().is_some() && (self.members().next().is_some() || self.labelled_members().next().is_some())
     }
 
-    /// True if the step updates its service to a different image, which is not yet known to work as a primary.
+    /// True if the step is an update to a different image, as opposed to a rollback or a restart.
     pub fn tries_build(&self) -> bool {
         self.action == StepAction::Update && self.image().is_some_and(|image| !image.keeps_image())
     }

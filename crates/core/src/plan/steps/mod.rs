@@ -44,7 +44,7 @@ use crate::swarm::{Naming, Node, NodeId, RollbackOrigin, Service, ServiceId, Unt
 use crate::text::clean;
 use crate::time::{SwarmTime, Time};
 
-/// JSON keys that a newer pinnace wrote and this version does not know. They are written back unchanged.
+/// JSON keys that a newer pinnace wrote and this version does not know. These keys are written back unchanged.
 pub type UnknownKeys = Map<String, Value>;
 
 /// One step of a plan. The fields are common to all steps, and `kind` holds the rest.
@@ -56,7 +56,6 @@ pub struct Step {
     pub member: String,
     /// The hosts that the service's tasks run on, or would run on, joined by commas.
     pub hosts: String,
-    /// Whether the step is an update, a rollback, unchanged or blocked.
     pub action: StepAction,
     pub notes: Vec<note::StepNote>,
     pub effect: TaskImpact,
@@ -73,7 +72,7 @@ pub struct Step {
     /// What a deploy or a hotfix expects of the service. Other plans leave the default.
     pub expects: expectation::Expectation,
     /// True if the image was built on its node. pinnace first gives the image an extra tag, so that a rebuild does not
-    /// delete it.
+    /// delete the image.
     pub keeps_build: bool,
     pub form: StepForm,
     /// Keys of the stored form that this version does not know.
@@ -82,14 +81,14 @@ pub struct Step {
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum StepKind {
-    /// Gives a service an image or an earlier revision, restarts its tasks, or leaves it as it is.
+    /// Gives a service an image or an earlier revision, restarts the service's tasks, or leaves the service unchanged.
     Image(ImageStep),
     /// Asks pgEdge's control plane to give a service an image.
     ControlPlane(DelegatedStep),
     Scale(ScaleStep),
-    /// Sets the availability, the role or labels of a node, or removes it.
+    /// Sets a node's availability, role or labels, or removes the node.
     Node(NodeStep),
-    /// Creates or removes something for a stack file.
+    /// A step of a deploy that edits no spec, such as creating a network or removing a service.
     Object(object::ObjectStep),
     /// A step that only a newer pinnace knows how to apply.
     Unknown(UnknownStep),
@@ -108,7 +107,7 @@ pub struct DelegatedStep {
 pub enum StepForm {
     /// Formats 1 and 2: the step's kind is inferred from its keys.
     Untagged,
-    /// Format 3: the step names its kind, with a prefix for its gates.
+    /// Format 3: the step names its kind. A prefix such as `patroni-` shows that the step has gates.
     Tagged,
     /// Format 4 and later: the step names its kind, and lists its gates.
     Gated,
@@ -160,7 +159,7 @@ trait Describe {
         self.service().map(|service| service.id).into_iter().collect()
     }
 
-    /// Returns the step's service and its images; `None` if this kind of step has no such data.
+    /// Returns the step's service and its images; `None` if this kind of step has no images.
     fn service(&self) -> Option<StepService<'_>> {
         None
     }
@@ -203,7 +202,7 @@ pub enum EditedObject<'a> {
 }
 
 impl<'a> EditedObject<'a> {
-    /// Returns the hash of the spec's fields that no step edits.
+    /// Returns the hash of the spec without the fields that steps edit.
     pub(crate) fn rest(self) -> &'a UntouchedHash {
         match self {
             Self::Service(service) => &service.rest,
@@ -269,7 +268,7 @@ pub struct HeldValues {
 pub enum Inverse {
     /// The earlier values are restored. This also happens automatically when a later step fails.
     Restore,
-    /// The step is not undone automatically, because it left nothing to restore.
+    /// The step is not undone automatically, because there is nothing to restore.
     Needless,
     /// The step is undone only if an operator asks. The string gives the reason.
     OnOrder(&'static str),
@@ -306,7 +305,8 @@ pub struct ImageRecord {
     pub ran: bool,
     /// True if the image is known to fail in the service.
     pub failed: bool,
-    /// True if the image's tasks were meant to exit. This is stored because Docker soon forgets the run that showed it.
+    /// True if the image's tasks were meant to exit, as a job's do. The plan stores this because Docker soon removes
+    /// the completed tasks.
     pub is_job: bool,
 }
 
@@ -451,10 +451,10 @@ impl Step {
         self.described().task_words(direction)
     }
 
-    /// Returns the nodes that new tasks may run on, if showing which of them have the image is useful.
+    /// Returns the nodes that new tasks may run on, if the plan should show which of those nodes have the image. This
+    /// applies to a rollback, and to an image that has already run on one of the nodes.
     ///
-    /// A new image is expected never to have run anywhere. For an image that no registry confirms, a finding already
-    /// covers the nodes.
+    /// Returns `None` for an image that no registry could verify, because a finding already lists the nodes.
     pub fn notable_candidate_nodes(&self) -> Option<&[CandidateNode]> {
         let lands = self.service()?.lands;
         let is_news = lands.iter().any(|land| land.ran) || self.action == StepAction::Rollback;
@@ -514,19 +514,18 @@ pub enum StepAction {
     #[default]
     #[strum(serialize = "no change")]
     None,
-    /// A rollback to what the service had before. Stored pin edits and redeploys can also have this action, for an
-    /// image that ran before; those steps count as updates.
+    /// A rollback to what the service had before. In stored plans, a pin edit or redeploy can also have this action if
+    /// its image ran before. Such a step counts as an update.
     #[serde(rename = "back")]
     Rollback,
-    /// Any other edit: another image, a restart, a number of replicas, a node's setting.
+    /// Any edit other than a rollback, such as a new image, a restart, a new number of replicas, or a node's setting.
     #[serde(rename = "new")]
     Update,
-    /// The step is not carried out, because the plan has an error about it.
+    /// The step is not carried out, because an error in the plan blocks the step.
     Blocked,
 }
 
 impl StepAction {
-    /// True if a step with this action is carried out.
     pub fn is_active(self) -> bool {
         matches!(self, Self::Rollback | Self::Update)
     }
@@ -550,7 +549,7 @@ pub struct SpecImage {
 }
 
 impl SpecImage {
-    /// Takes the digest from the reference `image`, if the reference contains one.
+    /// Creates the value from the reference `image`, and extracts the digest if the reference contains a digest.
     pub fn new(image: &str) -> Self {
         Self { image: image.to_owned(), digest: crate::reference::digest_of(image) }
     }

@@ -57,9 +57,9 @@ pub enum ObjectStep {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum WatchReason {
-    /// The service worked before, and depends on a service that the deploy disturbs.
+    /// The service is watched because it worked before, and depends on a service that the deploy may interrupt.
     Client,
-    /// The service's last rollout or run has not been seen to finish.
+    /// The service is watched because its last rollout or run has not been seen to finish.
     Unproven,
 }
 
@@ -242,8 +242,8 @@ impl Step {
         self.stage() == Stage::Clients
     }
 
-    /// True if the step writes a long-running service or a job. The deploy does not wait for anything that it writes in
-    /// later stages.
+    /// True if the step belongs to the `Services` stage, and writes a long-running service or a job. The deploy waits
+    /// for these rollouts, but not for the writes of later stages.
     pub fn rolls_out(&self) -> bool {
         self.stage() == Stage::Services && !self.only_watches()
     }

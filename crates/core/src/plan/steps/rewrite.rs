@@ -20,8 +20,8 @@ pub struct Rewrite {
     pub replaces: Replaced,
     pub from: RewriteEnd,
     pub to: RewriteEnd,
-    /// The ids of the networks, secrets and configs in the old spec. The hashes leave out all other ids, because those
-    /// objects may not exist yet.
+    /// The ids of the networks, secrets and configs in the old spec. The hashes in `from` and `to` leave out all other
+    /// ids, because those objects may not exist yet.
     pub known_ids: Vec<String>,
     /// Whether the revision that is replaced worked; `None` if that is not known.
     pub origin_worked: Option<bool>,

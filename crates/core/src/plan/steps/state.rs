@@ -18,7 +18,7 @@ pub enum StepState {
     /// The rollback is being posted, or its rollout is being watched.
     #[serde(rename = "u")]
     RollingBack,
-    /// Rolled back to the original values.
+    /// The step was rolled back, so its service or node has the original values again.
     #[serde(rename = "U")]
     RolledBack,
     /// The step failed. The service may still have the new spec.

@@ -30,7 +30,7 @@ use crate::timeline::Workload;
 enum UnitObject {
     #[default]
     Service,
-    /// Supported since format version 2.
+    /// The step acts on a node. Supported since format version 2.
     Node,
 }
 
@@ -198,8 +198,8 @@ fn unknown(kind: String, stored: UnknownKeys) -> Step {
     Step { member, hosts, notes, ..Step::new(&name, action, kind) }
 }
 
-/// Returns the step's contribution to the plan's id: everything that decides what the step does, and nothing that only
-/// changes with time. The result is the same in every format.
+/// Returns the step's contribution to the plan's id: everything that determines what the step does, and nothing that
+/// only changes with time. The result is the same in every format.
 pub(super) fn identity(step: &Step) -> Value {
     let Unit { service_id, action, from, to, edits, rest, credentials, tasks, parts, pace, .. } = Unit::from(step);
     let mut all =

@@ -377,7 +377,8 @@ pub(super) fn behind_moved_tag(case: &ImageCheckInput<'_>, service: &Service) ->
 
 /// Returns the metadata queries that are needed if the tags alone cannot show whether the data is compatible.
 ///
-/// A rollback never waits for a registry other than the one that has already answered for the target image.
+/// A rollback only queries the registry of its target image, which has already answered. It never waits for a second
+/// registry.
 pub(crate) fn queries_beyond_tags(case: &ImageCheckInput<'_>, service: &Service) -> BTreeSet<FactQuery> {
     if !matches!(case.facts.image(&case.image.text), Fact::Known { via: FactSource::Registry, .. }) {
         return BTreeSet::new();

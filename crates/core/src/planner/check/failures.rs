@@ -15,8 +15,8 @@ const NAMES: usize = 3;
 
 /// Warns about each service in which the image has failed before.
 ///
-/// Unless the plan is a rollback, also warns if the image was rolled back in the service. Whoever rolled it back may
-/// have seen a fault that the tasks do not show.
+/// Unless the plan is a rollback, also warns if the image was rolled back in the service. The operator of that rollback
+/// may have seen a fault that the tasks do not show.
 pub(crate) fn failed_before(case: &ImageCheckInput<'_>) -> Vec<Finding> {
     let texts = texts(case);
     let found = case.each(|service| {
@@ -117,8 +117,8 @@ fn has_failed(case: &ImageCheckInput<'_>, texts: &[String], service: &Service) -
     texts.iter().any(|text| text != service.image() && failed_here(case.world, service, text))
 }
 
-/// True if a failing service's image may be the cause, because a container has actually crashed. A task that a node
-/// rejected, for example for a missing bind mount source or a failed pull, never started a container.
+/// True if a container of the failing service has crashed, so the image may be the cause. A task that a node rejected,
+/// for example for a missing bind mount source or a failed pull, never started a container.
 fn is_to_blame(world: &World, service: &Service) -> bool {
     let timeline = world.timeline(service);
     let mut clues = timeline.clues().into_iter().filter(|(task, _)| service.is_revision_of(task));

@@ -191,8 +191,8 @@ fn role_finding(input: &Inputs<'_>, node: &Node, action: NodeAction, after: Mana
     found
 }
 
-/// Returns a message if there is an even number of managers above two. An even number tolerates no more failures than
-/// the next lower number.
+/// Returns a warning text if the swarm has 4, 6 or a higher even number of managers. For example, 4 managers tolerate
+/// no more failures than 3.
 fn even(votes: ManagerVotes) -> Option<String> {
     let members = votes.members;
     let is_even = members.is_multiple_of(2) && members > 2;

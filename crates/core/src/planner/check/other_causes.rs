@@ -118,7 +118,8 @@ fn edit_since(world: &World, service: &Service, step: &ImageStep) -> Option<Find
     Some(about(service, severity, Code::OtherEdit, message).hint(hint))
 }
 
-/// Warns about rolling back settings with which the service ran well before it started to fail.
+/// Warns that the settings which the step rolls back may not be the cause of the failure, because the service ran well
+/// with those settings at first.
 fn ran_since(world: &World, service: &Service, step: &ImageStep) -> Option<Finding> {
     let parts = step.restored_parts()?;
     let fails = world.state(&service.id).is_trouble() && !is_rolling_out(service);

@@ -14,8 +14,8 @@ fn excludes(claims: &PortClaims, port: &Port, mode: PublishMode) -> bool {
     claims.get(port).is_some_and(|held| held.excludes(mode))
 }
 
-/// Reports an error for each port that another service would still publish, in any order of the steps. Also warns about
-/// ports that the probe no longer covers.
+/// Reports an error for each newly published port that conflicts with another service's port, unless some order of the
+/// steps frees the port first. Also warns about ports that the probe no longer covers.
 pub(super) fn check(input: &Inputs<'_>, draft: &Draft<'_>) -> Checked {
     let mut checked = Checked::default();
     if !input.deploys_file() {
@@ -55,7 +55,7 @@ pub(super) fn check(input: &Inputs<'_>, draft: &Draft<'_>) -> Checked {
     checked
 }
 
-/// Warns if a published port used to target the port that the probe checks, and the deploy changes the target.
+/// Warns if the deploy points a published port away from the container port that the probe checks.
 fn unprobed(before: &Service, after: &Service) -> Option<Finding> {
     let probe = Probe::of_label(after)?;
     let probed = Probe::of_label(before).map_or(probe.port, |earlier| earlier.port);

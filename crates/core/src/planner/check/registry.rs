@@ -77,8 +77,8 @@ fn mistyped_tag(case: &ImageCheckInput<'_>) -> Option<FindingWithoutSubject> {
     Some(FindingWithoutSubject::new(Severity::Error, Code::NotFound, message, clean(&hint)))
 }
 
-/// Warns if Docker Engine and pinnace get different answers from the registry. Nodes pull the same way as the engine,
-/// so they may get a different image, or none.
+/// Warns if Docker Engine and pinnace get different answers from the registry. Nodes pull the same way as Docker
+/// Engine, so the nodes may get a different image, or fail to pull.
 fn disagreement(case: &ImageCheckInput<'_>) -> Option<Finding> {
     let Fact::Known { value: ours, via: FactSource::Registry, .. } = case.facts.image(&case.image.text) else {
         return None;

@@ -8,12 +8,11 @@ use crate::swarm::secret_reference::SecretReference;
 use crate::text::sanitize::quoted;
 use crate::world::World;
 
-/// Returns the service's references to secrets and configs that may have been removed, each with the query that checks
-/// it.
+/// Returns the service's references to secrets and configs that may have been removed, each with a query to check the
+/// reference.
 ///
-/// Docker Engine validates every update, and never removes a secret or config that a current spec uses. Only a rollback
-/// can restore a spec without validation, and that rollback remains the service's last rollout until an update is
-/// accepted. Other services therefore need no queries.
+/// Only a service whose last rollout was a rollback needs these queries. Docker Engine validates every update, and
+/// never removes a secret or config that a current spec uses, but a rollback restores a spec without validation.
 fn in_doubt(service: &Service) -> impl Iterator<Item = (&SecretReference, FactQuery)> {
     let since = service.update.as_ref().and_then(|update| update.started);
     let references = if service.rollback().is_some() { &service.names.references[..] } else { &[] };

@@ -16,10 +16,12 @@ use crate::world::World;
 
 /// Returns the finding for a rollback whose target image could not be looked up.
 ///
-/// The previous spec's image, or a digest that ran in the service, may still be cached on the nodes. The finding is
-/// then a warning that needs a separate acknowledgement. If the registry no longer has the digest, every node that may
-/// get a task must have run the image, unless the target is the previous spec of a failing service. For any other
-/// image, the finding remains an error.
+/// The nodes may still have the image cached if it is the previous spec's image, or a digest that ran in the service.
+/// The finding is then a warning that needs a separate acknowledgement. For any other image, the finding remains an
+/// error.
+///
+/// If the registry reports the image as missing, the warning also requires that every node that may get a task has run
+/// the image. The previous spec of a failing service is exempt from this requirement.
 pub(crate) fn assess(case: &ImageCheckInput<'_>, service: &Service, why: &LookupError) -> FindingWithoutSubject {
     let said = failure(case.image, why, true);
     if said.severity != Severity::Error {

@@ -16,7 +16,7 @@ use crate::text::command::Flag;
 use crate::text::grouped;
 use crate::world::World;
 
-/// True unless the service is a job or is scaled to 0. The images of such services are not checked.
+/// True if the service's image should be checked. Jobs and services that are scaled to 0 are skipped.
 fn runs(service: &Service) -> bool {
     !matches!(service.mode, ServiceMode::Replicated(0)) && !service.mode.is_job()
 }

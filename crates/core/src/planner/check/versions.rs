@@ -34,7 +34,7 @@ pub fn check(case: &ImageCheckInput<'_>) -> Vec<Finding> {
     found
 }
 
-/// Returns the queries for comparing a new image with the one that last ran healthy.
+/// Returns the queries for comparing a new image with the last image that ran healthy.
 pub(crate) fn queries(case: &ImageCheckInput<'_>, service: &Service) -> BTreeSet<FactQuery> {
     let is_needed = |comparison: &Comparison<'_>| {
         comparison.may_hold_data() || releases_of_two_schemes(&comparison.before, case.image).is_some()

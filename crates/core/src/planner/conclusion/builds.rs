@@ -80,8 +80,10 @@ fn newest_of_sample(input: &Inputs<'_>, from: &ImageRef, to: &ImageRef) -> Optio
     })
 }
 
-/// Requests the build details of both images, once their registry has answered. If the registry counts such a request
-/// as a pull, the details are only requested to find out which build is older.
+/// Requests the build details of both images, once the registry has answered for `to`.
+///
+/// Some registries count such a request as a pull. A rollback makes no requests to those registries, and an update
+/// makes none if little of the rate limit remains.
 fn want_builds(input: &Inputs<'_>, draft: &mut Draft<'_>, (from, to): (&ImageRef, &ImageRef), goes_back: bool) {
     let facts = input.facts;
     if !from.same_repository(to) || !from.names_one_build() {

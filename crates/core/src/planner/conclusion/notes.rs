@@ -317,7 +317,7 @@ fn failure_policy(service: &Service, restarts: u64) -> Option<FailurePolicy> {
 }
 
 /// Returns how many tasks a broken image can take down before Docker pauses or rolls back the update, if the service
-/// has no health check. `None` unless that is more than the first batch.
+/// has no health check. Returns `None` if no more than the first batch is at risk.
 fn lost_unnoticed(service: &Service, restarts: u64) -> Option<u64> {
     let policy = &service.policy;
     // Docker stops the next task as soon as the new task runs, regardless of the monitor period (observed on Docker

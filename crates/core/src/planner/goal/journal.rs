@@ -64,8 +64,7 @@ impl EndedHold {
         Some(Self { change: ticket.change.clone(), service: name, stands: service.is_some_and(Service::is_held) })
     }
 
-    /// True if ending this hold is all that a rollback of `scope` has to do, because no other service in the scope
-    /// needs a rollback.
+    /// True if a rollback of `scope` only has to end this hold, because no other service in the scope needs a rollback.
     pub fn is_all_of(&self, world: &World, group: &GroupKey, scope: &Scope) -> bool {
         let mut others = world.members(group).filter(|member| scope.holds(member) && member.name != self.service);
         self.stands && !others.any(|member| *scope != Scope::Group || world.state(&member.id).is_trouble())

@@ -124,8 +124,8 @@ pub(crate) fn pin(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Service, 
     push_step(input, draft, service, &target, action, vec![reason], None);
 }
 
-/// Gives `target` the platforms of the previous spec, if that lets Docker keep tasks that still run the target image,
-/// and if the target's own platforms exclude no node.
+/// Gives `target` the platforms of the previous spec if Docker would then keep more of the tasks that still run the
+/// target image. Leaves `target` unchanged if its own platforms exclude a node.
 ///
 /// Only identical platforms guarantee that Docker keeps these tasks. Otherwise Docker also compares the registry
 /// credentials, which no client can read.

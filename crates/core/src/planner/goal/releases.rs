@@ -7,8 +7,8 @@ use crate::planner::{Draft, Inputs};
 use crate::text::clean;
 use crate::text::command::Command;
 
-/// Requests the group's releases if the plan needs them. A rollback may use a release as its target, and any other plan
-/// for a failing group has to state whether a release is left to return to.
+/// Requests the group's releases if the plan needs them. A rollback may use a release as its target. Any other plan for
+/// a failing group must say whether a release is available for a rollback.
 pub(super) fn require_releases(input: &Inputs<'_>, draft: &mut Draft<'_>) {
     let goes_back = matches!(input.goal, Goal::Back { .. }) || input.restores_release();
     if goes_back || input.members().any(|service| input.world.is_unsettled(service)) {
@@ -25,8 +25,8 @@ pub(super) fn require_releases(input: &Inputs<'_>, draft: &mut Draft<'_>) {
     }
 }
 
-/// Refuses a rollback whose services have all been removed, unless the plan recreates one. The hint names a release
-/// that can restore them.
+/// Refuses a rollback if all services in its scope have been removed, unless the plan recreates a service. The hint
+/// names a release that can restore the services.
 pub(super) fn require_service(input: &Inputs<'_>, draft: &mut Draft<'_>) {
     let scope = match (input.goal, input.proposal.and_then(|proposal| proposal.release.as_ref())) {
         (Goal::Back { scope, .. }, _) if input.kind != PlanKind::Nodes => scope,

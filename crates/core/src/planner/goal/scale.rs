@@ -193,7 +193,7 @@ fn growth<'a>(
     (notes, lands)
 }
 
-/// Returns the reason why a service cannot be scaled; `None` if it can.
+/// Returns the reason why a service cannot be scaled; `None` if scaling is possible.
 pub fn forbids_scaling(service: &Service) -> Option<&'static str> {
     match service.mode {
         ServiceMode::Replicated(_) => None,

@@ -63,11 +63,11 @@ pub(super) fn watch_clients(input: &Inputs<'_>, draft: &mut Draft<'_>) {
     draft.steps.extend(watches);
 }
 
-/// Returns the restarted databases that need a head start, because nothing checks their readiness and a job without
-/// retries uses them.
+/// Returns the names of the restarted databases that need extra time to start, because they have no readiness check and
+/// a job without retries uses them.
 ///
 /// With plain Docker, such a job may still reach the old database task. pinnace runs the job after the restart, so
-/// every attempt would meet a database that is still starting.
+/// without the extra time the job would always find the database still starting.
 fn head_starts(input: &Inputs<'_>, parties: &[ServiceWithDependencies<'_>]) -> BTreeSet<String> {
     let jobs = parties.iter().filter(|party| party.is_job() && party.service.restart == RestartCondition::None);
     let used = jobs.flat_map(ServiceWithDependencies::used).map(|at| &parties[at]);

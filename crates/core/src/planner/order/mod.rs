@@ -48,8 +48,8 @@ pub(super) fn arrange(input: &Inputs<'_>, draft: &mut Draft<'_>) {
     handover::free_ports(input, draft);
 }
 
-/// Adds gates to a cluster member's step, and makes the step run on its own. A member must be back before the next one
-/// stops, even in a rollback.
+/// Adds gates to a cluster member's step, and makes the step run on its own. Each member must be running again before
+/// the next member stops, even in a rollback.
 fn add_member_gate(step: &mut Step, gates: impl IntoIterator<Item = PlannedGate>) {
     if let Some(pace) = step.image_mut().and_then(|image| image.pace.as_mut()) {
         pace.together = false;

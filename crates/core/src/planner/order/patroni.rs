@@ -83,8 +83,8 @@ pub(crate) fn guard_members(input: &Inputs<'_>, draft: &mut Draft<'_>) {
 
 /// Sorts the steps of Patroni members among themselves, overriding any order that the operator chose.
 ///
-/// Each db node is finished before the next one begins, and a broken db node goes first. The exception is db nodes that
-/// are down: each gets its primary back before any replica starts.
+/// Each db node is finished before the next db node begins, and a broken db node goes first. If db nodes are down,
+/// however, all of their primaries start before any replica.
 fn sort_members(input: &Inputs<'_>, draft: &mut Draft<'_>) {
     fn rule(step: &Step) -> Option<&MemberRule> {
         step.members().next().filter(|_| step.node().is_none())
@@ -102,7 +102,7 @@ fn sort_members(input: &Inputs<'_>, draft: &mut Draft<'_>) {
     });
 }
 
-/// True if the plan scales services or changes nodes, so that the members that it stops are not expected to start
+/// True if the plan scales services or changes nodes. The members that such a plan stops are not expected to start
 /// again.
 fn stops_for_good(input: &Inputs<'_>) -> bool {
     matches!(input.kind, PlanKind::Nodes | PlanKind::Scale)

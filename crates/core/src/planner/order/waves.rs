@@ -63,8 +63,8 @@ pub(crate) fn form_waves(input: &Inputs<'_>, draft: &mut Draft<'_>) {
     }
 }
 
-/// Orders each job after the services that it needs, and before all other existing long-running services. Returns a
-/// flag for each service that is true if the service has to work before a job runs.
+/// Orders each job after the services that the job needs, and before all other existing long-running services. Returns
+/// one flag per service, which is true if the service has to work before a job runs.
 fn place_jobs(graph: &mut Graph, parties: &[ServiceWithDependencies<'_>]) -> Vec<bool> {
     let those = |is_meant: fn(&ServiceWithDependencies<'_>) -> bool| {
         (0..parties.len()).filter(|at| is_meant(&parties[*at])).collect::<Vec<_>>()

@@ -36,7 +36,8 @@ pub struct ImageStep {
     pub credentials: CredentialOrigin,
     /// The nodes that the new tasks may run on; empty if the digest or the service's task history is unknown.
     pub lands: Vec<CandidateNode>,
-    /// Why no registry confirms the image of this rollback. If set, the operator must acknowledge the step separately.
+    /// Why no registry could verify the image of this rollback. If set, the operator must acknowledge the step
+    /// separately.
     pub unchecked: Option<String>,
     /// True if an earlier rollback removed the image `to` from the service, so this step undoes that rollback.
     pub undoes_rollback: bool,
@@ -119,13 +120,13 @@ pub enum CredentialOrigin {
     Stored,
     /// Restores the credentials of Docker's previous spec (`registryAuthFrom=previous-spec`).
     Previous,
-    /// Sends the operator's credentials, which replace the stored ones (`X-Registry-Auth`).
+    /// Sends the operator's credentials, which replace the stored credentials (`X-Registry-Auth`).
     Operator,
 }
 
 impl ImageStep {
-    /// True if the step sends registry credentials that its rollback can use too. The earlier credentials may have
-    /// expired.
+    /// True if the step sends the operator's registry credentials, and the old and new image are in the same registry.
+    /// A rollback can then use those credentials too, instead of the earlier credentials, which may have expired.
     pub fn renews_login(&self) -> bool {
         let host = |end: &SpecImage| crate::reference::ImageRef::parse(&end.image).ok().map(|image| image.host);
         self.credentials == CredentialOrigin::Operator && host(&self.from) == host(&self.to)
@@ -359,7 +360,8 @@ impl Step {
         (path == UPDATE_POLICY && is_paced) || is_restored || is_rewritten
     }
 
-    /// Returns a number that is equal for steps which are posted and watched together; `None` if the step runs alone.
+    /// Returns a group number that is shared by all steps that are posted and watched together; `None` if the step runs
+    /// alone.
     pub(crate) fn parallel_group(&self) -> Option<u32> {
         self.wave.or_else(|| self.image()?.pace?.together.then_some(0))
     }

@@ -52,7 +52,8 @@ impl PaceChoice {
         Self { all_at_once, start_first: (order == UpdateOrderOption::StopFirst).then_some(false) }
     }
 
-    /// True if the operator overrode nothing. A canary uses its own update policies, which would ignore the overrides.
+    /// True if a canary is possible, which requires that the operator overrode nothing. A canary uses its own update
+    /// policies, which would ignore the overrides.
     pub fn allows_canary(self) -> bool {
         !self.all_at_once && self.start_first.is_none()
     }
@@ -158,10 +159,11 @@ fn goes_back_start_first(service: &Service, target: StartFirst) -> bool {
 }
 
 impl Service {
-    /// True if Docker may still react to a failed task, because it checks the last batch only after the update delay.
+    /// True if Docker may still apply its failure action to the current update. Docker checks the last batch only after
+    /// the update delay.
     ///
-    /// A plain update cancels that reaction. A requested rollback does not, so Docker would pause the rollback, or roll
-    /// it back to the bad spec.
+    /// A plain update cancels the pending failure action, but a request for Docker's own rollback does not. Docker
+    /// would then pause that rollback, or return to the bad spec.
     pub fn may_act_on_failure(&self) -> bool {
         self.policy.on_failure != FailureAction::Continue
             && self.update.as_ref().is_some_and(|update| update.state == UpdateState::Updating)

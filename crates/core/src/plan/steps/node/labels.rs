@@ -71,8 +71,8 @@ impl NodeLabels {
         }
     }
 
-    /// Returns the labels after `edits` for `Forward`, or before them for `Back`; `None` unless all edits are edits of
-    /// labels.
+    /// Returns the labels after `edits` for `Forward`, or before `edits` for `Back`; `None` if any edit is not about a
+    /// label.
     pub(crate) fn of_edits(edits: &[SpecEdit], direction: Direction) -> Option<Self> {
         let mut labels = BTreeMap::new();
         for edit in edits {

@@ -118,7 +118,7 @@ impl TaskForecast {
         [self.member.as_str()].into_iter().chain(warning).collect::<Vec<_>>().join(", ")
     }
 
-    /// True if the step is not done until this task, or its replacement, runs on its new node.
+    /// True if the step waits until this task, or its replacement, runs on its new node.
     pub(crate) fn has_to_move(&self) -> bool {
         matches!(self.fate, TaskFate::Moves | TaskFate::MayStrand | TaskFate::Starts) && !self.was_failing
     }
@@ -137,7 +137,7 @@ pub struct ForecastLine {
 }
 
 impl TaskForecast {
-    /// Returns the outcome for display, and whether the outcome is a bad one.
+    /// Returns the outcome for display, and whether the outcome is bad.
     fn label(&self) -> (&'static str, bool) {
         match self.fate {
             TaskFate::Lost => ("lost", true),
@@ -168,8 +168,8 @@ impl TaskForecast {
 
 /// Returns the bad outcomes of a drain, by service, for use in the plan's id.
 ///
-/// Tasks that only move, and tasks of a crash-looping service, are left out. They come and go, and must not make the
-/// plan stale.
+/// Tasks that only move, and tasks of a crash-looping service, are left out. Such tasks start and stop all the time,
+/// and must not make the plan stale.
 pub(crate) fn risks(tasks: &[TaskForecast]) -> BTreeSet<(&str, TaskFate, Option<&str>, bool)> {
     let risk = |task| {
         let TaskForecast { service_id, fate, returns_with, is_last, .. }: &TaskForecast = task;

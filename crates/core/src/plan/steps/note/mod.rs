@@ -20,7 +20,8 @@ use crate::text::clean;
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Rank {
-    /// The step can cost availability, a job's run, a fix, or the ability to roll back. Every view shows these notes.
+    /// The step may cause downtime, lose a job's run or an earlier fix, or prevent a rollback. Every view shows these
+    /// notes.
     Risk,
     /// The step has an effect that most steps do not have.
     Info,
@@ -144,8 +145,8 @@ pub(crate) enum Note {
     /// A local build is kept under an extra tag. The string is that tag.
     KeepsBuild(String),
     EarlierBuildGone,
-    /// Docker's own rollback would return to a tag that points to the new build. The string is the id of the running
-    /// build.
+    /// Docker's own rollback would not restore the running build, because the old tag points to the new build. The
+    /// string is the id of the running build.
     DockerRollsBackToTag(String),
     /// The name of the rollback's target, and how long ago the target was last in use.
     TargetLastUsed(String, Duration),
@@ -285,7 +286,7 @@ pub(crate) struct BuildSummary {
 pub(crate) enum RedeployedBuild {
     SameDigest,
     TagUnmoved,
-    /// The running build, which the tag no longer points to.
+    /// The redeploy keeps the running build, although the tag points to a different build.
     RunningBuild,
     ResolvedDigest,
     Newest,

@@ -42,7 +42,7 @@ pub struct PlannedPart {
     /// True if the earlier revision does not have this part, so restoring the revision removes the part.
     #[serde(default, rename = "new", skip_serializing_if = "std::ops::Not::not")]
     pub is_new: bool,
-    /// Why the part cannot be restored; `None` if it can be.
+    /// Why the part cannot be restored; `None` if nothing prevents restoring the part.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub obstacle: Option<String>,
 }

@@ -14,7 +14,7 @@ use crate::text::quoted;
 pub struct ScaleStep {
     pub service: ServiceId,
     pub edit: SpecEdit,
-    /// The hash of all other editable fields of the spec.
+    /// The hash of the service's spec without the image, the platforms and the force counter.
     pub rest: UntouchedHash,
     /// The service's image, which scaling does not change.
     pub image: SpecImage,

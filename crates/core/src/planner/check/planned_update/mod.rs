@@ -67,8 +67,8 @@ pub(crate) fn check(update: &PlannedUpdate<'_>, world: &World, loads: &NodeLoads
     findings
 }
 
-/// Reports placement constraints that no node satisfies. Returns `None` if some node does, or if no nodes are known.
-/// `present` is the service before the plan is applied.
+/// Reports placement constraints that no node satisfies. Returns `None` if a node satisfies the constraints, or if no
+/// nodes are known. `present` is the service before the plan is applied.
 pub fn unplaceable(
     service: &Service,
     present: Option<&Service>,
@@ -117,8 +117,8 @@ fn placement_remedy(service: &Service, present: Option<&Service>, impossible: &[
 /// Reports eligible nodes that accept no new tasks. On such a node, an update would stop the old task and never start
 /// the new task.
 ///
-/// The finding is an error if none of the `candidates` accepts tasks. If only some do, a global service gets a warning,
-/// and other services get no finding.
+/// The finding is an error if none of the `candidates` accepts tasks. If at least one candidate accepts tasks, a global
+/// service gets a warning, and other services get no finding.
 pub fn nodes(service: &Service, candidates: &[&Node]) -> Option<FindingWithoutSubject> {
     let global = matches!(service.mode, ServiceMode::Global | ServiceMode::GlobalJob);
     // A drained or down node runs no task of a global service, and gets the new spec when it returns.

@@ -35,8 +35,9 @@ pub(super) fn check_failing(input: &Inputs<'_>, targets: &Targets, requests: &[R
     Err(Problem::new(why, "fix the service first, or roll back with " + Command::rollback(&input.group.to_string())))
 }
 
-/// Warns if the control plane's next task may deploy the image of a failed update again. Only the first instance in the
-/// spec is safe from that, and the first instance is a replica if there is one.
+/// Warns if the control plane's next task may deploy the image of a failed update again, before deploying the new
+/// image. There is no such risk if the failure only affected the instance that the control plane updates first, which
+/// is a replica if the db node has any.
 pub(super) fn note_retry(input: &Inputs<'_>, draft: &mut Draft<'_>, managed: &ManagedDatabase) {
     let Some(failed) = &managed.failed else { return };
     let db_nodes = failed_db_nodes(managed);
@@ -57,7 +58,7 @@ pub(super) fn note_retry(input: &Inputs<'_>, draft: &mut Draft<'_>, managed: &Ma
 }
 
 /// Warns about services that have no step, but may restart anyway. A direct update left a digest, platforms or a
-/// force-update counter in their specs, and any control plane task removes those.
+/// force-update counter in their specs, and any control plane task removes these fields.
 pub(super) fn note_others(input: &Inputs<'_>, draft: &mut Draft<'_>, targets: &Targets) {
     let mut names = BTreeSet::new();
     for service in input.members() {

@@ -29,8 +29,8 @@ fn put(layout: &mut ImageLayout, part: &Part, entry: &Entry, asked: Option<&Stri
 
 /// Returns the requests to send to the control plane, in order. `order` is the operator's preferred order.
 ///
-/// The first request also covers every db node or service that is broken or keeps its image, and leaves the others on
-/// their running images. The last request sets the database-wide pin.
+/// The first request also covers every db node or service that is broken or keeps its image. All other parts stay on
+/// their running images until their own request. The last request sets the database-wide pin.
 pub(super) fn requests(managed: &ManagedDatabase, targets: &Targets, order: &[Part]) -> Vec<Request> {
     let (now, parts, failed) = (&managed.layout, &targets.parts, failed_db_nodes(managed));
     let apply = |layout: &mut ImageLayout, part: &Part| {

@@ -33,8 +33,8 @@ pub(super) struct Entry {
     pub pin: Option<String>,
     /// The image that the services are expected to run with this setting.
     pub runs: String,
-    /// The earlier build that the control plane would deploy without a pin. Only set if the pin exists just to prevent
-    /// that.
+    /// The earlier build that the control plane would deploy without a pin. Only set if the pin's sole purpose is to
+    /// avoid that build.
     pub prevents: Option<String>,
 }
 
@@ -163,7 +163,7 @@ fn join(services: &[ServiceTarget<'_>], layout: &ImageLayout) -> Result<PartTarg
     })
 }
 
-/// True if two settings mean the same image. One may have a digest and the other only the tag, as when a single
+/// True if two settings mean the same image. One setting may have a digest and the other only the tag, as when a single
 /// instance was rolled back.
 fn is_same_pin(one: &Entry, other: &Entry) -> bool {
     one.pin == other.pin || pins::means(&one.runs, &other.runs) || pins::means(&other.runs, &one.runs)
@@ -193,8 +193,9 @@ impl PinEdit<'_, '_> {
         (pin != MANIFEST).then(|| images.find(|image| pins::means(pin, image)).unwrap_or(pin).to_owned())
     }
 
-    /// Replaces a database-wide pin that no db node should run with the pin of the db nodes that inherit it. A wrong
-    /// pin is thus corrected at the level where it was set.
+    /// Returns the database-wide pin to write. If no db node should run the image in `shared`, the result is the wanted
+    /// pin of a db node that inherits the database-wide pin. A wrong pin is thus corrected at the level where it was
+    /// set.
     fn followed_pin(&self, shared: Option<String>, parts: &BTreeMap<Part, PartTarget>) -> Option<String> {
         let Inputs { world, group, .. } = *self.input;
         let instances = || self.input.members().filter(|service| is_postgres(service));

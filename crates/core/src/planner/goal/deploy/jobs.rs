@@ -34,8 +34,8 @@ pub(super) fn workload(input: &Inputs<'_>, draft: &mut Draft<'_>, after: &Servic
     })
 }
 
-/// True if a service whose spec could also be a job's has proven to be long-running: its last deploy succeeded, and a
-/// task has stayed up.
+/// True if the service's spec could also describe a job, but the service has proven to be long-running: its last deploy
+/// succeeded, and a task has stayed up.
 pub(super) fn has_served(input: &Inputs<'_>, service: &Service, after: &Service) -> bool {
     Workload::of_spec(after).is_none()
         && after.restart == RestartCondition::OnFailure

@@ -87,8 +87,9 @@ pub(super) fn would_rerun(input: &Inputs<'_>, service: &Service) -> bool {
     is_meant_to_end && service.mode != ServiceMode::Replicated(0)
 }
 
-/// Adds to `effect` the tasks that new registry credentials would restart: those whose placement or platforms differ
-/// from the proposed spec. The tasks may also stay, because no client can read whether the credentials have changed.
+/// Adds to `effect` the tasks that new registry credentials would restart, which are the tasks whose placement or
+/// platforms differ from the proposed spec. The count is an upper bound, because no client can read whether the
+/// credentials have changed.
 pub(super) fn add_restarts(
     input: &Inputs<'_>,
     service: &Service,

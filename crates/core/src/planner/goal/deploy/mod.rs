@@ -304,8 +304,8 @@ fn create(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Service, spec: &s
     draft.steps.push(step);
 }
 
-/// Updates the existing pins to the stack file's images, and drops the pins of removed services. A service without a
-/// pin does not get one.
+/// Updates the existing pins to the stack file's images, and drops the pins of removed services. An unpinned service
+/// stays unpinned.
 pub(super) fn pin_file_images(input: &Inputs<'_>, draft: &mut Draft<'_>, proposal: &Proposal) {
     let doc = &input.pins;
     let mut edits: Vec<_> = draft

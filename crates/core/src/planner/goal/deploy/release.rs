@@ -120,8 +120,8 @@ fn doubts(input: &Inputs<'_>, proposed: &ProposedService, number: u64) -> Vec<Fi
     found
 }
 
-/// Adds the release's age to each step that changes a service. Also moves the networks that need a new subnet behind
-/// the other networks, so that they cannot take a subnet that is about to be restored.
+/// Adds the release's age to each step that changes a service. Also orders the networks that need a new subnet after
+/// the other networks, so that a new subnet cannot clash with a subnet that is about to be restored.
 pub(super) fn finish_steps(input: &Inputs<'_>, draft: &mut Draft<'_>, restored: &ProposedRelease) {
     draft
         .steps

@@ -11,8 +11,8 @@ use crate::text::hint::Hint;
 use crate::timeline::limits::{UNATTENDED, USUAL_START};
 use crate::timeline::{Health, JobState, RunVerdict, Workload};
 
-/// Adds a watch step for an unchanged service that has yet to prove that it works, or a finding for one that is already
-/// failing. Returns true if the service has never worked with its current spec.
+/// Adds a watch step if an unchanged service is not yet known to work, or a finding if the service is already failing.
+/// Returns true if the service has never worked with its current spec.
 pub(super) fn watch_or_report(
     input: &Inputs<'_>,
     draft: &mut Draft<'_>,
@@ -85,7 +85,7 @@ pub(super) fn is_on_trial(input: &Inputs<'_>, service: &Service) -> bool {
     input.world.health(&service.id).is_some_and(Health::is_on_trial)
 }
 
-/// True if an earlier deploy broke this service by changing something that it uses, and the service has been failing
+/// True if an earlier deploy broke this service by changing one of its dependencies, and the service has been failing
 /// ever since.
 fn is_broken_client(input: &Inputs<'_>, service: &Service) -> bool {
     let mut steps = input.history.steps();

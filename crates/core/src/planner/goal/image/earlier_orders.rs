@@ -6,8 +6,9 @@ use crate::reference::same;
 use crate::swarm::{GroupKey, Service, StartFirst, UPDATE_POLICY};
 use crate::world::World;
 
-/// Returns the update and rollback orders that the service last had with `image`. If no copy of that spec is left,
-/// returns the oldest orders that are known since then.
+/// Returns the update and rollback orders (start-first or stop-first) that the service last had with `image`. Searches
+/// the previous spec, the releases and the journal. If none of them has the image, returns the orders of the previous
+/// spec, or else of the current spec.
 pub(super) fn earlier_orders(world: &World, group: &GroupKey, service: &Service, image: &str) -> StartFirst {
     let mut orders = service.previous_orders.unwrap_or_else(|| service.policy.orders());
     if service.has_new_revision() && service.previous.as_ref().is_some_and(|previous| same(&previous.image, image)) {

@@ -14,7 +14,7 @@ use crate::swarm::{EditableFields, HealthState, Service, SpecField, UpdatePolicy
 use crate::text::command::Flag;
 
 /// Plans only the removal of endless update delays that earlier canaries left behind, if nothing else is wrong in
-/// `scope`. Returns true if it did so.
+/// `scope`. Returns true if such a removal was planned.
 pub(crate) fn end_leftover_holds(input: &Inputs<'_>, draft: &mut Draft<'_>, scope: &Scope) -> bool {
     let world = input.world;
     let (held, others): (Vec<&Service>, Vec<&Service>) = input

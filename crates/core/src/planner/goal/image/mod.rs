@@ -37,7 +37,7 @@ pub(super) fn keep(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Service,
     push_step(input, draft, service, &service.editable_fields, action, why, None);
 }
 
-/// Adds the step that changes a service to `target`. The step only gets `reasons` here: the other notes, and the
+/// Adds the step that changes a service to `target`, with `reasons` as its only notes. The other notes, and the
 /// findings about nodes and policies, are added once all steps are known.
 pub(crate) fn push_step(
     input: &Inputs<'_>,

@@ -25,8 +25,8 @@ pub(super) struct DeadEnd {
 pub(super) enum DeadEndCause {
     NoneKnown,
     RolledBackBy(ChangeId),
-    /// The newest deploy was already rolled back. `Some` is a change that rolled itself back, and `None` means that
-    /// Docker rolled the deploy back.
+    /// The newest deploy was already rolled back. `Some` holds the id of a change that rolled itself back, and `None`
+    /// means that Docker rolled the deploy back.
     TakenBack(Option<ChangeId>),
     /// The newest deploy did not change the services' images.
     ImageStayed,
@@ -179,8 +179,8 @@ fn down(input: &Inputs<'_>, names: &[String]) -> Vec<String> {
     down
 }
 
-/// For an updated service whose known revisions have all failed, returns whether the revisions differ in more than
-/// their images. `None` for any other service.
+/// Returns whether the service's revisions differ in more than their images. Returns `None` unless the service has been
+/// updated and all of its known revisions have failed.
 fn failed_revisions_differ(input: &Inputs<'_>, name: &str) -> Option<bool> {
     let service = input.world.service_named(name)?;
     let all = revisions(input.world, service);

@@ -116,7 +116,8 @@ fn describe_passed<'p, 'a: 'p>(
     all
 }
 
-/// When the operator undoes `change`, reports any later deploy that the draft's last step undoes as well.
+/// Reports any deploy after `change` that the draft's last step also undoes, although the operator only asked to undo
+/// `change`.
 pub(super) fn name_later_deploy(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Service, change: &ChangeId) {
     let past = input.past(service);
     let Some(later) = past.standing_after(change) else { return };

@@ -23,7 +23,8 @@ pub(super) fn widen(input: &Inputs<'_>, draft: &mut Draft<'_>, ways: &mut Target
     }
 }
 
-/// Returns the target that undoes a healthy service's last deploy. `None` unless that deploy kept the image.
+/// Returns the target that undoes a healthy service's last deploy. Only applies to a deploy that did not change the
+/// image.
 pub(super) fn undo(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Service) -> Option<(Service, RollbackTarget)> {
     if service.compared.is_none() || !may_undo_last_deploy(input.world, service) {
         return None;

@@ -72,8 +72,8 @@ fn built_again(service: &Service) -> Option<Finding> {
     Some(Finding::new(Severity::Info, Code::RunsByTag, member_of(service), message).hint(hint))
 }
 
-/// Returns a note that lists the differing settings which the rollback does not restore. `None` if it restores them
-/// all.
+/// Returns a note that lists the differing settings which the rollback does not restore. `None` if all settings are
+/// restored.
 fn stays(parts: &StepParts) -> Option<Note> {
     Some(parts.describe(false)).filter(|words| !words.is_empty()).map(Note::PartsStay)
 }
@@ -273,8 +273,8 @@ fn explain_left_out(input: &Inputs<'_>, draft: &mut Draft<'_>, scope: &Scope, wa
     draft.findings.extend(findings);
 }
 
-/// Lets several rollback steps be submitted in quick succession and watched together, if at least one of their services
-/// is failing. Databases are excluded.
+/// Marks the rollback steps to be posted and watched together, if at least one of their services is failing and the
+/// operator chose no order. Databases are excluded.
 fn join_failing(input: &Inputs<'_>, draft: &mut Draft<'_>) {
     let mut paces = Vec::new();
     let mut is_incident = false;
@@ -411,8 +411,9 @@ fn check_image(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Service, way
     }
 }
 
-/// True if rolling back to an unproven revision risks nothing, because the service has no healthy task and is not a
-/// database. This only applies to the previous spec as a last resort, and to idle periodic services.
+/// True if rolling back to a revision that is not known to have run risks nothing, because the service has no healthy
+/// task and is not a database. Only applies if the target is the previous spec as a last resort, or if the service is
+/// periodic and between runs.
 fn has_nothing_to_lose(input: &Inputs<'_>, service: &Service, way: &RollbackTarget) -> bool {
     let is_unproven_turn = periodic::is_idle(input, service)
         && way.revision.as_ref().is_none_or(|revision| revision.verdict == RunVerdict::NotKnown);
@@ -421,8 +422,8 @@ fn has_nothing_to_lose(input: &Inputs<'_>, service: &Service, way: &RollbackTarg
         && Database::of(service).is_none()
 }
 
-/// Warns if the target revision failed before, or is not known to have run. Pass false for `is_unsaid` if a warning
-/// about the image already reports the missing proof.
+/// Warns if the target revision failed before, or is not known to have run. Pass false for `is_unsaid` if another
+/// finding already warns that the image is not known to have run.
 fn check_revision(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Service, way: &RollbackTarget, is_unsaid: bool) {
     if has_nothing_to_lose(input, service, way) {
         if !is_last_resort(way) {

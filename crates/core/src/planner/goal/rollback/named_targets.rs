@@ -26,7 +26,7 @@ use crate::text::hint::Hint;
 use crate::text::name_list::first_names;
 
 /// Returns a rollback target for each service in `scope` that has an earlier revision with this id. Adds a finding if
-/// no service does.
+/// no service has such a revision.
 pub(crate) fn named_revision(input: &Inputs<'_>, draft: &mut Draft<'_>, scope: &Scope, id: &str) -> Targets {
     let mut ways = Targets::new();
     let mut is_present = false;
@@ -56,8 +56,8 @@ pub(crate) fn named_revision(input: &Inputs<'_>, draft: &mut Draft<'_>, scope: &
     ways
 }
 
-/// Returns the revision that the service had before `step`, as a rollback target. `None` if that is the current
-/// revision, or if no copy is left, which also adds an error.
+/// Returns the revision that the service had before `step`, as a rollback target. Returns `None` if the service has
+/// that revision again. If no copy of the revision is left, adds an error and returns `None`.
 fn replaced_revision(
     input: &Inputs<'_>,
     draft: &mut Draft<'_>,

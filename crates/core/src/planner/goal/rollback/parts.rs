@@ -112,8 +112,8 @@ pub(crate) fn choose_parts(
     Some(ChosenParts { parts, editable_fields, result })
 }
 
-/// Returns the revision whose settings the operator may restore along with `image`. A revision that is only known from
-/// a task has no ports or service labels, so those are taken from before the last edit.
+/// Returns the revision whose settings the operator may restore along with `image`. A task's copy of a revision has no
+/// ports or service labels, so the missing values are taken from the spec before the last edit.
 fn offered_with_last_edit(input: &Inputs<'_>, service: &Service, all: &[Revision], image: &str) -> Option<Revision> {
     let before_edit = before_last_edit(&input.past(service));
     match (offered(all, image).cloned(), before_edit) {
@@ -296,8 +296,8 @@ fn projected(
     result
 }
 
-/// True if the target is Docker's previous spec and is not known to have run. A rollback falls back to that when no
-/// proven revision has a copy left.
+/// True if the target is Docker's previous spec and is not known to have run. A rollback uses such a target only if no
+/// copy of a working revision is left.
 pub(crate) fn is_last_resort(way: &RollbackTarget) -> bool {
     way.revision.as_ref().is_some_and(|revision| {
         revision.verdict == RunVerdict::NotKnown && revision.source == CandidateSource::EnginePrevious

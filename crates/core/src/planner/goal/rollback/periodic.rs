@@ -28,8 +28,8 @@ pub(super) fn is_idle(input: &Inputs<'_>, service: &Service) -> bool {
     }
 }
 
-/// Returns the rollback target from before an idle periodic service's last deploy. The target needs no proof that it
-/// ran, because a deploy removes the tasks that could prove it.
+/// Returns the rollback target that undoes an idle periodic service's last deploy. The target does not have to be known
+/// to have run, because a deploy removes the earlier tasks, which are the only evidence.
 pub(super) fn earlier_target(input: &Inputs<'_>, service: &Service) -> Option<RollbackTarget> {
     let past = input.past(service);
     if !is_idle(input, service) || past.has_gone_back() {
@@ -41,8 +41,8 @@ pub(super) fn earlier_target(input: &Inputs<'_>, service: &Service) -> Option<Ro
     (!failed_here(input.world, service, earlier.image)).then_some(target)
 }
 
-/// Reports scheduled services that are not rolled back because it is unknown whether another tool's deploy changed them
-/// too.
+/// Reports the scheduled services that are not rolled back, although the deploy that is being undone may have changed
+/// them too. Only applies to a deploy by another tool.
 pub(super) fn name_unknown(input: &Inputs<'_>, draft: &mut Draft<'_>, ways: &Targets) {
     let world = input.world;
     let deployed =

@@ -30,8 +30,8 @@ use crate::world::exposure::Exposure;
 /// The maximum number of services that one finding lists by name.
 const NAMED: usize = 6;
 
-/// Chooses the rollback targets when the operator names none. Failing services take priority over the most recently
-/// changed ones. Services without a target are added to `dead_ends`.
+/// Chooses the rollback targets when the operator names no target. Failing services take priority over the most
+/// recently changed services. Services without a target are added to `dead_ends`.
 pub(crate) fn default_targets(
     input: &Inputs<'_>,
     draft: &mut Draft<'_>,
@@ -258,8 +258,8 @@ fn add_db_nodes(input: &Inputs<'_>, draft: &mut Draft<'_>, services: &[Service],
     }
 }
 
-/// Reports the healthy services that changed in the same deploy as those being rolled back. Adds them to `ways` if the
-/// operator asked for the whole deploy. Idle periodic services are always added.
+/// Reports the healthy services that changed in the same deploy as the services being rolled back. Adds the healthy
+/// services to `ways` if the operator asked for the whole deploy. Idle periodic services are always added.
 fn add_same_deploy(input: &Inputs<'_>, draft: &mut Draft<'_>, healthy: &[&Service], ways: &mut Targets) {
     let (history, options) = (input.history, &input.options.rollback);
     let all_run = !input.members().any(|service| has_own_trouble(input.world, service));
@@ -353,8 +353,9 @@ fn before_newest_deploy(input: &Inputs<'_>, draft: &mut Draft<'_>, dead_ends: &m
     ways
 }
 
-/// Returns a rollback target for a healthy database member that has the same image or setting that another member is
-/// rolled back from. The member may only look healthy because a primary does not reveal that it cannot replicate.
+/// Returns a rollback target for a healthy database member if another member of its database is being rolled back from
+/// the same image or setting. The fault may just be hidden, because a primary looks healthy even if it cannot
+/// replicate.
 fn with_its_database(
     input: &Inputs<'_>,
     draft: &mut Draft<'_>,
@@ -422,8 +423,8 @@ fn search(input: &Inputs<'_>, service: &Service) -> TargetSearch {
     }
 }
 
-/// Returns the target that undoes, for a healthy service, the deploy that changed the `failing` services. `None` if
-/// that deploy did not change this service.
+/// Returns the rollback target for a healthy service that changed in the same deploy as the `failing` services. Returns
+/// `None` if that deploy did not change the service.
 fn same_deploy(
     input: &Inputs<'_>,
     draft: &mut Draft<'_>,
