@@ -24,7 +24,7 @@ use pinnace_tui::layout::TerminalSize;
 use pinnace_tui::model::clusters::{ClusterId, ClusterState};
 use pinnace_tui::msg::{ArrivedMsg, Msg};
 
-/// The time of all tests: 2026-11-20T02:14:07Z.
+/// The current time in all tests: 2026-11-20T02:14:07Z.
 pub const NOW: Time = Time(1_795_140_847_000);
 const MINUTE: i64 = 60;
 const DAY: i64 = 86_400;

@@ -78,7 +78,7 @@ async fn if_both_versions_crash_neither_is_advised() {
         };
         says(&said.exit(5), &["may have converted the data"]);
 
-        // By then Docker has forgotten the tasks of the newer version.
+        // After an hour, Docker has forgotten the tasks of the newer version.
         for seconds in [10, 3600] {
             pass(seconds).await;
             let why = swarm.at("node-2").run(&["why", "shop"]).await.exit(1);
