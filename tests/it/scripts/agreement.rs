@@ -1,16 +1,16 @@
-//! Asks the console and each verb about a service, and compares the causes and targets that they name.
+//! Checks that the console and the commands name the same cause and the same rollback target for a service.
 
 use super::keys::Desk;
 use super::*;
 
-/// What `status` and the plan of a rollback say about a service with which something is wrong.
+/// What `status` and the rollback plan say about an unhealthy service.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Answer {
     pub state: String,
     /// The kind and the subject of the first suspect.
     pub cause: [String; 2],
     pub command: String,
-    /// The tag that its rollback restores.
+    /// The tag that a rollback of the service restores.
     pub target: Option<String>,
 }
 
@@ -50,7 +50,7 @@ async fn compare_verbs(operator: &Operator, [group, service]: [&str; 2], answer:
     let mut wrong = Vec::new();
     for subject in [service, group] {
         let row = row_of(&ask(operator, &["why", subject]).await, service);
-        // For a task without a node, `why` has the remedies that `status` points to.
+        // For an unscheduled task, `status` suggests running `why`, and `why` lists the actual remedies.
         let has_step = answer.command.starts_with("pinnace why") || text(&row["next"]["command"]) == answer.command;
         if cause_in(&row) != answer.cause || !has_step {
             wrong.push(format!("why {subject}: {:?}, {}", cause_in(&row), row["next"]));
@@ -66,7 +66,7 @@ async fn compare_verbs(operator: &Operator, [group, service]: [&str; 2], answer:
     }
 
     let of_group = target_in(operator, group, service).await;
-    // The rollback of a stack starts no job that nobody has named, and says so.
+    // A stack's rollback skips any job that the user has not named, and suggests a separate rollback for the job.
     let findings = ask(operator, &["rollback", group, "--dry-run"]).await["findings"].to_string();
     if of_group.is_none() && findings.contains(&format!("pinnace rollback {service}")) {
         return wrong;
@@ -95,7 +95,9 @@ async fn compare_console(operator: &Operator, service: &str, answer: &Answer, ca
     (!has_target || !page.contains(cause)).then(|| format!("console:\n{list}\n{page}"))
 }
 
-/// Returns the answer about a service, and whoever gives another one. `None` if it is well, or did not hold still meanwhile.
+/// Returns what `status` says about a service, and a description of each command or screen that disagrees.
+///
+/// Returns `None` if the service is healthy, or if the answer changed during the comparison.
 pub(super) async fn compare(operator: &Operator, group: &str, service: &str) -> Option<(Answer, Vec<String>)> {
     let (answer, row) = by_status(operator, service).await?;
     let cause: String = text(&row["diagnosis"]["suspects"][0]["text"]).chars().take(40).collect();

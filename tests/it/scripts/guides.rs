@@ -1,7 +1,13 @@
-//! Runs the `console` blocks of the manual on the demo's swarms, a page at a time. `UPDATE=1` writes their output into the page.
+//! Runs the manual's `console` blocks on the demo's swarms, one page at a time. `UPDATE=1` writes the output into the
+//! page.
 //!
-//! Comments in a page set the scene: `<!-- demo cluster: 2 -->`, `<!-- before: pinnace … -->` for a command that is not shown, and
-//! `<!-- output: pipe -->`. Stack files are those of the demo's shell.
+//! HTML comments in a page control the run:
+//!
+//! - `<!-- demo cluster: 2 -->` selects the swarm.
+//! - `<!-- before: pinnace … -->` runs a command without showing it.
+//! - `<!-- output: pipe -->` prints to a pipe instead of a terminal.
+//!
+//! Stack files come from the same folder as in the demo's shell.
 
 use std::fmt::Write as _;
 
@@ -24,19 +30,20 @@ fn comments<'a>(text: &'a str, name: &'a str) -> impl Iterator<Item = &'a str> {
     })
 }
 
-/// Returns the exit code and the screen.
+/// Runs a command line, and returns its exit code and the resulting screen.
 async fn run(operator: &Operator, line: &str, is_pipe: bool) -> (i32, String) {
     let folder = |word: &str| if word.strip_suffix(".yml").is_some() { STACK_FILES } else { "" };
     let words: Vec<String> = line.split(' ').map(|word| format!("{}{word}", folder(word))).collect();
     let words: Vec<&str> = words.iter().map(String::as_str).collect();
     let transcript = if is_pipe { Transcript::pipe() } else { Transcript::terminal(COLUMNS) };
     let exit = run_on(&words, Out::Transcript(transcript.clone()), operator.given.clone()).await;
-    // A user has neither the test's cluster nor its folder.
+    // Hide the test's cluster name and folder, which a reader of the manual would never see.
     let screen = screen_of(&transcript.text()).replace("\ngiven ", "\nprod  ");
     (exit as i32, screen.replace(STACK_FILES, ""))
 }
 
-/// Returns a page with the output that its commands have in a demo that has been open for so long, and their exit codes.
+/// Runs a page's commands on a demo that has been open for `seconds`. Returns the page with their output filled in, and
+/// their exit codes.
 async fn with_output(text: &str, seconds: u64) -> (String, Vec<i32>) {
     let nth = comments(text, "demo cluster").next().map_or(0, |nth| nth.parse().unwrap());
     let (swarm, operator) = cluster(nth, "mgr-1");

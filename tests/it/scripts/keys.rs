@@ -1,4 +1,5 @@
-//! The console without a terminal: keys go in, messages and effects run in the same loop, frames come out as text.
+//! Drives the console without a terminal. A test presses keys and reads the frames as text, while one loop handles both
+//! messages and effects.
 
 use pinnace::console::event_loop::{MsgQueue, MsgSender};
 use pinnace::console::{ConsoleCluster, EffectRunner};
@@ -36,17 +37,16 @@ impl Desk {
         Self::with(&operator.given, size)
     }
 
-    /// Opens a console on the given cluster.
     pub(super) fn with(given: &TestContext, size: (u16, u16)) -> Self {
         Self::configured(given, size, "settle_seconds = 0\n")
     }
 
-    /// Opens a console on the given cluster, with this text as `config.toml`.
+    /// Opens a console with `text` as its `config.toml`.
     pub(super) fn configured(given: &TestContext, size: (u16, u16), text: &str) -> Self {
         Self::over(&[("sim", given)], size, text)
     }
 
-    /// Opens a console on several clusters with their names.
+    /// Opens a console on several named clusters, with `text` as its `config.toml`.
     pub(super) fn over(given: &[(&str, &TestContext)], size: (u16, u16), text: &str) -> Self {
         let texts = ConfigTexts { settings: Some(SourceText::new("config.toml", text)), ..ConfigTexts::default() };
         let (config, warnings): (Config, _) = load(&texts);
@@ -71,12 +71,12 @@ impl Desk {
         Self { state, effects, messages, clock, ticked: clock.now(), quit: false }
     }
 
-    /// Returns true if the console has ended by a key.
+    /// Returns true if the console has quit.
     pub(super) fn is_over(&self) -> bool {
         self.quit
     }
 
-    /// Simulates a lost terminal or SIGTERM; returns when all running effects have finished.
+    /// Simulates a lost terminal or SIGTERM, and waits for all running effects to finish.
     pub(super) async fn hang_up(mut self) {
         self.take(Msg::Terminate);
         assert!(self.quit);
@@ -93,8 +93,8 @@ impl Desk {
         self.run(effects);
     }
 
-    /// Takes in the waiting messages and a tick that is due, and then works out once what follows, as the event loop does.
-    /// Returns whether a message was waiting.
+    /// Handles the waiting messages and any due tick as one batch, as the event loop does. Returns true if a message
+    /// was waiting.
     fn take_waiting(&mut self) -> bool {
         let at = self.clock.now();
         let mut waiting: Vec<Msg> =
@@ -123,7 +123,8 @@ impl Desk {
         }
     }
 
-    /// Presses keys, each after the time to read a plan or a question that is new on the screen.
+    /// Presses space-separated keys. Each key is timestamped late enough for the user to have read a new plan or
+    /// question.
     pub(super) fn press(&mut self, keys: &str) {
         for key in keys.split_whitespace() {
             let key: Key = key.parse().unwrap();
@@ -136,7 +137,7 @@ impl Desk {
         self.take(Msg::Paste(text.to_owned()));
     }
 
-    /// Types a text key by key.
+    /// Types `text` one key at a time, whereas `type_in` pastes it.
     pub(super) fn key_in(&mut self, text: &str) {
         for c in text.chars() {
             self.press(&match c {
@@ -156,7 +157,7 @@ impl Desk {
         self.state.screen_context()
     }
 
-    /// Returns what the console keeps, to go back to it with [`Self::go_back_to`].
+    /// Returns a copy of the console's state, which [`Self::go_back_to`] can restore.
     pub(super) fn state(&self) -> State {
         self.state.clone()
     }
@@ -165,7 +166,7 @@ impl Desk {
         (self.state, self.quit) = (state.clone(), false);
     }
 
-    /// Runs an action by the palette, whether or not it has a key here.
+    /// Runs an action through the command palette, so the action needs no key on the current screen.
     pub(super) fn run_action(&mut self, action: Action) {
         let entry = PaletteEntry::new(PaletteTarget::Action(action), "it");
         self.state.modal = Some(Dialog::Palette(Box::new(Palette::new(vec![entry]))));
@@ -177,15 +178,15 @@ impl Desk {
         self.state.model.clusters[ClusterId::FIRST].facts.image(image).answered()
     }
 
-    /// Returns the size of everything that the console keeps, as text, in bytes; without the events, of which a fixed number
-    /// is kept.
+    /// Estimates the size of the console's state from the bytes of its debug output. Events are excluded, because only
+    /// a fixed number of them is kept.
     pub(super) fn size(&self) -> usize {
         let world = &self.state.model.clusters[ClusterId::FIRST].world;
         let events = (world.events(), world.service_events());
         format!("{:?}", self.state).len() - format!("{events:?}").len()
     }
 
-    /// Returns what the console shows of each service: name, image, state, running and wanted tasks.
+    /// Returns each service's name, image, state, and numbers of running and desired tasks, as the console knows them.
     pub(super) fn services(&self) -> Vec<(String, String, String, u64, u64)> {
         let world = &self.state.model.clusters[ClusterId::FIRST].world;
         let row = |(id, service): (&ServiceId, &pinnace_core::swarm::Service)| {
@@ -208,18 +209,16 @@ impl Desk {
         self.lines().join("\n")
     }
 
-    /// Returns the lines of the screen.
     pub(super) fn lines(&self) -> Vec<String> {
         drawing::lines(&self.buffer())
     }
 
-    /// Returns the cells of the screen.
     pub(super) fn buffer(&self) -> ratatui::buffer::Buffer {
         let size = (self.state.model.size.width, self.state.model.size.height);
         drawing::draw_at(&self.state, size, &self.state.model.config.theme)
     }
 
-    /// Lets time pass; `look` is called after each batch of messages, and every half second.
+    /// Lets time pass, and calls `look` after each batch of messages and every half second.
     pub(super) async fn pass(&mut self, milliseconds: u64, mut look: impl FnMut(&Self)) {
         for step in 0..milliseconds.div_ceil(50) {
             tokio::time::sleep(Duration::from_millis(50)).await;
@@ -240,12 +239,13 @@ impl Desk {
         frames
     }
 
-    /// Lets some seconds pass in few steps; much quicker than [`Self::pass`] if nobody looks meanwhile.
+    /// Lets time pass in half-second steps. This is much faster than [`Self::pass`] for tests that need no intermediate
+    /// frames.
     pub(super) async fn idle(&mut self, seconds: u64) {
         self.idle_in_steps(seconds * 2, Duration::from_millis(500)).await;
     }
 
-    /// Lets time pass in steps of this length; messages wait for the end of theirs.
+    /// Lets time pass in steps of length `step`. Messages are handled only at the end of each step.
     pub(super) async fn idle_in_steps(&mut self, steps: u64, step: Duration) {
         for _ in 0..steps {
             tokio::time::sleep(step).await;
@@ -253,11 +253,11 @@ impl Desk {
         }
     }
 
-    /// Lets time pass until the screen is as wanted; panics after the timeout.
+    /// Lets time pass until `wanted` accepts the screen's text. Panics after `seconds`.
     pub(super) async fn wait(&mut self, what: &str, seconds: u64, wanted: impl Fn(&str) -> bool) {
         let began = Instant::now();
         for step in 0.. {
-            // Between messages only ages change, and drawing is what costs the time.
+            // Drawing is slow, and only the displayed ages change between messages, so most steps skip drawing.
             if self.take_waiting() || step % 20 == 0 {
                 let text = self.text();
                 if wanted(&text) {
@@ -269,7 +269,8 @@ impl Desk {
         }
     }
 
-    /// Waits until the final journal entry of a database's newest change is shown; it arrives with its own event.
+    /// Waits until the console's journal shows that a database's newest change has ended. The final entry arrives in a
+    /// separate event.
     async fn settled(&mut self, database: &str) {
         let group = GroupKey::parse(&format!("database/{database}")).unwrap();
         let is_over = |state: &State| {
@@ -286,7 +287,7 @@ impl Desk {
         panic!("the journal does not say in 10 s that the change is over");
     }
 
-    /// Moves from the first screen to the plan of another image for `n1`.
+    /// Navigates from the first screen to a plan that updates the database node `n1` to `tag`.
     pub(super) async fn plan(&mut self, tag: &str) {
         self.wait("first screen", 10, |text| text.contains("storefront")).await;
         self.press("/");
@@ -295,7 +296,7 @@ impl Desk {
         self.wait("the member alone", 10, |text| text.contains("3 shown")).await;
         self.press("g g j p t");
         self.wait("the pins", 10, |text| text.contains("[node.n1]")).await;
-        // Removes the comment sign and a space, then replaces the tag and the closing quote.
+        // Uncomment the line, then replace the tag and the closing quote.
         self.press("delete delete end backspace backspace");
         self.type_in(&format!("{tag}\""));
         self.wait("the registry's answer", 10, |text| text.contains("✓ exists") || text.contains("warning: ")).await;
@@ -377,7 +378,7 @@ async fn quitting_at_a_question_detaches_at_once() {
     let operator = swarm.at("node-1");
     let mut desk = Desk::open(&operator, (100, 30));
     desk.plan("2").await;
-    // A database whose primary is not known pauses after each unit.
+    // If a database's primary is unknown, the change pauses after each step.
     desk.press("a");
     desk.wait("the pause", 60, |text| text.contains("Continue with the next?")).await;
     let began = Instant::now();

@@ -1,5 +1,6 @@
-//! Tests of the whole program on the simulated swarm under tokio's paused clock. The verbs run in this process, over
-//! connections that a hook can cut, and days of waiting take no real time.
+//! Tests of the whole program against the simulated swarm, under tokio's paused clock.
+//!
+//! Commands run in the test's own process, over connections that a hook can cut. Days of waiting take no real time.
 
 mod agreement;
 mod careful;
@@ -59,7 +60,7 @@ use crate::support::simulated::{self, START};
 
 const WORLD: &str = include_str!("world.toml");
 
-/// Host of the scripts' registry.
+/// The host of the simulated registry.
 const HUB: &str = "r.example:5000";
 
 /// A simulated swarm with three managers.
@@ -73,7 +74,7 @@ impl Swarm {
         Self::of(WORLD)
     }
 
-    /// Starts a swarm from another scenario, with its faults scheduled.
+    /// Starts a swarm from a scenario's TOML text, and schedules the scenario's faults.
     fn of(scenario: &str) -> Self {
         let (world, faults) = Scenario::read(scenario).unwrap().world(START).unwrap();
         let sim = Sim::start(world, 1.0);
@@ -83,7 +84,7 @@ impl Swarm {
         Self { sim }
     }
 
-    /// Makes an Engine API request; returns status and body.
+    /// Sends an Engine API request to `node`, and returns the status and the body.
     async fn ask(&self, node: &str, method: Method, path: &str, query: &[(&str, &str)]) -> (u16, String) {
         let asked = HttpRequest {
             method,
@@ -117,7 +118,7 @@ impl Swarm {
         specs
     }
 
-    /// Returns the running tasks of services: service, id, image.
+    /// Returns the service, id and image of each running task of `services`.
     async fn tasks(&self, services: &[&str]) -> Vec<(String, String, String)> {
         let mut running = Vec::new();
         for service in services {
@@ -134,12 +135,12 @@ impl Swarm {
         running
     }
 
-    /// Returns the reference of a tag, without and with its digest.
+    /// Returns the reference of an image in the `HUB` registry, first without and then with its digest.
     fn image(&self, path: &str) -> (String, String) {
         self.image_at(&format!("{HUB}/{path}"))
     }
 
-    /// Returns the reference of a tag in any registry, without and with its digest.
+    /// Returns the reference of an image in any registry, first without and then with its digest.
     fn image_at(&self, text: &str) -> (String, String) {
         let text = text.to_owned();
         let named = swarm_sim::reference(&text).unwrap();
@@ -148,17 +149,18 @@ impl Swarm {
         (text, pinned)
     }
 
-    /// Returns an operator at a manager.
+    /// Returns an operator who is connected to the manager `node`.
     fn at(&self, node: &str) -> Operator {
         self.behind(node, |_, _| Act::Pass)
     }
 
-    /// Returns an operator at a manager, with a hook in the connection.
+    /// Returns an operator whose connection to `node` calls `hook` before and after each request.
     fn behind(&self, node: &str, hook: impl Fn(&Call, When) -> Act + Send + Sync + 'static) -> Operator {
         self.connected(node, Box::new(hook), Box::new(|_| None))
     }
 
-    /// Returns an operator behind a proxy that answers some calls itself, with this status and body.
+    /// Returns an operator behind a proxy. If `filter` returns a status and a body, the proxy answers in Docker's
+    /// place.
     fn filtered(&self, node: &str, filter: impl Fn(&Call) -> FilteredAnswer + Send + Sync + 'static) -> Operator {
         self.connected(node, Box::new(|_, _| Act::Pass), Box::new(filter))
     }
@@ -187,18 +189,17 @@ fn down(swarm: &Swarm, host: &str) {
     swarm.sim.with_faults(|world, faults| plan_fault(world, faults, PlannedFault { after: 0.0, fault })).unwrap();
 }
 
-/// Returns the cluster handle, with the engine behind the wire and the registries connected directly.
+/// Returns a cluster that reaches Docker through `wire`, and the registries directly.
 fn cluster(wire: &Arc<Wire>) -> Cluster {
     let engine = Arc::clone(wire);
     cluster_at(&wire.swarm.sim, EngineAddress::Memory(Arc::new(move |_: &http::Uri| engine.connect())), false)
 }
 
-/// Returns the cluster handle of an engine.
 fn cluster_at(sim: &Arc<Sim>, host: EngineAddress, read_only: bool) -> Cluster {
     with_registries(simulated::docker(sim, host, read_only), sim)
 }
 
-/// Returns the handle of a cluster whose images are in the simulated registries.
+/// Returns a cluster that uses the simulated registries.
 fn with_registries(docker: Docker, sim: &Arc<Sim>) -> Cluster {
     with_dial(docker, dial(sim))
 }
@@ -219,7 +220,7 @@ fn with_logins(docker: Docker, dial: RegistryTransport, logins: CredentialStore)
     Cluster::over(docker, RegistryClient::over(dial, policy, logins))
 }
 
-/// Returns the connector to the simulated registries.
+/// Returns a transport that connects to the simulated registries.
 fn dial(sim: &Arc<Sim>) -> RegistryTransport {
     let sim = Arc::clone(sim);
     RegistryTransport::Memory(Arc::new(move |uri: &http::Uri| {
@@ -228,18 +229,19 @@ fn dial(sim: &Arc<Sim>) -> RegistryTransport {
     }))
 }
 
-/// Returns the source of an update's credentials, and whether some are sent with it.
+/// Describes an update's registry credentials: the `registryAuthFrom` value, plus `, sent` if the request carries
+/// credentials.
 fn auth(asked: &HttpRequest) -> String {
     let from = asked.query.get("registryAuthFrom").cloned().unwrap_or_default();
     if asked.headers.contains_key("x-registry-auth") { format!("{from}, sent") } else { from }
 }
 
 type Hook = Box<dyn Fn(&Call, When) -> Act + Send + Sync>;
-/// The answer of a proxy before the engine; `None` if it lets the call pass.
+/// A proxy's own response (status and body), or `None` to forward the request to Docker.
 type FilteredAnswer = Option<(u16, &'static str)>;
 type Filter = Box<dyn Fn(&Call) -> FilteredAnswer + Send + Sync>;
 
-/// The connection between one operator's program and an engine, with a hook and a record of all calls.
+/// The connection between one operator's pinnace and Docker. It runs the hook and records every call.
 struct Wire {
     swarm: Swarm,
     node: String,
@@ -325,7 +327,7 @@ impl Wire {
     }
 }
 
-/// An operator with a program and a home folder.
+/// A simulated user of pinnace, with their own connection and home folder.
 struct Operator {
     wire: Arc<Wire>,
     given: TestContext,
@@ -333,10 +335,11 @@ struct Operator {
 }
 
 impl Operator {
-    /// Runs a verb until it ends or the hook kills it; after that nothing from it reaches the swarm.
+    /// Runs a command until it ends or the hook kills it. After that, none of the command's requests reach the swarm.
     async fn run(&self, args: &[&str]) -> Said {
         let kept = Arc::default();
-        // Each hint has to repeat the cluster. Afterwards that is taken out, so that tests need not.
+        // Pass `--context`, to check that every suggested command repeats the option. The option is removed from the
+        // output afterwards, so that tests can ignore it.
         let names_cluster = args.iter().any(|word| ["--context", "--host", "--all"].contains(word));
         let cluster: &[&str] = if names_cluster { &[] } else { &["--context", "given"] };
         let words = [&["pinnace"], cluster, args].concat();
@@ -357,7 +360,7 @@ impl Operator {
         Said { code, out, err, args: args.join(" "), took: began.elapsed() }
     }
 
-    /// Returns the writes without heartbeats.
+    /// Returns the writes, except for heartbeats and the removal of configs.
     fn writes(&self) -> Vec<Call> {
         self.wire.calls.lock().unwrap().iter().filter(|call| call.nth.is_some()).cloned().collect()
     }

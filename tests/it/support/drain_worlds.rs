@@ -1,5 +1,6 @@
-//! Random services for drains, and the comparison of a plan's prediction with what became of the tasks. The simulator
-//! (`scripts/changes/nodes.rs`) and the lab (`drains.rs`) share both.
+//! Generates random services for drain tests, and compares a drain plan's prediction with what happened to the tasks.
+//!
+//! Both the simulator's tests (`scripts/changes/nodes.rs`) and the lab's tests (`changes/drains.rs`) use this module.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -20,19 +21,19 @@ impl Lots {
     }
 }
 
-/// What a swarm offers to random services.
+/// The properties of the swarm that the random services are generated for.
 pub struct Offer<'a> {
-    /// The host names of its nodes.
+    /// The nodes' host names.
     pub hosts: &'a [String],
-    /// The CPUs of a node, in billionths.
+    /// Each node's CPU capacity, in billionths of a CPU.
     pub cpus: u64,
     /// An image that keeps running.
     pub image: &'a str,
-    /// A text before each name.
+    /// A prefix for each service's name.
     pub prefix: &'a str,
 }
 
-/// Returns the specs of some services; in every other world their reservations nearly fill the nodes.
+/// Returns the specs of a few random services. In about half of the worlds, their reservations nearly fill the nodes.
 pub fn services(lots: &mut Lots, offer: &Offer<'_>) -> Vec<Value> {
     let tight = lots.below(2) == 0;
     let count = 3 + lots.below(if tight { 5 } else { 4 });
@@ -53,7 +54,7 @@ fn service(lots: &mut Lots, offer: &Offer<'_>, at: u64, tight: bool) -> Value {
     let host = offer.hosts[usize::try_from(lots.below(nodes)).unwrap()].clone();
     let template = &mut spec["TaskTemplate"];
     if tight || lots.below(3) == 0 {
-        // Eighths of a node, so that sums are exact.
+        // Reserve whole eighths of a node, so that the sums are exact.
         let eighths = if tight { 2 + lots.below(4) } else { 1 };
         template["Resources"] = json!({ "Reservations": { "NanoCPUs": offer.cpus / 8 * eighths } });
     }
@@ -90,19 +91,19 @@ fn is_wanted(task: &Value) -> bool {
     !matches!(text(task, "/DesiredState"), "shutdown" | "remove" | "complete")
 }
 
-/// What became of the tasks of several drains, with what was predicted wrongly.
+/// What happened to the tasks in several drains, and which predictions were wrong.
 #[derive(Debug, Default)]
 pub struct Comparison {
-    /// The number of tasks by predicted fate and by what became of them.
+    /// The number of tasks for each pair of predicted and actual outcome.
     pub counts: BTreeMap<(String, &'static str), u32>,
     pub wrong: Vec<String>,
 }
 
 impl Comparison {
-    /// Compares the prediction of a drain with the swarm's tasks before and after it. `change` is what the verb printed about
-    /// it, `world` names the world.
+    /// Compares a drain's prediction with the swarm's tasks before and after the drain. `change` is the command's JSON
+    /// output, and `world` identifies the world in failure messages.
     pub fn add(&mut self, world: u64, change: &Value, before: &[Value], after: &[Value]) {
-        // A unit that asks ends the change without a console: the next node is not drained then.
+        // Without a console, a step that asks a question ends the change, so the later nodes are not drained.
         let is_done = |at: usize| change["units"][at] != "untouched";
         let units = change["plan"]["units"].as_array().unwrap().iter().enumerate();
         let drains = units.filter(|(at, unit)| text(unit, "/edits/0/after") == "drain" && is_done(*at));
@@ -117,7 +118,7 @@ impl Comparison {
                     self.wrong.push(format!("world {world}: a task is missing in the plan: {task}"));
                 }
             }
-            // The change does not wait for the next try of a service that keeps failing.
+            // The change does not wait for the next restart of a service that keeps failing.
             let is_next_try = |forecast: &&Value| {
                 let is_it = |task: &&Value| task["ID"] == forecast["task"];
                 let ran = before.iter().find(is_it).is_some_and(|task| text(task, "/Status/State") == "running");
@@ -139,7 +140,7 @@ impl Comparison {
     }
 }
 
-/// Returns what became of a task, and what was predicted wrongly about it.
+/// Returns what happened to a task, and a description of the error if the prediction was wrong.
 fn became(
     forecast: &Value,
     drained: &BTreeSet<&str>,

@@ -1,4 +1,4 @@
-//! What the tests share.
+//! Helpers shared by the tests.
 
 pub(crate) mod drain_worlds;
 pub(crate) mod proxy;
@@ -7,7 +7,7 @@ pub(crate) mod sample;
 pub(crate) mod simulated;
 pub(crate) mod terminal;
 
-/// Returns the commands that a help lists, under whichever headings.
+/// Returns the commands that a help text lists, under any heading.
 pub fn listed_verbs(help: &str) -> Vec<&str> {
     let lists = help
         .lines()

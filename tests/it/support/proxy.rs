@@ -1,10 +1,14 @@
-//! A proxy between the program and the engine that sees all requests and answers and can inject failures.
+//! A proxy between pinnace and Docker that records every request and response, and can inject failures.
 //!
-//! A hook decides before a request is sent to the engine and before an answer is sent back: it lets it pass, cuts the
-//! connection, or kills (SIGKILL) or stops (SIGSTOP) the program. Three kinds of writes are recorded but not counted:
-//! heartbeats, which are ticket writes that change only the beat, because their number depends on the duration of a run;
-//! the removal of old journal objects, because it depends on the other changes of the swarm; and the unchanged spec that continues
-//! a paused rollout, because a busy engine breaks off the start of a task now and then, and pauses.
+//! A hook runs before each request reaches Docker, and before each response reaches pinnace. The hook can forward the
+//! message, cut the connection, kill pinnace (SIGKILL), or stop pinnace (SIGSTOP).
+//!
+//! Writes are numbered. Three kinds are recorded without a number, because they vary between runs:
+//!
+//! - Heartbeats, which are ticket writes that change only the beat. Their count depends on how long the run takes.
+//! - Removals of old journal objects, which depend on the swarm's other changes.
+//! - Posts of an unchanged spec, which continue a paused rollout. A busy engine occasionally aborts the start of a
+//!   task, and then pauses the rollout.
 
 use std::collections::HashMap;
 use std::io::{self, BufRead, BufReader, Write as _};
@@ -18,51 +22,50 @@ use tempfile::TempDir;
 
 use crate::lab::{Engine, Running, raw_spec};
 
-/// The hook's decision for a request or an answer.
+/// The hook's decision about a request or a response.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Act {
-    /// Forward it.
+    /// Forward the message.
     Pass,
-    /// Cut the connection.
     Cut,
     /// Kill the program.
     Kill,
-    /// Stop the program and cut the connection; everything passes again once it is continued.
+    /// Stop the program and cut the connection. Once the program is continued, everything is forwarded again.
     Stop,
 }
 
-/// The side at which the hook is called.
+/// When the hook is called.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum When {
-    /// A request, before it reaches the engine.
+    /// Before the request reaches Docker.
     Before,
-    /// An answer, before it reaches the program.
+    /// After Docker has responded, but before the response reaches the program.
     After,
 }
 
-/// A request with its answer.
+/// A request and its response.
 #[derive(Clone, Debug)]
 pub struct Call {
-    /// Number among the writes, from 1; `None` for reads and the writes that are not counted.
+    /// The write's number, counting from 1. `None` for reads and for writes that are not counted.
     pub nth: Option<usize>,
-    /// The HTTP method.
     pub method: String,
-    /// Path and query.
+    /// The path, including the query.
     pub path: String,
-    /// Body of the request.
+    /// The request's body.
     pub body: String,
-    /// The credentials of a service update: their source, and whether it sends some: `spec, sent`.
+    /// The source of a service update's registry credentials, and whether any were sent. For example, `spec, sent`.
     pub auth: String,
     /// The service's spec right before a service update, byte for byte.
     pub was: Option<String>,
-    /// Status of the answer; 0 without an answer.
+    /// The response's status, or 0 if there was no response.
     pub status: u16,
-    /// Body of the answer.
+    /// The response's body.
     pub reply: String,
 }
 
 impl Call {
-    /// Returns true if the request may change something. The check whether updates pass has no body, and cannot.
+    /// Returns true if the request could change something. An update without a body cannot, because it only tests
+    /// whether updates are allowed.
     pub fn is_write(&self) -> bool {
         let is_check =
             self.path.split('?').next().is_some_and(|path| path.ends_with("/update")) && self.body.is_empty();
@@ -87,12 +90,13 @@ impl Call {
         }
     }
 
-    /// Returns true if this is a service update that the engine accepted.
+    /// Returns true if Docker accepted this service update, and the update changed the spec.
     pub fn landed(&self) -> bool {
         self.status == 200 && self.was.as_ref().is_some_and(|was| *was != self.body)
     }
 
-    /// Describes the write: `update ID`, `record`, `claim`, `ticket`, `log`; otherwise method and path.
+    /// Describes the write as `update ID`, `record`, `claim`, `ticket` or `log`. Any other request is described by its
+    /// method and path.
     pub fn what(&self) -> String {
         let body: Value = serde_json::from_str(&self.body).unwrap_or_default();
         let name = body["Name"].as_str().unwrap_or_default();
@@ -123,7 +127,8 @@ struct Shared {
     stopped: AtomicBool,
 }
 
-/// A counter of the writes but heartbeats and removals. It keeps each ticket's labels without the beat, to tell heartbeats from other writes.
+/// Numbers the writes, skipping heartbeats and config removals. To recognise heartbeats, the counter keeps each
+/// ticket's labels without the beat.
 #[derive(Default)]
 pub struct Count {
     writes: usize,
@@ -131,7 +136,7 @@ pub struct Count {
 }
 
 impl Count {
-    /// Returns the number of a write; `None` for reads, heartbeats and removals.
+    /// Counts a write and returns its number. Returns `None` for reads, heartbeats and config removals.
     pub fn number(&mut self, call: &Call) -> Option<usize> {
         let is_beat = ticket(call, "update").is_some_and(|(id, labels)| self.tickets.get(&id) == Some(&labels));
         let is_removal = call.method == "DELETE" && call.parts().first() == Some(&"configs");
@@ -142,7 +147,7 @@ impl Count {
         Some(self.writes)
     }
 
-    /// Updates the known ticket labels from an answer.
+    /// Remembers the ticket labels that an answered call has written.
     pub fn answered(&mut self, call: &Call) {
         if let Some((id, labels)) = ticket(call, "update").or_else(|| ticket(call, "create")) {
             self.tickets.insert(id, labels);
@@ -157,7 +162,7 @@ pub struct Proxy {
 }
 
 impl Proxy {
-    /// Listens, and calls the hook for every request and answer.
+    /// Listens on a new socket, and calls `hook` for every request and response.
     pub fn new(upstream: &Path, hook: impl Fn(&Call, When) -> Act + Send + Sync + 'static) -> Self {
         let folder = tempfile::tempdir().unwrap();
         let listener = UnixListener::bind(folder.path().join("s")).unwrap();
@@ -189,7 +194,6 @@ impl Proxy {
         Self::new(upstream, |_, _| Act::Pass)
     }
 
-    /// Returns the path of its socket.
     pub fn socket(&self) -> PathBuf {
         self.folder.path().join("s")
     }
@@ -210,7 +214,7 @@ impl Proxy {
         self.shared.signal(rustix::process::Signal::CONT);
     }
 
-    /// Returns all calls, in the order of their answers.
+    /// Returns all calls, in the order of their responses.
     pub fn calls(&self) -> Vec<Call> {
         self.shared.calls.lock().unwrap().clone()
     }
@@ -245,7 +249,8 @@ impl Shared {
                 self.count.lock().unwrap().answered(&call);
                 act = self.decide(&call, When::After);
             }
-            // The call is listed first, because a test reads the list as soon as the program has ended.
+            // Record the call before forwarding the response, because a test reads the list as soon as the program has
+            // ended.
             self.calls.lock().unwrap().push(call);
             let passes = self.act(act)
                 && answer.is_some_and(|answer| (&*client).write_all(&answer.raw).is_ok() && !answer.is_last);
@@ -260,7 +265,7 @@ impl Shared {
         if self.over.load(Ordering::SeqCst) { Act::Cut } else { (self.hook)(call, when) }
     }
 
-    /// Returns whether the connection stays open.
+    /// Carries out the hook's decision, and returns true if the connection stays open.
     fn act(&self, act: Act) -> bool {
         match act {
             Act::Pass => true,
@@ -311,7 +316,8 @@ impl Shared {
     }
 }
 
-/// Returns the config id and the labels, without the beat, of a ticket write.
+/// If `call` writes a ticket with `verb` (`create` or `update`), returns the config's id and its labels without the
+/// beat.
 fn ticket(call: &Call, verb: &str) -> Option<(String, Value)> {
     let parts = call.parts();
     let id = match parts[..] {
@@ -331,12 +337,13 @@ struct Message {
     start: String,
     raw: Vec<u8>,
     body: Vec<u8>,
-    /// Set if only the end of the connection ends it, as with the output of an exec.
+    /// True if the message ends only when the connection closes, as the output of an exec does.
     is_last: bool,
 }
 
 impl Message {
-    /// Reads a message; `None` at the end. `answers` is the method of the request that it answers.
+    /// Reads one message, or returns `None` at the end of the stream. For a response, `answers` is the request's
+    /// method.
     fn read(from: &mut impl BufRead, answers: Option<&str>) -> io::Result<Option<Self>> {
         let mut message = Self { start: String::new(), raw: Vec::new(), body: Vec::new(), is_last: false };
         let (mut length, mut chunked) = (None, false);

@@ -1,8 +1,10 @@
-//! From Docker 29.7, a task whose pull failed has the pull's own error, in the words of its node's image store.
+//! From Docker 29.7 on, a task whose pull failed reports the pull's own error. The wording depends on the node's image
+//! store.
 
 use regex::Regex;
 
-/// Replaces the errors of a missing image or login with what older engines say, so that one expectation fits all.
+/// Rewrites errors about a missing image or missing registry credentials in the wording of older engines, so that one
+/// expectation fits all versions.
 pub fn in_classic_words(text: &str) -> String {
     let forms = [
         (r"manifest for (\S+) not found: manifest unknown: manifest unknown", "$1"),

@@ -12,10 +12,11 @@ use portable_pty::{Child, CommandBuilder, MasterPty, PtySize, native_pty_system}
 use rustix::process::{Pid, Signal, kill_process};
 use rustix::termios::{LocalModes, OptionalActions, tcgetattr, tcsetattr};
 
-/// A sign that the console never draws.
+/// A character that the console never draws.
 pub const SMUDGE: &str = "¤";
 
-/// The least time for which anything is awaited. Only failures reach it: how soon a screen follows is for `tests/bench/bench`.
+/// The minimum timeout of any wait. Only failing tests reach it, because measuring response times is left to
+/// `tests/bench/bench`.
 const LEAST_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// A program in a terminal.
@@ -27,13 +28,14 @@ pub struct Terminal {
     /// All bytes that the program wrote.
     bytes: Arc<Mutex<Vec<u8>>>,
     changed: mpsc::Receiver<()>,
-    /// Set while the output is not read.
+    /// While this is set, the program's output is left unread.
     unread: Arc<AtomicBool>,
     before: String,
 }
 
 impl Terminal {
-    /// Starts a program in a terminal of this size. A terminal of 0x0 has no size; its screen has 80x24.
+    /// Starts a program in a terminal of the given size. With 0x0, the terminal reports no size, and the emulated
+    /// screen is 80x24.
     pub fn start(program: &Path, args: &[&str], environment: &[(String, String)], (width, height): (u16, u16)) -> Self {
         let size = PtySize { rows: height, cols: width, pixel_width: 0, pixel_height: 0 };
         let pair = native_pty_system().openpty(size).unwrap();
@@ -80,12 +82,14 @@ impl Terminal {
         Self::console_at(&[("DOCKER_HOST".to_owned(), host)], size, config)
     }
 
-    /// Starts the console with these variables, which name the engine, and its own folders and configuration file.
+    /// Starts the console with its own folders and configuration file. `engine` holds the environment variables that
+    /// select the Docker engine.
     pub fn console_at(engine: &[(String, String)], size: (u16, u16), config: &str) -> (Self, tempfile::TempDir) {
         Self::console_by(&[env!("CARGO_BIN_EXE_pinnace").to_owned()], engine, size, config)
     }
 
-    /// Starts the console like [`Terminal::console_at`], by a command line that ends with the program.
+    /// Starts the console through `command`, a command line that ends with the pinnace binary. The other arguments are
+    /// those of [`Terminal::console_at`].
     pub fn console_by(
         command: &[String],
         engine: &[(String, String)],
@@ -112,10 +116,9 @@ impl Terminal {
         self.unread.store(unread, Ordering::SeqCst);
     }
 
-    /// Returns the text on the screen.
     pub fn text(&self) -> String {
         let text = self.screen.lock().unwrap().screen().contents();
-        // Whether a blank was written or left at the end of a line cannot be seen.
+        // Trim the lines, because a written trailing space looks the same as an untouched cell.
         text.lines().map(str::trim_end).collect::<Vec<_>>().join("\n")
     }
 
@@ -124,7 +127,7 @@ impl Terminal {
         String::from_utf8_lossy(&self.bytes.lock().unwrap()).into_owned()
     }
 
-    /// Returns the rows that are reversed over at least half of their width.
+    /// Returns the rows that are in reverse video across at least half of their width.
     pub fn reversed_rows(&self) -> Vec<u16> {
         let parser = self.screen.lock().unwrap();
         let (height, width) = parser.screen().size();
@@ -133,14 +136,15 @@ impl Terminal {
         (0..height).filter(|row| 2 * cells(*row) >= usize::from(width)).collect()
     }
 
-    /// Resizes the terminal as a window does: its content first, then the program is notified.
+    /// Resizes the terminal as a window does: the screen changes first, and then the program is notified.
     pub fn resize(&self, (width, height): (u16, u16)) {
         self.screen.lock().unwrap().screen_mut().set_size(height, width);
         let size = PtySize { rows: height, cols: width, pixel_width: 0, pixel_height: 0 };
         self.master.resize(size).unwrap();
     }
 
-    /// Resizes the terminal, and fills it with [`SMUDGE`] before the program is notified: what it does not draw again shows.
+    /// Resizes the terminal, and fills it with [`SMUDGE`] before notifying the program. This reveals any cell that the
+    /// program fails to redraw.
     pub fn resize_and_smudge(&self, (width, height): (u16, u16)) {
         {
             let mut parser = self.screen.lock().unwrap();
@@ -151,22 +155,20 @@ impl Terminal {
         self.resize((width, height));
     }
 
-    /// Returns the program's process id.
     pub fn pid(&self) -> i32 {
         i32::try_from(self.child.process_id().unwrap()).unwrap()
     }
 
-    /// Sends a signal to the program.
     pub fn signal(&self, signal: Signal) {
         kill_process(Pid::from_raw(self.pid()).unwrap(), signal).unwrap();
     }
 
-    /// Sends the signal that the end of an SSH connection causes.
+    /// Sends SIGHUP, as a closed SSH connection does.
     pub fn hang_up(&self) {
         self.signal(Signal::HUP);
     }
 
-    /// Does what a shell does when its job is stopped: the terminal reads whole lines again, and the shell writes this.
+    /// Acts as a shell whose job has been stopped: switches the terminal back to line input, and writes `text`.
     pub fn take_over(&self, text: &str) {
         let tty = self.tty();
         let mut modes = tcgetattr(&tty).unwrap();
@@ -175,7 +177,7 @@ impl Terminal {
         self.screen.lock().unwrap().process(text.as_bytes());
     }
 
-    /// Returns whether keys reach the program one by one.
+    /// Returns true if the terminal is in raw mode, in which keys reach the program immediately.
     pub fn is_raw(&self) -> bool {
         !tcgetattr(self.tty()).unwrap().local_modes.contains(LocalModes::ICANON)
     }
@@ -185,7 +187,7 @@ impl Terminal {
         File::options().read(true).write(true).open(self.master.tty_name().unwrap()).unwrap()
     }
 
-    /// Waits until the screen is as wanted; panics with the screen after the timeout.
+    /// Waits until `wanted` accepts the screen's text. On a timeout, panics and shows the screen.
     pub fn wait(&mut self, what: &str, within: Duration, wanted: impl Fn(&str) -> bool) -> Duration {
         let limit = within.max(LEAST_TIMEOUT);
         let began = Instant::now();
@@ -200,7 +202,7 @@ impl Terminal {
         }
     }
 
-    /// Filters the list of services, and waits until it is as wanted.
+    /// Filters the service list by `text`, and waits until `wanted` accepts the screen.
     pub fn filter(&mut self, text: &str, wanted: impl Fn(&str) -> bool) {
         for keys in ["/", text, "\r"] {
             self.press(keys);
@@ -221,10 +223,11 @@ impl Terminal {
         self.keys.flush().unwrap();
     }
 
-    /// Waits until the footer has a label that starts with this text, and presses its key; returns the key. The footer
-    /// shows the key that confirms a plan once the operator had the time to read it.
+    /// Waits until a label in the footer starts with `label`, then presses and returns that label's key.
+    ///
+    /// The key that confirms a plan appears only after the operator has had time to read the plan.
     pub fn choose(&mut self, label: &str) -> String {
-        // The key comes from the same frame that was waited for; the next frame may differ.
+        // Take the key from the frame that matched, because the next frame may differ.
         let found = std::cell::RefCell::new(None);
         self.wait(label, Duration::from_secs(20), |text| {
             *found.borrow_mut() = footer(text).into_iter().find(|(_, shown)| shown.starts_with(label));
@@ -239,7 +242,7 @@ impl Terminal {
         key
     }
 
-    /// Waits until the program ends; returns its exit code.
+    /// Waits until the program ends, and returns its exit code.
     pub fn end(&mut self, within: Duration) -> u32 {
         let limit = within.max(LEAST_TIMEOUT);
         let began = Instant::now();
@@ -254,7 +257,7 @@ impl Terminal {
         }
     }
 
-    /// Panics unless the terminal has the same state as before the program.
+    /// Panics unless the program has restored the terminal's original state.
     pub fn assert_given_back(&self) {
         let parser = self.screen.lock().unwrap();
         let screen = parser.screen();
@@ -285,7 +288,7 @@ fn footer(text: &str) -> Vec<(String, String)> {
     parts.filter_map(pair).collect()
 }
 
-/// A user who presses only keys shown in the footer; counts them.
+/// A user who presses only the keys that the footer shows. The pressed keys are recorded.
 pub struct Reader {
     pub terminal: Terminal,
     pub pressed: Vec<String>,
@@ -296,7 +299,7 @@ impl Reader {
         Self { terminal, pressed: Vec::new() }
     }
 
-    /// Presses the key of the footer's label that starts with this text, once it is shown.
+    /// Waits until a label in the footer starts with `label`, and presses that label's key.
     pub fn choose(&mut self, label: &str) {
         let key = self.terminal.choose(label);
         self.pressed.push(key);

@@ -1,8 +1,8 @@
-//! What verbs say about builds whose tags have no order.
+//! Command output for builds whose tags have no order, such as commit hashes.
 
 use super::*;
 
-/// The images state their commits and their source.
+/// Returns a terminal on a swarm whose images have OCI labels for their commit and source repository.
 fn with_origins() -> Terminal {
     let mut text = scenario();
     let docs = format!("{HUB}/example-labs/commerce/docs:latest");

@@ -1,4 +1,5 @@
-//! What holds for every screen of the console, from 80x24 to 200x50, on the demo and on a swarm with long names and commit tags.
+//! Layout rules for every console screen. They are checked from 80x24 to 200x50, on the demo and on a swarm with long
+//! names and commit tags.
 
 use std::collections::BTreeSet;
 
@@ -15,7 +16,7 @@ const WIDTHS: [u16; 6] = [80, 99, 100, 120, 160, 200];
 const HEIGHTS: [u16; 3] = [24, 40, 50];
 const STATES: [&str; 6] = ["ok", "crash-loop", "failing", "paused", "finished", "updating"];
 
-/// The keys that open each screen from the list, where the cursor is on a service that crashes.
+/// The keys that open each screen, starting from the service list with a crashing service selected.
 pub(super) const SCREENS: [&str; 19] = [
     "",
     "tab",
@@ -38,7 +39,7 @@ pub(super) const SCREENS: [&str; 19] = [
     "home B",
 ];
 
-/// Returns the ordinary swarm after a bad deploy, with 24 more nodes that a cloud has named.
+/// Returns the usual swarm after a bad deploy, plus 24 nodes with long cloud host names.
 fn in_a_cloud() -> (Swarm, Operator) {
     let node =
         |at: u32| format!("[[node]]\nname = 'ip-10-0-{}-{}.eu-west-1.compute.internal'\n", 10 + at % 3, 100 + at);
@@ -73,7 +74,7 @@ pub(super) async fn arrive(operator: &Operator, size: (u16, u16)) -> Desk {
     desk
 }
 
-/// Closes what is open, and puts the cursor on the first service in trouble.
+/// Returns to the service list, and selects the first unhealthy service.
 fn return_to_list(desk: &mut Desk) {
     desk.press("esc esc esc");
     if ShownTable::of(desk).title.starts_with("╭ Services of all") {
@@ -96,7 +97,7 @@ impl ShownTable {
         let left = lines[top].iter().rposition(|c| *c == '╭').unwrap();
         let inside = lines[top + 1..].iter().take_while(|line| line[left] == '│');
         let mut rows: Vec<Vec<char>> = inside.map(|line| line[left + 2..line.len() - 2].to_vec()).collect();
-        // The list of images has its input above the headings.
+        // The image list has an input line above its headings.
         if matches!(rows[0][0], '>' | '/') {
             rows.remove(0);
         }
@@ -108,7 +109,8 @@ impl ShownTable {
         text.iter().flat_map(|row| row.split_whitespace()).map(str::to_owned).collect()
     }
 
-    /// Returns the width of the widest gap that goes through all rows. The signs before a name are part of its column.
+    /// Returns the width of the widest gap that is blank in every row. The symbols before a name count as part of the
+    /// name's column.
     fn widest_gap(&self) -> usize {
         let is_blank = |at: &usize| self.rows.iter().all(|row| row[*at] == ' ');
         let blank: Vec<bool> = (2..self.rows[0].len()).map(|at| is_blank(&at)).collect();
@@ -116,7 +118,7 @@ impl ShownTable {
     }
 }
 
-/// Names the parts of a screen: its columns, its pane, and the lists of clusters and nodes.
+/// Returns an identifier for each visible part of a screen: the columns, the pane, and the cluster and node lists.
 fn parts(desk: &Desk) -> BTreeSet<String> {
     let (table, text) = (ShownTable::of(desk), desk.text());
     let mut parts: BTreeSet<String> = table.headings.split([' ', '(', ')']).map(str::to_owned).collect();
@@ -132,7 +134,7 @@ fn assert_cells_are_apart(table: &ShownTable, text: &str) {
         assert!(!STATES.into_iter().any(is_glued), "{word}\n{text}");
         assert!(!STATES.into_iter().any(|state| word.strip_prefix(state).is_some_and(is_count)), "{word}\n{text}");
     }
-    // Whatever begins below a heading has blanks before it, unless a longer text of its row runs through.
+    // A truncated cell must not touch the next column, unless the row is one long text that spans the columns.
     let headings: Vec<char> = table.headings.chars().collect();
     for start in (2..headings.len()).filter(|at| headings[*at] != ' ' && headings[at - 2..*at] == [' ', ' ']) {
         for row in table.rows.iter().filter(|row| row[start] != ' ' && row[start - 1] == '…') {
@@ -154,7 +156,7 @@ async fn no_cells_touch_no_tag_is_cut_beside_a_blank_column_and_more_room_remove
                 let (table, text) = (ShownTable::of(&desk), desk.text());
                 assert_cells_are_apart(&table, &text);
 
-                // The pin table keeps the room of its column for the first edit.
+                // The pin table reserves the width of its column for the first edit.
                 let most = if ["PIN", "UPDATE"].iter().any(|pin| table.headings.contains(pin)) {
                     "  new build  ".len()
                 } else {
@@ -163,7 +165,7 @@ async fn no_cells_touch_no_tag_is_cut_beside_a_blank_column_and_more_room_remove
                 let is_cut = table.words().iter().any(|word| word.trim_matches('…').contains('…'));
                 assert!(!is_cut || table.widest_gap() <= most, "`{keys}` at {size:?}:\n{text}");
 
-                // Where there is room, the lists take the place of the tables of nodes and clusters.
+                // On a large screen, the cluster and node lists replace the corresponding tables.
                 let parts = parts(&desk);
                 let is_in_lists = ["tab", "shift-tab"].contains(&keys) && parts.contains("╭ Clusters ─");
                 for (smaller, had) in seen.iter().filter(|(smaller, _)| smaller.1 <= size.1 && !is_in_lists) {
@@ -179,12 +181,13 @@ async fn no_cells_touch_no_tag_is_cut_beside_a_blank_column_and_more_room_remove
     }
 }
 
-/// Returns what must not move: the headings, the lines and columns of the borders, and the first word of each row.
+/// Returns the parts of a screen that must not move: the headings, the positions of the borders, and the first word of
+/// each row.
 fn skeleton(desk: &Desk) -> (String, Vec<(usize, usize)>, Vec<String>) {
     let corners = |(y, line): (usize, &String)| {
         line.chars().enumerate().filter(|(_, c)| "╭├".contains(*c)).map(|(x, _)| (x, y)).collect::<Vec<_>>()
     };
-    // The words of a note below a service may change, but its line may not.
+    // The note below a service may change its wording, but must stay on the same line.
     let first_word = |row: &Vec<char>| {
         let row: String = row.iter().collect();
         let is_note = desk.screen() == KeyContext::Fleet && row.starts_with("      ") && !row.trim().is_empty();
@@ -192,7 +195,8 @@ fn skeleton(desk: &Desk) -> (String, Vec<(usize, usize)>, Vec<String>) {
         if is_note { "a note" } else { word.unwrap_or_default() }.to_owned()
     };
     let table = ShownTable::of(desk);
-    // The usage is sorted by its figures, and a long change scrolls to keep the running step in view.
+    // Rows may move on two screens: usage is sorted by its figures, and a long change scrolls to keep the running step
+    // in view.
     let follows =
         desk.screen() == KeyContext::Usage || (desk.screen() == KeyContext::Change && desk.text().contains('┃'));
     let rows = table.rows.iter().filter(|_| !follows).map(first_word).collect();
@@ -267,7 +271,7 @@ async fn nothing_moves_without_a_key_during_a_refresh() {
     }
 }
 
-/// Returns the first cell of each row that has more than one, without the signs before it.
+/// Returns the first cell of each row that has several cells, without any leading symbols.
 fn names(table: &ShownTable) -> Vec<String> {
     let rows = table.rows.iter().map(|row| row.iter().collect::<String>());
     let name = |row: String| {
@@ -413,7 +417,7 @@ async fn all_places_give_a_service_the_same_state() {
 async fn a_plan_says_who_stays_up_and_what_it_pins_and_its_notes_hide_no_row() {
     let (_swarm, operator) = cluster(0, "mgr-1");
     let mut desk = arrive(&operator, (80, 24)).await;
-    // A refresh leaves `backup` out, so it is marked by hand.
+    // A refresh skips `backup` by default, so mark the service by hand.
     for key in ["u", "end", "up", "space", "enter", "down"] {
         desk.press(key);
         desk.idle(3).await;
@@ -438,7 +442,7 @@ async fn no_row_moves_when_a_plan_is_applied() {
             desk.wait("the plan", 10, |text| text.contains("preview")).await;
             let before = ShownTable::of(&desk);
             let last_column = before.headings.find("IMPACT").unwrap();
-            // The sign of a step and its last column are what changes.
+            // Only a step's status symbol and last column may change.
             let cells = |table: &ShownTable| -> Vec<String> {
                 let is_step = |row: &[char]| row[0] == ' ' && row.iter().collect::<String>().trim().contains("  ");
                 let part = |row: &[char]| if is_step(row) { 9..last_column } else { 0..6 };
@@ -455,7 +459,7 @@ async fn no_row_moves_when_a_plan_is_applied() {
                 desk.wait(stage, 30, |text| text.contains(stage)).await;
                 let after = ShownTable::of(&desk);
                 assert_eq!(after.headings.replace("PROGRESS", "IMPACT  "), before.headings);
-                // A plan with warnings may have had fewer rows above its summary.
+                // Warnings take up space, so the plan may have shown fewer rows above its summary.
                 let shared =
                     before.rows.len().min(after.rows.len()) - if before.rows.len() == after.rows.len() { 0 } else { 3 };
                 assert_eq!(cells(&after)[..shared], cells(&before)[..shared], "{}", desk.text());

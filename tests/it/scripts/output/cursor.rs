@@ -1,4 +1,4 @@
-//! On every screen with rows, the cursor can be seen, and the down key moves it to the next row.
+//! On every screen with rows, the cursor is visible, and the down key moves it to the next row.
 
 use ratatui::style::Color;
 
@@ -6,18 +6,19 @@ use super::console::{SCREENS, arrive, open, swarms};
 use crate::scripts::keys::Desk;
 use crate::support::sample;
 
-/// Screens that only have a text to scroll, or a list that is empty in these swarms.
+/// Screens that have only scrolling text, or whose list is empty in these swarms.
 const WITHOUT_ROWS: [&str; 3] = ["enter tab", "enter tab tab", "home B"];
 const CHANGES: [&str; 4] = ["u * enter", "u * enter w w w a", "R a", "tab o enter"];
 
-/// Returns the lines that have the background of a selection.
+/// Returns the indexes of the lines with the selection's background colour.
 fn selected_lines(desk: &Desk) -> Vec<usize> {
     let buffer = desk.buffer();
     let lines = buffer.content.chunks(buffer.area.width.into()).enumerate();
     lines.filter(|(_, cells)| cells.iter().any(|cell| cell.bg == Color::Indexed(237))).map(|(line, _)| line).collect()
 }
 
-/// True if a line can have the cursor. Notes below a row and the headings of a plan's groups cannot.
+/// Returns true if the cursor can rest on a line. Notes below a row and the group headings of a plan are not
+/// selectable.
 fn is_row(line: &str) -> bool {
     let text = line.rsplit("││").next().unwrap().trim_matches(['│', '┃']);
     let is_note = text.starts_with("       ") && !text.trim().contains("  ");
@@ -42,7 +43,8 @@ async fn the_cursor_is_always_visible_and_down_skips_no_row() {
                     let ([from], [to]) = (&from[..], &to[..]) else {
                         panic!("`{keys}`: the cursor is on {from:?}, then on {to:?}:\n{}", desk.text())
                     };
-                    // A page that scrolls has other lines afterwards, and the pane is entered only to scroll it.
+                    // Scrolling is exempt from the check: it shifts the lines, and the cursor enters the pane only to
+                    // scroll it.
                     let passed = before.get(from + 1..*to).unwrap_or_default();
                     let scrolls = before.iter().any(|line| line.contains('┃') || line.contains(" more; "));
                     let skips = to < from || passed.iter().any(|line| is_row(line));

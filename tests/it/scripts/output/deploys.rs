@@ -1,8 +1,8 @@
-//! A pipeline's deploy of one image to three services.
+//! The output when a pipeline deploys one image to three services.
 
 use super::*;
 
-/// Writes `stack.yml`, which has a network of its own.
+/// Writes a `stack.yml` with three services that run `build`. The stack has its own network.
 pub(super) fn write_file(terminal: &Terminal, build: u32) {
     let mut text = "services:\n".to_owned();
     for (name, replicas) in [("invoicing-api", 2), ("scheduler", 1), ("worker", 2)] {

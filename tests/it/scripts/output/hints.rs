@@ -1,14 +1,17 @@
-//! What holds for every hint that a test makes a verb print.
+//! Checks that apply to every hint and suggested command that pinnace prints during a test.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use pinnace::cli::{Exit, Out, TestContext, check_arguments, run_on};
 
-/// The verbs that reach no swarm.
+/// The commands that do not connect to a swarm.
 const LOCAL: [&str; 5] = ["config", "keys", "demo", "replay", "completions"];
 
-/// Checks that each command parses and names the `cluster`, and that each option in a hint is one of the typed verb.
+/// Checks the suggestions in `text`, the output of the command line `typed`.
+///
+/// Each suggested command must parse and must name `cluster`. Each option that a hint mentions must exist on the typed
+/// command.
 pub(crate) fn check(typed: &[&str], text: &str, cluster: Option<&str>) {
     for command in commands(text) {
         let words = shell_words(&command);
@@ -36,11 +39,11 @@ pub(crate) fn check(typed: &[&str], text: &str, cluster: Option<&str>) {
     }
 }
 
-/// Runs each command that leaves nothing to fill in, without changing the swarm. None may be refused for its form or its names.
+/// Runs each suggested command that has no placeholders, in read-only mode. None of them may fail with a usage error.
 pub(crate) async fn follow(given: &TestContext, text: &str) {
     for command in BTreeSet::from_iter(commands(text)) {
         let words = shell_words(&command);
-        // A wait would let the time of the test pass.
+        // `wait` is skipped because it would advance the test's clock.
         if words.iter().any(|word| sample_for(word) != word)
             || words[1] == "wait"
             || command.ends_with("--help")
@@ -55,7 +58,8 @@ pub(crate) async fn follow(given: &TestContext, text: &str) {
     }
 }
 
-/// Finds the commands of pinnace in backquotes, and those that are a line or a JSON field of their own. A terminal continues them after a backslash.
+/// Finds the pinnace commands that are in backquotes, or that fill a whole line or JSON field. Lines that end in a
+/// backslash are joined first.
 fn commands(text: &str) -> Vec<String> {
     let joined = regex::Regex::new(r" \\\n *").unwrap().replace_all(text, " ");
     let mut found = Vec::new();
@@ -68,13 +72,14 @@ fn commands(text: &str) -> Vec<String> {
     found
 }
 
-/// Tells a command from a sentence about pinnace.
+/// Returns true if `words` begins with a command's name. This distinguishes a command line from a sentence about
+/// pinnace.
 fn is_verb_first(words: &str) -> bool {
     let verb = words.split(' ').next().unwrap_or_default();
     !verb.starts_with('-') && check_arguments(&["pinnace", verb, "--help"]).is_ok()
 }
 
-/// A word in capitals stands for a value.
+/// Replaces an upper-case placeholder, such as `SIZE`, with a valid value. Other words are returned unchanged.
 fn sample_for(word: &str) -> &str {
     match word.rsplit('=').next().unwrap_or(word) {
         "VALUE" => "A=1",
@@ -111,7 +116,8 @@ fn an_option_of_another_verb_is_noticed() {
     check(&["check", "shop"], "hint: use `--unverified` to continue", None);
 }
 
-/// These texts are constants: the advice for the habits of other tools, and the remedies of `check --explain`.
+/// Checks the commands in two constant tables: the advice for users of other tools, and the remedies of
+/// `check --explain`.
 #[test]
 fn a_command_in_a_table_has_only_options_of_its_verb() {
     for source in [
@@ -123,7 +129,7 @@ fn a_command_in_a_table_has_only_options_of_its_verb() {
         for command in found {
             let words = shell_words(&command);
             let words: Vec<&str> = words.iter().map(|word| sample_for(word)).collect();
-            // A sentence may speak of a verb without its arguments.
+            // A sentence may mention a command without its required arguments.
             let error = check_arguments(&words).err().filter(|error| !error.contains("required"));
             assert_eq!(error, None, "`{command}`");
         }

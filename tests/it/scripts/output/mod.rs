@@ -1,4 +1,4 @@
-//! What each verb shows in a terminal of 80 columns, on a swarm with commit tags, `latest` and long names.
+//! The output of each command in an 80-column terminal, on a swarm with commit tags, `latest` and long names.
 
 mod builds;
 mod console;
@@ -21,7 +21,7 @@ use super::{HUB, Operator, Swarm};
 
 const COLUMNS: usize = 80;
 const STACK: &str = "commerce-prod";
-/// The builds of the backend. The last one crashes.
+/// The number of backend builds. The last build crashes.
 const BUILDS: u32 = 6;
 
 fn commit(number: u32) -> String {
@@ -36,7 +36,7 @@ fn backend(number: u32) -> String {
     format!("{HUB}/example-labs/commerce/backend:{}", commit(number))
 }
 
-/// Returns a swarm as teams have it. Its backend runs build 3.
+/// Returns the scenario of a typical team's swarm, whose backend runs build 3.
 fn scenario() -> String {
     let mut text = format!("seed = 3\nsettled = '3d'\n[[registry]]\nname = '{HUB}'\ninsecure = true\n");
     for node in ["manager-01", "manager-02", "manager-03", "worker-01", "worker-02"] {
@@ -81,7 +81,7 @@ fn scenario() -> String {
     text
 }
 
-/// An operator at a terminal, with all that it has shown.
+/// An operator at a terminal, with a transcript of the output so far.
 struct Terminal {
     swarm: Swarm,
     operator: Operator,
@@ -98,7 +98,7 @@ impl Terminal {
         Self::on(&scenario())
     }
 
-    /// Another tool has deployed the build that crashes.
+    /// Returns a terminal on a swarm where another tool has deployed the crashing build.
     fn after_bad_deploy() -> Self {
         let change = format!(
             "[[change]]\nat = '4m ago'\nservice = '{STACK}_checkout-api'\nimage = '{}'\npinned = true\n",
@@ -107,7 +107,7 @@ impl Terminal {
         Self::on(&(scenario() + &change))
     }
 
-    /// From now on, a proxy refuses the writes to a path.
+    /// Puts the operator behind a proxy that refuses every write to `path`.
     fn refuse_writes(&mut self, path: &'static str) {
         let refusal = (403, r#"{"message":"authorization denied by plugin"}"#);
         self.operator = self.swarm.filtered("prod-swarm-manager-01", move |call| {
@@ -115,7 +115,7 @@ impl Terminal {
         });
     }
 
-    /// Runs a command that is not shown.
+    /// Runs a setup command, without adding it to the transcript.
     async fn prepare(&self, line: &str) {
         self.operator.run(&line.split(' ').collect::<Vec<_>>()).await.exit(0);
         pass(120).await;
@@ -130,7 +130,7 @@ impl Terminal {
         transcript.text().replace(&format!("{folder}/"), "")
     }
 
-    /// Runs a command, and returns the rows that it leaves.
+    /// Runs a command, checks its layout and hints, and returns the rows that remain on the screen.
     async fn run(&mut self, line: &str, code: i32) -> Vec<String> {
         let written = self.written(line, code, Transcript::terminal(COLUMNS)).await;
         let screen = screen_of(&written);
@@ -138,7 +138,7 @@ impl Terminal {
 
         assert!(written.contains("\x1b[0m"), "`{line}` has no colour:\n{screen}");
         for row in rows.iter().filter(|row| row.chars().count() > COLUMNS) {
-            // A word is never broken.
+            // Words are never split, so a very long word may overflow the row.
             let is_to_copy = row.split(' ').any(|word| word.len() > COLUMNS * 3 / 4);
             assert!(is_to_copy, "`{line}` has a row that is too long: {row}\n{screen}");
         }
@@ -155,7 +155,9 @@ impl Terminal {
     }
 }
 
-/// Returns what a terminal shows in the end. It is wider than any verb is told, so that a row which is too long stays one.
+/// Returns the final screen after a terminal has processed `written`.
+///
+/// The emulated terminal is much wider than the commands assume, so an overlong row is not wrapped and can be detected.
 pub(super) fn screen_of(written: &str) -> String {
     let mut parser = vt100::Parser::new(400, 400, 0);
     parser.process(written.replace('\n', "\r\n").as_bytes());

@@ -1,4 +1,4 @@
-//! The notes of plans are true of the whole plan, and the same in each view.
+//! A plan's notes must be true of the whole plan, and the same in every view.
 
 use serde_json::Value;
 
@@ -60,7 +60,7 @@ async fn an_outage_is_announced_only_if_it_comes() {
     assert!(codes(&plan(&terminal, &update, &["--json"]).await.json()).contains(&"outage"));
     assert!(!codes(&plan(&terminal, &update, &["--json", "--canary=1"]).await.json()).contains(&"outage"));
 
-    // A crash loop has a running task now and then.
+    // A crash loop occasionally has a running task, but its rollback must still not be noted as an outage.
     let change = format!(
         "[[change]]\nat = '4m ago'\nservice = '{STACK}_scheduler'\nimage = '{}'\npinned = true\n",
         backend(BUILDS)

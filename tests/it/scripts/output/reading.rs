@@ -1,4 +1,4 @@
-//! The verbs that only read.
+//! The output of the commands that only read.
 
 use super::*;
 

@@ -1,4 +1,4 @@
-//! Services that run and fail, usage, and the advice about nodes.
+//! The output for services that fail while running, for resource usage, and for advice about nodes.
 
 use std::time::Duration;
 
@@ -12,7 +12,7 @@ async fn edit(terminal: &Terminal, service: &str, over: Value) {
     tokio::time::sleep(Duration::from_secs(300)).await;
 }
 
-/// The scheduler runs on the connected node, is throttled, and logs timeouts.
+/// Returns a terminal on a swarm whose `scheduler` service runs on the current node, is throttled, and logs timeouts.
 async fn throttled() -> Terminal {
     let terminal = Terminal::on(&format!(
         "{}[[registry]]\nname = 'docker.io'\n[[image]]\nref = 'docker.io/library/busybox:1.37'\n",
@@ -86,7 +86,8 @@ async fn a_database_that_left_its_data() {
     insta::assert_snapshot!(terminal.shown);
 }
 
-/// Each worker has room for one task, and the update starts the new one first.
+/// Returns a terminal on a swarm with a stalled update: the update is start-first, but each worker has room for only
+/// one task.
 async fn stalled() -> Terminal {
     let terminal = Terminal::calm();
     let placement = json!({ "Constraints": ["node.role==worker"], "MaxReplicas": 1 });
@@ -119,7 +120,8 @@ async fn a_stalled_update_is_rolled_back() {
     insta::assert_snapshot!(terminal.shown);
 }
 
-/// The scheduler's only node has no room for a second task. The last of these builds is deployed start-first.
+/// Deploys each of `builds` to the `scheduler` service, whose only node has no room for a second task. The last deploy
+/// is start-first, so it stalls.
 async fn stalled_single(builds: &[u32]) -> Terminal {
     let terminal = Terminal::calm();
     let placement = json!({ "Constraints": ["node.hostname==prod-swarm-worker-01"], "MaxReplicas": 1 });

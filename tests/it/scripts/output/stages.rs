@@ -1,4 +1,4 @@
-//! A change on the console, from its preview to its result.
+//! How the console shows a change, from the preview to the result.
 
 use super::console::{arrive, open};
 use crate::scripts::diagnosis::demo_world::demo;
@@ -11,7 +11,7 @@ fn label_lines(text: &str) -> [Option<usize>; 4] {
     LABELS.map(|label| text.lines().position(|line| line.starts_with(label)))
 }
 
-/// Applies the plan on the screen, and returns every frame until the screen has this text.
+/// Applies the displayed plan, and returns every frame until the screen contains `end`.
 async fn apply(desk: &mut Desk, end: &str) -> Vec<String> {
     while desk.text().contains("to acknowledge") {
         desk.press("w");

@@ -1,4 +1,4 @@
-//! The verbs that write: a success, a refusal and a failure of each.
+//! The output of each command that writes, when it succeeds, is refused, and fails.
 
 use super::*;
 

@@ -1,4 +1,4 @@
-//! What a plan and the help show unasked at 80x24, and what is one key or one flag away.
+//! What a plan and the help show by default at 80x24, and which details need a key or a flag.
 
 use std::fmt::Write as _;
 

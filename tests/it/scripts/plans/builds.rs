@@ -1,4 +1,6 @@
-//! Tags that are no versions: commits and moving names. `changes/builds.rs` has them on a real swarm, and local images too.
+//! Tags that are not versions: commit hashes, and moving tags such as `latest`.
+//!
+//! `tests/it/changes/builds.rs` tests such tags on a real swarm, and also covers local images.
 
 use std::fmt::Write as _;
 
@@ -31,13 +33,13 @@ fn service(name: &str, image: &str) -> String {
     format!("[[service]]\nname = 'shop_{name}'\nstack = 'shop'\nimage = '{HUB}/{image}'\npinned = true\n")
 }
 
-/// Returns a scenario with a build for each day, the last one of yesterday. `shop_api` runs the one before that.
+/// Returns a scenario with one build per day, up to yesterday. `shop_api` runs the second newest build.
 fn commits(count: u32) -> String {
     let builds = (1..=count).map(|build| image(&format!("api:{}", commit(build)), build, count + 1 - build, ""));
     nodes_and_registry(1) + &builds.collect::<String>() + &service("api", &format!("api:{}", commit(count - 1)))
 }
 
-/// `shop_web` runs build 1 as `latest`, which names build 2 by now.
+/// Returns a scenario in which `shop_web` runs build 1 as `latest`, but the tag has since moved to build 2.
 fn moved_tag() -> String {
     let builds = image("web:latest", 1, 30, "") + &image("web:latest", 2, 2, "later = true");
     nodes_and_registry(1) + &builds + &service("web", "web:latest")
@@ -152,7 +154,7 @@ async fn the_picker_takes_a_commit_and_nothing_that_resembles_it() {
     desk.wait("the refusal", 30, |text| text.contains("Nothing to apply") && text.contains(&scattered)).await;
 
     desk.go_back_to(&start);
-    // Keys that are typed ahead come before the list.
+    // Keys that are typed before the list has loaded must work too.
     desk.press("I");
     desk.key_in(&short(30));
     desk.press("enter");

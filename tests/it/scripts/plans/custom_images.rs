@@ -1,6 +1,7 @@
-//! The five test cases of pgEdge control-plane pull request 401, which lets an image be named for a
-//! database or a db node, with the results in pinnace. Database `storefront-no-image` exists beside
-//! `storefront`: names must match completely.
+//! Custom images for a pgEdge database or one of its nodes.
+//!
+//! The five numbered cases come from the pull request that added this feature to pgEdge's control plane (pull request
+//! 401). A second database, `storefront-no-image`, runs beside `storefront` to prove that names must match in full.
 
 use serde_json::json;
 use swarm_sim::{Fault, PlannedFault, plan_fault};
@@ -12,7 +13,7 @@ const CUSTOM: &str = include_str!("custom_images.toml");
 const PG: &str = "ghcr.io/pgedge/pgedge-postgres";
 const MANIFEST: &str = "ghcr.io/pgedge/pgedge-postgres:17.9-spock5.0.6-standard-2";
 
-/// The services of the database under test; `THEIRS` are those of the other one.
+/// The services of the database under test. `THEIRS` lists the services of the other database.
 const OURS: [&str; 3] =
     ["postgres-storefront-n1-689qacsi", "postgres-storefront-n1-9ptayhma", "postgres-storefront-n1-ant97dj4"];
 const THEIRS: [&str; 3] = [
@@ -21,7 +22,8 @@ const THEIRS: [&str; 3] = [
     "postgres-storefront-no-image-n1-ant97dj4",
 ];
 
-/// Returns a request body that names these images; nodes and versions are always the same.
+/// Returns a control plane request body with the given images for the database (`opts`) and for its node. The nodes and
+/// versions are fixed.
 fn body(opts: Option<&str>, node: Option<&str>) -> String {
     let swarm = |image: &str| json!({ "swarm": { "image": image } });
     let mut n1 = json!({ "name": "n1", "host_ids": ["host-1", "host-2", "host-3"] });
@@ -52,7 +54,7 @@ impl Script {
         Self { swarm, operator, theirs }
     }
 
-    /// Writes a file with pins or a request body; returns its path.
+    /// Writes pins or a request body to a file, and returns the path.
     fn file(&self, text: &str) -> String {
         let file = self.operator.home().join("given");
         std::fs::write(&file, text).unwrap();
@@ -65,7 +67,7 @@ impl Script {
         said.json()
     }
 
-    /// Returns the findings of a check: severity, code, subject.
+    /// Runs `check`, and returns each finding as `severity code: subject`.
     async fn found(&self, args: &[&str], code: i32) -> Vec<String> {
         let told = self.json(&[&["check"], args].concat(), code).await;
         let text = |finding: &Value, key: &str| finding[key].as_str().unwrap().to_owned();
@@ -74,7 +76,7 @@ impl Script {
         findings.map(line).collect()
     }
 
-    /// Returns images and replicas of the database's services, as in `docker service ls`.
+    /// Returns the image and replica count of each of the database's services, as `docker service ls` shows them.
     async fn listed(&self) -> Vec<(String, String)> {
         let status = self.operator.run(&["status", "storefront", "--json"]).await.json();
         let rows = status["services"].as_array().unwrap();
@@ -99,7 +101,7 @@ impl Script {
         ids
     }
 
-    /// Sets an image from another tool, as `docker service update` does.
+    /// Sets a service's image from outside pinnace, as `docker service update` does.
     async fn meddle(&self, service: &str, image: &str) {
         let (service, image) = (service.to_owned(), Some(image.to_owned()));
         let fault = Fault::Meddle { service, image, label: None, before_write: None };
@@ -108,7 +110,7 @@ impl Script {
         tokio::time::sleep(Duration::from_secs(30)).await;
     }
 
-    /// Removes an image: the registry deletes it, the nodes prune it, and its tasks end.
+    /// Deletes an image from the registry, prunes it from the nodes, and ends the tasks that run it.
     async fn lose(&self, image: &str) {
         let reference = swarm_sim::reference(image).unwrap();
         let (_, pinned) = self.swarm.image_at(image);
@@ -132,7 +134,7 @@ impl Script {
         desk
     }
 
-    /// Checks that the other database was neither updated nor changed.
+    /// Checks that the other database received no update and is unchanged.
     async fn end(self) {
         assert_eq!((self.swarm.specs(&THEIRS).await, self.swarm.tasks(&THEIRS).await), self.theirs);
         let ids: Vec<String> = self.ids().await;
@@ -148,7 +150,7 @@ fn heavy(found: &[String]) -> Vec<&String> {
 
 const N1: &str = "n1 on host-1, host-2, host-3";
 
-/// Case 1: no image is named. The manifest's image runs in three services on three hosts, without warnings.
+/// Case 1: without a custom image, three services on three hosts run the manifest's image, and there are no warnings.
 #[tokio::test(start_paused = true)]
 async fn no_image_is_the_manifests() {
     let script = Script::start("").await;
@@ -183,8 +185,10 @@ async fn no_image_is_the_manifests() {
     script.end().await;
 }
 
-/// Case 2: a missing image is named for the database. In the pull request it was deployed with one warning per host,
-/// and one of three services ended at 0/1. Here it is refused with one finding.
+/// Case 2: the database's custom image does not exist, so pinnace refuses it with a single finding.
+///
+/// In the pull request, the control plane deployed the image with one warning per host, and one of the three services
+/// ended at 0/1.
 #[tokio::test(start_paused = true)]
 async fn an_image_that_is_not_there_is_refused_with_one_finding() {
     let script = Script::start("").await;
@@ -211,7 +215,7 @@ async fn an_image_that_is_not_there_is_refused_with_one_finding() {
     let applied = script.json(&[&["apply"], &args[..], &["--ack"]].concat(), 1).await;
     assert_eq!(applied["outcome"], "not-started");
     assert!(script.operator.calls().iter().all(|call| !call.is_write()), "nothing is posted");
-    // The console shows the same: one error below its line, and the apply key only reports it.
+    // The console agrees: it shows one error below the offending line, and the apply key only reports the error.
     let mut desk = script.pins((120, 40)).await;
     desk.press("ctrl-home");
     desk.type_in(&body(Some(&image), None));
@@ -225,7 +229,8 @@ async fn an_image_that_is_not_there_is_refused_with_one_finding() {
     script.end().await;
 }
 
-/// Case 2, deployed by another tool: one service is at 0/1, its cause is shown, and a single step rolls back.
+/// Case 2, deployed by another tool: one service is at 0/1, pinnace shows the cause, and the rollback takes a single
+/// step.
 #[tokio::test(start_paused = true)]
 async fn an_image_that_is_not_there_and_was_deployed_is_told_and_undone() {
     let script = Script::start("").await;
@@ -237,7 +242,8 @@ async fn an_image_that_is_not_there_and_was_deployed_is_told_and_undone() {
     assert!(listed.contains(&(image.clone(), "0/1".to_owned())), "{listed:?}");
     let status = script.json(&["status", "storefront"], 1).await;
     let failing = &status["services"][0];
-    // pgEdge's services pause an update at the first failure; that nothing runs is worse.
+    // pgEdge's services pause an update at the first failure. The state is still `failing`, because having no running
+    // task is more serious than the pause.
     assert_eq!((&failing["name"], &failing["state"]), (&json!(OURS[0]), &json!("failing")), "trouble comes first");
     assert_eq!(failing["error"], format!("No such image: {image}"));
     let mut desk = Desk::open(&script.operator, (120, 40));
@@ -254,8 +260,8 @@ async fn an_image_that_is_not_there_and_was_deployed_is_told_and_undone() {
     script.end().await;
 }
 
-/// Cases 2 and 5 as in the pull request: the service was created with a missing image. No rollback is possible,
-/// because no image ran, but an update to the manifest's image is.
+/// Cases 2 and 5 as in the pull request: the service was created with a missing image. No image ever ran, so a rollback
+/// is impossible, but an update to the manifest's image works.
 #[tokio::test(start_paused = true)]
 async fn a_service_made_with_an_image_that_is_not_there_takes_the_manifests() {
     let image = format!("{PG}:my-custom-image");
@@ -284,7 +290,8 @@ async fn a_service_made_with_an_image_that_is_not_there_takes_the_manifests() {
     assert_eq!(id(&before), id(&after), "updated in place");
 }
 
-/// Case 3: one image for the database and one for its db node. The latter counts, and only it is looked up.
+/// Case 3: both the database and its node have a custom image. The node's image takes precedence, and is the only one
+/// looked up.
 #[tokio::test(start_paused = true)]
 async fn the_db_nodes_image_wins_and_only_that_is_looked_up() {
     let script = Script::start("").await;
@@ -308,14 +315,15 @@ async fn the_db_nodes_image_wins_and_only_that_is_looked_up() {
     let mut desk = script.pins((140, 40)).await;
     desk.press("esc t home down");
     assert!(desk.text().contains("overrides  db-level-image"), "{}", desk.text());
-    // The other way round, an error names only the image that counts.
+    // With the images swapped, the error concerns only the node's image.
     let file = script.file(&body(Some(&node), Some(&db)));
     let found = script.found(&["storefront", "--pins", &file], 1).await;
     assert_eq!(heavy(&found), [&format!("error image-not-found: {N1}")]);
     script.end().await;
 }
 
-/// Case 4: the manifest's image is named. It changes nothing today; an info says so, without a warning.
+/// Case 4: the custom image is the manifest's own. Nothing changes for the moment, and the finding is information
+/// rather than a warning.
 #[tokio::test(start_paused = true)]
 async fn naming_the_manifests_image_is_told_and_no_warning() {
     let script = Script::start("").await;
@@ -331,13 +339,13 @@ async fn naming_the_manifests_image_is_told_and_no_warning() {
     script.end().await;
 }
 
-/// Case 5: an update drops a failing image. The plan shows the image that it falls back to and its source, and
-/// applying it repairs the services in place.
+/// Case 5: an update removes the pin of a failing image. The plan shows the fallback image and its source, and applying
+/// the plan repairs the services in place.
 #[tokio::test(start_paused = true)]
 async fn dropping_a_failing_image_falls_back_to_the_manifests() {
     let custom = format!("{PG}:my-custom-image");
     for versions in ["postgres_version = '17.9'\nspock_version = '5'\n", ""] {
-        // If the document has no versions, those of the last image that ran well are used.
+        // If the pins specify no versions, pinnace uses the versions of the last image that ran successfully.
         let script = Script::start(&format!("[[image]]\nref = '{custom}'\nsalt = 'ours'\n")).await;
         let ids = script.ids().await;
         let file = script.file(&format!("{versions}image = '{custom}'\n"));
@@ -362,7 +370,7 @@ async fn dropping_a_failing_image_falls_back_to_the_manifests() {
             "the pin is cleared: the service falls back to {MANIFEST}, the manifest image for 17.9_5 (built in)"
         );
         assert_eq!((&told["message"], &told["subject"]), (&json!(message), &json!(N1)));
-        // The console shows the same while the user types, before any plan.
+        // The console shows the fallback while the user types, before there is a plan.
         let mut desk = script.pins((200, 40)).await;
         desk.press("ctrl-home");
         desk.press(&"ctrl-k ".repeat(10));
@@ -370,7 +378,7 @@ async fn dropping_a_failing_image_falls_back_to_the_manifests() {
         desk.press("esc t");
         desk.wait("what they fall back to", 10, |text| text.contains("falls back to") && text.contains("17.9_5")).await;
         desk.press("r");
-        // A file that lacks the pin does not name it.
+        // Dropping a pin by omitting it from a file needs `--ack`, whereas an explicit `--unpin` does not.
         let ack: &[&str] = if versions.is_empty() { &[] } else { &["--ack"] };
         let done = script.json(&[&["apply", "storefront"], edit, ack, &["--settle", "0"]].concat(), 0).await;
         assert_eq!((&done["outcome"], &done["units"]), (&json!("done"), &json!(["done", "done", "done"])));
@@ -381,7 +389,7 @@ async fn dropping_a_failing_image_falls_back_to_the_manifests() {
     }
 }
 
-/// Checks that a cleared pin without a manifest image keeps the running image, and that the finding says so.
+/// A stack has no manifest to fall back to, so clearing a pin keeps the running image. The finding must say so.
 #[tokio::test(start_paused = true)]
 async fn a_cleared_pin_of_a_stack_keeps_what_runs() {
     let script = Script::start("").await;

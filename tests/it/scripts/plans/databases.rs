@@ -18,7 +18,8 @@ fn swarm(services: &str) -> Swarm {
     Swarm::of(&format!("{text}[[image]]\nref = '{HUB}/postgres:16.5'\nbehaviour = 'exit-after:2:1'\n{services}"))
 }
 
-/// Returns the service `db` on one node, with its data in a volume and this update order.
+/// Returns the scenario text of a service `db` on one node, with its data in the volume `source` and the given update
+/// order.
 fn database(source: &str, order: &str) -> String {
     format!(
         "[[service]]\nname = 'db'\nimage = '{HUB}/postgres:16.3'\npinned = true\non_node = 'node-1'\n\
@@ -28,7 +29,7 @@ fn database(source: &str, order: &str) -> String {
     )
 }
 
-/// Watches `db` from now on; returns the most tasks that ran at once.
+/// Starts watching `db`, and returns a counter of the most tasks that ran at the same time.
 fn most_servers(swarm: &Swarm) -> Arc<AtomicUsize> {
     let (swarm, most) = (swarm.clone(), Arc::new(AtomicUsize::new(0)));
     let seen = Arc::clone(&most);
@@ -65,14 +66,14 @@ async fn no_plan_replaces_a_database_start_first() {
             }
         }
         assert_eq!(operator.writes().is_empty(), is_shared);
-        // A rollback of a database is stop-first by itself.
+        // A database's rollback is stop-first without any flag.
         let most = most_servers(&swarm);
         operator.run(&["rollback", "db", "--ack", "--settle", "0"]).await.exit(0);
         assert_eq!((most.load(Ordering::SeqCst), order(&swarm).await), (1, json!("start-first")));
     }
 }
 
-/// Returns a swarm whose database does not stop until it is killed after so many seconds.
+/// Returns a swarm whose database ignores the stop signal, and is killed after a grace period of `seconds`.
 fn slow_to_stop(seconds: u64) -> Swarm {
     let image = format!("[[image]]\nref = '{HUB}/postgres:16.2'\nbehaviour = 'stubborn'\n");
     let grace = format!("[service.spec.TaskTemplate.ContainerSpec]\nStopGracePeriod = {seconds}_000_000_000\n");
@@ -226,7 +227,8 @@ async fn a_volume_for_each_slot_is_not_shared_by_replicas() {
     assert_eq!(swarm.tasks(&["db"]).await.len(), 3);
 }
 
-/// Returns the stack `pg`: three members with these role labels, and an application between them by name.
+/// Returns a swarm with the stack `pg`: the database members `a`, `c` and `d` with the given role labels, and an
+/// application `b` whose name sorts between them.
 fn members(roles: [&str; 3], more: &str) -> Swarm {
     let member = |(name, role): (&str, &str)| {
         let label = if role.is_empty() { String::new() } else { format!("labels = {{ 'pinnace.role' = '{role}' }}\n") };
@@ -261,7 +263,7 @@ async fn members_of_a_database_in_a_stack_go_by_role_and_not_unasked() {
         assert_eq!(units.map(|unit| unit["service"].as_str().unwrap()).collect::<Vec<_>>(), wanted);
         assert_eq!(operator.calls().iter().filter(|call| call.landed()).count(), 1);
     }
-    // One member beside an application is an ordinary update.
+    // Updating a single member together with an application needs no acknowledgement.
     members(["", "", ""], "").at("node-1").run(&["apply", "pg", &pins[0], &app, "--settle", "0"]).await.exit(0);
 }
 

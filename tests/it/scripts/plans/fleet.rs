@@ -7,7 +7,7 @@ use serde_json::Value;
 use crate::scripts::databases::nodes_and_registry;
 use crate::scripts::{HUB, Swarm};
 
-/// A scenario in which each repository has a 1.0.0 that services run.
+/// A scenario builder. Each repository has a version 1.0.0, which the services run.
 #[derive(Clone)]
 pub struct Fleet {
     pub text: String,
@@ -25,7 +25,7 @@ impl Fleet {
         self
     }
 
-    /// Adds a repository with a patch that is ten days old.
+    /// Adds a repository with version 1.0.0 and a ten-day-old 1.0.1. `patch` is extra scenario text for 1.0.1.
     pub fn app(self, name: &str, patch: &str) -> Self {
         self.image(&format!("{name}:1.0.0"), "30d", "").image(&format!("{name}:1.0.1"), "10d", patch)
     }
@@ -47,7 +47,8 @@ impl Fleet {
         self
     }
 
-    /// Returns the last number of the tag that each service runs, in the order in which they were added.
+    /// Returns the last digit of each service's running tag, in the order that the services were added. A service
+    /// without a task yields `-`.
     pub async fn patches(&self, swarm: &Swarm) -> String {
         let mut all = String::new();
         for service in &self.services {

@@ -1,4 +1,4 @@
-//! What the gate for a stack file lets pass, and what it says about the configuration.
+//! Which stack files `check --stack-file` accepts, and what the command reports about the configuration.
 
 use crate::scripts::databases::{nodes_and_registry, says};
 use crate::scripts::{HUB, Operator, Swarm};
@@ -11,7 +11,7 @@ fn shop() -> Operator {
     Swarm::of(&[nodes_and_registry(1), images.concat(), service].concat()).at("node-1")
 }
 
-/// Writes a file, and returns the option that names it.
+/// Writes `text` to a file, and returns the option `--NAME=PATH` for that file.
 fn option(operator: &Operator, name: &str, text: &str) -> String {
     let path = operator.home().join(name);
     std::fs::write(&path, text).unwrap();

@@ -1,4 +1,4 @@
-//! A service that is left out of a plan keeps its spec, and does not drift.
+//! A service that is excluded from a plan keeps its spec, and does not drift.
 
 use crate::scripts::keys::{DATABASE, Desk};
 use crate::scripts::*;

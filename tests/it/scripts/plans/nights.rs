@@ -9,7 +9,8 @@ use crate::scripts::keys::Desk;
 use crate::scripts::rollouts::meddle;
 use crate::scripts::{HUB, Swarm};
 
-/// A service on `latest`, which has moved. `stated` puts the versions into labels instead of tags.
+/// Returns a fleet with one service on `latest`, a tag that has moved from version `old` to `new`. With `is_stated`,
+/// the versions are in image labels instead of tags.
 fn moved(old: &str, new: &str, labels: &str, is_stated: bool) -> Fleet {
     let push = |fleet: Fleet, version: &str, age, later| {
         let (tag, label) = if is_stated {
@@ -124,7 +125,8 @@ async fn an_undo_takes_back_the_last_refresh_alone_and_for_good() {
 
 #[tokio::test(start_paused = true)]
 async fn only_a_choice_against_a_build_holds_it_back_however_often_the_stack_is_deployed() {
-    // The service returns to 1.0.0: by a deploy of its stack file, or by hand although the file has another image.
+    // The service returns to 1.0.0. If the stack file has that image, this was an ordinary deploy, and the refresh
+    // offers the update again. Otherwise someone chose 1.0.0 by hand, and the refresh respects the choice.
     for (in_file, is_taken_again) in [("1.0.0", true), ("0.9.0", false)] {
         let swarm = Swarm::of(&Fleet::new().app("a", "").service("s_a", "a", "").text);
         let operator = swarm.at("node-1");

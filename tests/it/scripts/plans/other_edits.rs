@@ -1,4 +1,4 @@
-//! Plans that change only the image of a service whose failure came with an edit of more than its image.
+//! Plans that change only a service's image, although the failure began with an edit to other parts of the spec.
 
 use serde_json::json;
 
@@ -8,7 +8,8 @@ use crate::scripts::rollouts::{desk_at, meddle, node};
 use crate::scripts::*;
 use crate::support::sample;
 
-/// Returns a swarm whose service `web` ran `app:1.0.0` and runs `app:1.1.0`, each for long enough to prove it.
+/// Returns a swarm whose service `web` was updated from `app:1.0.0` to `app:1.1.0`. Both images ran long enough to
+/// count as proven.
 async fn updated(replicas: usize, policy: &str) -> (Swarm, Operator) {
     let mut text = format!("settled = 400.0\n[[registry]]\nname = '{HUB}'\ninsecure = true\n");
     text.extend((1..=3).map(|node| format!("[[node]]\nname = 'node-{node}'\nmanager = true\n")));
@@ -25,7 +26,7 @@ async fn updated(replicas: usize, policy: &str) -> (Swarm, Operator) {
     (swarm, operator)
 }
 
-/// The delay lets the engine see a failure before it stops the next task, as a health check does.
+/// The delay lets Docker notice a failure before it stops the next task, as a health check would.
 const ONE_BY_ONE: &str = "Parallelism = 1\nFailureAction = 'pause'\nDelay = 3000000000\n";
 
 async fn pass(seconds: u64) {
@@ -40,7 +41,7 @@ fn break_environment(swarm: &Swarm, behaviour: &str) {
     set(swarm, "Env", json!(["A=1", "B=2", format!("SIM_BEHAVIOUR={behaviour}")]));
 }
 
-/// Returns how each image of `web` fared, by its tag.
+/// Returns the result that `history` reports for each tag of `web`.
 async fn results(operator: &Operator) -> BTreeMap<String, String> {
     let history = operator.run(&["history", "web", "--json"]).await.exit(0).json();
     let result = |one: &Value| {
@@ -103,7 +104,7 @@ async fn no_image_is_blamed_for_the_edit() {
     for replicas in [1, 2] {
         let (swarm, operator) = updated(replicas, ONE_BY_ONE).await;
         break_environment(&swarm, "exit:1");
-        // With one replica, the engine has forgotten every good task by then.
+        // With one replica, Docker has dropped every good task from its history after this wait.
         pass(120).await;
         let said = operator.run(&["rollback", "web", "--image-only", "--ack"]).await;
         assert!(said.out.contains("warning other-edit") && said.code != Some(0), "{said:?}");
@@ -131,7 +132,7 @@ async fn an_image_that_ran_with_another_template_has_a_warning_too() {
     let said = operator.run(&["rollback", "web"]).await.exit(3);
     assert!(said.out.contains("environment (B) changed since 1.1.0 ran"), "{}", said.out);
     assert!(said.out.contains("`--with all`"), "{}", said.out);
-    // Once an image has run with the edit, the way back to it needs no warning.
+    // Once an image has run with the edit, a rollback to that image needs no warning.
     operator.run(&["rollback", "web", "--ack", "--settle", "0"]).await.exit(0);
     pass(60).await;
     set(&swarm, "Image", json!(format!("{HUB}/app:crash")));
@@ -166,7 +167,7 @@ async fn a_rollback_without_a_target_names_the_edit() {
     desk.wait("the edit", 10, |text| text.contains("preview") && text.contains("SIM_BEHAVIOUR")).await;
 }
 
-/// Lets something happen to `web` or its nodes; returns what it was.
+/// Applies a random disturbance to `web` or its nodes, and returns a description of the disturbance.
 fn disturb(swarm: &Swarm, dice: &mut Dice) -> String {
     let template = |key: &str, value: Value| meddle(swarm, "web", |spec| spec["TaskTemplate"][key] = value);
     let tag = dice.one(&["crash", "late", "nosuch", "1.2.0"]);
@@ -190,7 +191,7 @@ fn disturb(swarm: &Swarm, dice: &mut Dice) -> String {
     format!("{what} ({tag}, {behaviour})")
 }
 
-/// Counts the running tasks that are not bound to end, by their images and variables.
+/// Counts the running tasks whose image and environment variables will not make them fail.
 async fn healthy(swarm: &Swarm) -> usize {
     let (_, body) = swarm.ask("node-2", Method::GET, "/tasks", &[("filters", r#"{"service":["web"]}"#)]).await;
     let tasks: Vec<Value> = serde_json::from_str(&body).unwrap();
@@ -205,7 +206,8 @@ async fn healthy(swarm: &Swarm) -> usize {
         .count()
 }
 
-/// In random worlds with failures of every cause, a rollback that needs no acknowledgement costs no healthy task.
+/// In random worlds with every kind of failure, a rollback that needs no acknowledgement never reduces the number of
+/// healthy tasks.
 #[tokio::test(start_paused = true)]
 async fn no_rollback_without_a_warning_ends_with_fewer_healthy_tasks() {
     let first = random::number("PINNACE_SEED").unwrap_or(0);

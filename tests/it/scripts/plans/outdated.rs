@@ -1,4 +1,5 @@
-//! What is outdated, `--update`, `keep`, and the gate for a stack file. `changes/stack_files.rs` has a real deploy.
+//! The `outdated` and `keep` commands, `--update`, and the check of a stack file. `tests/it/changes/stack_files.rs`
+//! tests a real deploy.
 
 use std::fmt::Write as _;
 

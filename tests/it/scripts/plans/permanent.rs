@@ -1,4 +1,4 @@
-//! Permanent pins: the output of the verbs that make pins permanent outside of pinnace.
+//! `pins --permanent`, which prints pins in the form that another tool needs to make them permanent.
 
 use serde_json::json;
 
@@ -25,7 +25,7 @@ async fn each_owner_gets_its_own_form() {
     let lone = permanent("cron-box").await.exit(0);
     assert_eq!(lone.out, format!("docker service update --image {app} cron-box\n"));
 
-    // The tag moves after it was applied; the applied digest is kept.
+    // The output keeps the applied digest, even if the tag has moved since.
     let (_, pg) = swarm.image("pg:2");
     pinned(&operator, "storefront", &format!("n1={HUB}/pg:2")).await;
     let named = swarm_sim::reference(&format!("{HUB}/pg:1")).unwrap();
@@ -66,7 +66,7 @@ async fn a_spec_is_taken_over_from_a_file_or_refused_as_a_whole() {
     assert_eq!(remarks(&planned.json()), wanted);
     let after = planned.json()["pins_after"].as_str().unwrap().to_owned();
     assert!(after.contains("[node.n9]") && !planned.out.contains("hunter2"), "{after}");
-    // After the change, the record holds the imported pins and nothing else of the spec.
+    // After the change, the journal's record holds the imported pins, but no other part of the spec.
     let mut spec = spec;
     spec["spec"]["nodes"].as_array_mut().unwrap().pop();
     std::fs::write(file, spec.to_string()).unwrap();

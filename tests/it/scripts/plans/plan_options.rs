@@ -1,11 +1,12 @@
-//! The options of a plan, applied: the source of the credentials, start-first, the order of services, and redeploys.
+//! The effects of a plan's options: the source of registry credentials, start-first, the order of services, and
+//! redeploys.
 
 use pinnace_engine::credentials::Redacted;
 use serde_json::json;
 
 use crate::scripts::*;
 
-/// A public registry and a private one; the service has no credentials.
+/// A scenario with a public and a private registry. The service has no registry credentials.
 const PRIVATE: &str = r#"
 settled = 60.0
 [[node]]
@@ -46,7 +47,7 @@ async fn logged_in(swarm: &Swarm) -> Operator {
     operator
 }
 
-/// Returns the source of each update's credentials, and whether some were sent.
+/// Returns the credentials of each accepted update: their source, and whether any were sent.
 fn sent(operator: &Operator) -> Vec<String> {
     let posts = operator.calls().into_iter().filter(Call::landed);
     posts.map(|call| call.auth.clone()).collect()
@@ -60,9 +61,9 @@ async fn a_new_registry_gets_the_operators_credentials_and_the_way_back_the_stor
     let plan = operator.run(&["plan", "web", "--pin", "p.example:5000/app:1", "--json"]).await.exit(0);
     assert!(!plan.out.contains("secret") && plan.json()["units"][0]["credentials"] == "operator", "{}", plan.out);
     operator.run(&["apply", "web", "--pin", "p.example:5000/app:1", "--settle", "0"]).await.exit(0);
-    // An operator without credentials can roll back: the engine uses those of the previous spec.
+    // An operator without credentials can roll back, because Docker uses the previous spec's credentials.
     let other = swarm.at("node-2");
-    // The way back to another repository is a warning.
+    // Rolling back to a different repository is a warning, hence `--ack`.
     let back = other.run(&["rollback", "web", "--settle", "0", "--ack", "--json"]).await.exit(0).json();
     assert_eq!(back["plan"]["units"][0]["credentials"], "previous");
     assert_eq!(swarm.spec("web").await, before);
@@ -78,7 +79,7 @@ async fn kept_credentials_fail_where_there_are_none_and_sending_mends_it() {
     assert_eq!(failed["outcome"], "failed");
     assert!(failed["failures"][0]["why"].as_str().unwrap().contains("No such image"), "{failed}");
     operator.run(&[&pin[..], &["--ack", "--send-credentials"]].concat()).await.exit(0);
-    // Within one registry stored credentials are kept, and are enough for an operator without any.
+    // An update within the same registry keeps the service's stored credentials, so the operator sends none.
     let other = swarm.at("node-2");
     other.given.cluster.login("p.example:5000", "u".into(), Redacted::new("p?>~secret")).await;
     let done = other.run(&["apply", "web", "--pin", "p.example:5000/app:2", "--settle", "0", "--json"]).await.exit(0);

@@ -1,4 +1,4 @@
-//! `pinnace prune` on the simulator. `tests/lab/nights.py` has it on both of Docker's image stores.
+//! `pinnace prune` on the simulator. `tests/lab/nights.py` tests the command on both of Docker's image stores.
 
 use super::fleet::{CRASHES, Fleet};
 use crate::scripts::databases::{pass, says};

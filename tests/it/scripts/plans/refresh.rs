@@ -1,4 +1,4 @@
-//! `pinnace refresh`, and its plan in the console. `changes/refresh.rs` has it on real engines.
+//! `pinnace refresh`, and its plan in the console. `tests/it/changes/refresh.rs` tests the command on real engines.
 
 use std::sync::atomic::{AtomicUsize, Ordering};
 
@@ -137,7 +137,7 @@ async fn a_bare_check_has_the_findings_of_every_group_and_the_worst_exit_code() 
     let fleet = Fleet::new().app("a", "").app("b", "").service("s_a", "a", "").service("t_b", "b", "");
     let operator = Swarm::of(&fleet.text).at("node-1");
     operator.run(&["apply", "s_a", "--pin", "1.0.1"]).await.exit(0);
-    // The pinned image is not signed.
+    // Require a signature that the pinned image lacks, so that the check of `s` fails.
     let config = operator.home().join("trust.toml");
     std::fs::write(&config, format!("[[trust]]\nrepositories = ['{HUB}/a']\nkey = 'k'\n")).unwrap();
     let config = format!("--config={}", config.display());

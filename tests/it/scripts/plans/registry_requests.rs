@@ -1,4 +1,4 @@
-//! What an operator asks of the registries.
+//! Records the requests that pinnace sends to registries.
 
 use std::sync::{Arc, Mutex};
 
@@ -33,14 +33,15 @@ impl RegistryRequests {
         (operator, Self(sent))
     }
 
-    /// Returns the requests since the last call, as `GET /v2/app/tags/list`.
+    /// Returns the requests since the last call, such as `GET /v2/app/tags/list`.
     pub(super) fn take(&self) -> Vec<String> {
         let sent = std::mem::take(&mut *self.0.lock().unwrap());
         let all = sent.lines().filter_map(|line| line.strip_suffix(" HTTP/1.1")?.split('?').next());
         all.filter(|request| *request != "GET /v2/").map(str::to_owned).collect()
     }
 
-    /// Like [`Self::take`], but counts those that a registry may count as pulls.
+    /// Consumes the requests since the last call, and counts the manifest downloads, which a registry may count as
+    /// pulls.
     pub(super) fn take_pulls(&self) -> usize {
         self.take().iter().filter(|request| request.starts_with("GET") && request.contains("/manifests/")).count()
     }

@@ -1,4 +1,4 @@
-//! Plans and `why` for a service whose tasks run on one node, because the other nodes have rejected them.
+//! Plans and `why` for a service whose tasks all run on one node, because the other nodes rejected them.
 
 use std::time::Duration;
 
@@ -21,7 +21,8 @@ pinned = true
 constraints = ['node.hostname==node-1']
 ";
 
-/// Returns the operator of a swarm in which the service's credentials expired hours ago, after only `node-1` had pulled the image.
+/// Returns an operator on a swarm where the service's registry credentials expired hours ago. Only `node-1` had pulled
+/// the image by then.
 async fn piled_up() -> Operator {
     let swarm = Swarm::of(WORLD);
     swarm

@@ -1,4 +1,5 @@
-//! The parts of a rollback as verbs and screens show them, and as an operator chooses among them.
+//! How commands and screens show the parts of a spec that a rollback restores, and how an operator chooses among the
+//! parts.
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
@@ -12,7 +13,8 @@ use crate::scripts::*;
 const SIZES: [(u16, u16); 2] = [(80, 24), (120, 40)];
 const BROKEN: &str = "SIM_BEHAVIOUR=exit:1";
 
-/// Returns a swarm with a stack whose services `site_web` and `site_api` have run `app:1.0.0` for long enough to prove it.
+/// Returns a swarm whose services `site_web` and `site_api` have run `app:1.0.0` long enough for the image to count as
+/// proven.
 fn site() -> (Swarm, Operator) {
     let mut text = format!("settled = 400.0\n[[registry]]\nname = '{HUB}'\ninsecure = true\n");
     text.extend((1..=3).map(|node| format!("[[node]]\nname = 'node-{node}'\nmanager = true\n")));
@@ -30,7 +32,7 @@ fn site() -> (Swarm, Operator) {
     (swarm, operator)
 }
 
-/// Deploys as another tool does, and lets some seconds pass.
+/// Deploys a tag and environment variables from outside pinnace, then lets `seconds` pass.
 async fn deploy(swarm: &Swarm, service: &str, tag: &str, environment: &[&str], seconds: u64) {
     let image = swarm.image(&format!("app:{tag}")).1;
     meddle(swarm, service, |spec| {
@@ -40,14 +42,14 @@ async fn deploy(swarm: &Swarm, service: &str, tag: &str, environment: &[&str], s
     tokio::time::sleep(Duration::from_secs(seconds)).await;
 }
 
-/// Returns the site after a deploy of this tag and two variables, one of which makes `site_web` crash.
+/// Returns the `site` swarm after a deploy of `tag` and two environment variables, one of which makes `site_web` crash.
 async fn broken(tag: &str) -> (Swarm, Operator) {
     let (swarm, operator) = site();
     deploy(&swarm, "site_web", tag, &["MODE=second-value", BROKEN], 12).await;
     (swarm, operator)
 }
 
-/// Returns whether a line has all these words, whatever the blanks between them.
+/// Returns true if a line of `text` contains `words`, treating any run of spaces as one.
 fn has_row(text: &str, words: &str) -> bool {
     text.lines().any(|line| line.split_whitespace().collect::<Vec<_>>().join(" ").contains(words))
 }
@@ -207,7 +209,8 @@ async fn one_key_adds_the_rest_of_the_deploy_and_one_replaces_all_at_once() {
     let mut desk = desk_on(&operator, SIZES[0], "site_web").await;
     desk.press("up R");
     row(&mut desk, "A whole deploy").await;
-    // A choice in a service that leaves the plan again must not block it.
+    // Choose a part in a second service, then remove that service from the plan. The leftover choice must not block the
+    // plan.
     desk.press("A");
     row(&mut desk, "2 services").await;
     row(&mut desk, "preview").await;
@@ -228,7 +231,7 @@ async fn one_key_adds_the_rest_of_the_deploy_and_one_replaces_all_at_once() {
     assert!(swarm.specs(&["site_web", "site_api"]).await.iter().all(|spec| spec.contains("first-value")));
 }
 
-/// Runs a verb that is killed after its first update of a service; returns the id of its change.
+/// Runs a command, kills it after its first service update, and returns the id of the unfinished change.
 async fn killed(swarm: &Swarm, args: &[&str]) -> String {
     let kill = |call: &Call, when| if call.service().is_some() && when == When::After { Act::Kill } else { Act::Pass };
     assert_eq!(swarm.behind("node-1", kill).run(args).await.code, None);

@@ -1,4 +1,4 @@
-//! Saved plans: they are applied once, and only if nothing they depend on has changed.
+//! A saved plan can be applied only once, and only if nothing that it depends on has changed.
 
 use serde_json::json;
 use swarm_sim::{Fault, PlannedFault, reference};
@@ -24,7 +24,7 @@ impl Swarm {
     }
 }
 
-/// Saves a plan for both services of the stack; returns its file.
+/// Saves a plan for both services of the stack, and returns the file's path.
 async fn saved(operator: &Operator) -> String {
     let file = operator.home().join("shop.plan").display().to_string();
     let pins = SHOP.map(|service| format!("{}={HUB}/app:2", &service[5..]));
@@ -51,7 +51,7 @@ async fn a_saved_plan_is_carried_out_by_another_operator_once() {
     assert_eq!(swarm.specs(&SHOP).await, specs);
 }
 
-/// Checks the refusal of stale plans for each kind of change, with its message.
+/// Each kind of change to the swarm makes a saved plan stale, and has its own message.
 #[tokio::test(start_paused = true)]
 async fn a_plan_of_a_moved_swarm_is_refused_and_says_what_moved() {
     type Move = fn(&Swarm);
@@ -90,7 +90,7 @@ fn drained(swarm: &Swarm) {
 
 fn another(_: &Swarm) {}
 
-/// Checks that a moved version index alone does not make a plan stale.
+/// A new version index, for example after an election, does not by itself make a plan stale.
 #[tokio::test(start_paused = true)]
 async fn an_index_alone_is_no_change() {
     let swarm = Swarm::start();

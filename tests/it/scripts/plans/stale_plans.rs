@@ -1,4 +1,4 @@
-//! Plans that were overtaken between their making and their claim.
+//! Plans that become stale after planning, but before their change is claimed in the journal.
 
 use pinnace_core::image::registry::{FactQuery, Facts};
 use pinnace_core::pins::{PinScope, set};

@@ -1,4 +1,5 @@
-//! What a new version does to a product's data, in every kind of plan; and specs that name a removed secret or config.
+//! Findings about what a new version does to a product's data, in every kind of plan. Also covers specs that refer to a
+//! removed secret or config.
 
 mod builds;
 mod no_way_back;
@@ -17,12 +18,12 @@ const PG_DATA: &str = "/var/lib/postgresql/data";
 /// The codes of the findings that compare two versions.
 const CODES: [&str; 3] = ["major-jump", "downgrade", "family-change"];
 
-/// Returns the scenario text of an image; `more` are further lines of its table.
+/// Returns the scenario text of an image. `more` adds lines to the image's table.
 fn image(name: &str, more: &str) -> String {
     format!("[[image]]\nref = '{HUB}/{name}'\n{more}\n")
 }
 
-/// Returns the scenario text of the service `db`, with a volume.
+/// Returns the scenario text of the service `db`, with a volume mounted at `data`.
 fn service(image: &str, data: &str) -> String {
     format!(
         "[[service]]\nname = 'db'\nimage = '{HUB}/{image}'\npinned = true\n[service.spec.TaskTemplate.ContainerSpec]\n\
@@ -34,7 +35,7 @@ async fn findings(operator: &Operator, verb: &[&str]) -> Vec<Value> {
     operator.run(&[verb, &["--json"]].concat()).await.json()["findings"].as_array().unwrap().clone()
 }
 
-/// Returns severity and code of each finding of a verb that compares versions.
+/// Runs a command, and returns the severity and code of each finding that compares versions.
 async fn verdict(operator: &Operator, verb: &[&str]) -> String {
     let found = findings(operator, verb).await;
     let found = found.iter().filter(|one| CODES.iter().any(|code| one["code"] == *code));
@@ -42,14 +43,14 @@ async fn verdict(operator: &Operator, verb: &[&str]) -> String {
     words.collect::<Vec<_>>().join(", ")
 }
 
-/// Changes the image of `db` as another tool, and lets time pass.
+/// Changes the image of `db` from outside pinnace, then lets `seconds` pass.
 async fn deploy(swarm: &Swarm, image: &str, seconds: u64) {
     let (_, pinned) = swarm.image(image);
     swarm.sim.with(|world| edit_service(world, "db", Some(&pinned), None)).unwrap();
     tokio::time::sleep(Duration::from_secs(seconds)).await;
 }
 
-/// A repository, the tag that runs, the tag to pin, and the findings.
+/// Each case has a repository, the running tag, the tag to pin, and the expected findings.
 const PAIRS: &[(&str, &str, &str, &str)] = &[
     ("postgres", "16", "17", "error major-jump"),
     ("postgres", "17", "16", "error major-jump"),
@@ -136,7 +137,8 @@ async fn the_advice_is_the_products_own() {
     assert!(text.contains("featureCompatibilityVersion") && !text.contains("pg_upgrade"), "{text}");
 }
 
-/// Returns a swarm in which `db` runs an image with one variable, and whose tag has moved to one with another.
+/// Returns a swarm in which `db` runs an image with the environment variable `old`. The tag has since moved to an image
+/// with `new`.
 fn moved(name: &str, data: &str, old: &str, new: &str) -> Swarm {
     let (old, new) = (format!("env = ['{old}']"), format!("env = ['{new}']\nlater = true"));
     Swarm::of(&[NODE, &image(name, &old), &image(name, &new), &service(name, data)].concat())
@@ -150,7 +152,7 @@ async fn a_version_behind_a_tag_is_found_in_the_images_variables() {
         ("mysql:8", "/var/lib/mysql", "MYSQL_MAJOR=8.0", "MYSQL_MAJOR=8.4", "warning major-jump"),
         ("acme/db:stable", PG_DATA, "PG_MAJOR=16", "PG_MAJOR=17", "error major-jump"),
         ("acme/db:1", "/var/lib/mysql", "MARIADB_VERSION=1:10.6.1", "MARIADB_VERSION=1:11.4.8", "warning major-jump"),
-        // It is built on the server's image, for its client programs.
+        // This image is based on the database's image only for the client tools.
         ("acme/nightly:stable", "/backups", "PG_MAJOR=16", "PG_MAJOR=17", ""),
     ] {
         let operator = moved(name, data, old, new).at("node-1");
@@ -171,7 +173,7 @@ async fn a_new_build_whose_version_cannot_be_read_needs_consent() {
     let mut operator = swarm.at("node-1");
     assert_eq!(verdict(&operator, &newest).await, "");
 
-    // Only the engine reaches the registry, and the engine tells nothing but the digest.
+    // Only Docker can reach the registry, and Docker reports nothing but the digest.
     let refuse = |uri: &http::Uri| Err(RegistryConnectError::Refused(uri.to_string(), "no route".to_owned()));
     operator.given.cluster =
         with_dial(operator.given.cluster.docker.clone(), RegistryTransport::Memory(Arc::new(refuse)));

@@ -1,4 +1,5 @@
-//! The state shared by all connections of a sequence: the swarm, its monitor, and faults outside of the programs.
+//! The state that all connections of a sequence share: the swarm, its monitor, and the faults that happen outside
+//! pinnace.
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -14,14 +15,13 @@ use super::faulty_connection::Fault;
 use super::monitor::{Cause, Judge};
 use super::step::Step;
 
-/// The shared state of a sequence.
 pub(super) struct Stage {
     pub(super) swarm: Swarm,
     pub(super) judge: Mutex<Judge>,
     pub(super) met: Mutex<BTreeMap<(Fault, Step), u32>>,
     pub(super) closed: Mutex<Option<Instant>>,
     pub(super) under_way: AtomicUsize,
-    /// All that the verbs have printed.
+    /// The combined output of all commands.
     pub(super) printed: Mutex<String>,
     began: Instant,
 }
@@ -59,12 +59,12 @@ impl Stage {
         self.under_way.load(Ordering::SeqCst) == 0
     }
 
-    /// Returns the end of the time in which writes fail, if it is in the future.
+    /// Returns when writes will work again, or `None` if they work now.
     pub(super) fn closed(&self) -> Option<Instant> {
         self.closed.lock().unwrap_or_else(PoisonError::into_inner).filter(|until| *until > Instant::now())
     }
 
-    /// Changes a service, as a client other than pinnace.
+    /// Edits a service from outside pinnace.
     pub(super) fn meddle(&self, fault: Fault, pick: u64) {
         self.observe(Cause::Itself);
         self.swarm.sim.with(|world| {
@@ -85,7 +85,7 @@ impl Stage {
         self.tell(&format!("somebody: {fault:?} {}", pick % 3));
     }
 
-    /// Drains a node or cuts its link for some seconds.
+    /// Drains or disconnects a node for `seconds`.
     pub(super) fn node(self: &Arc<Self>, fault: Fault, pick: u64, seconds: u64) {
         let name = format!("node-{}", pick % 3 + 1);
         let (bad, good) = if fault == Fault::Drain { ("drain", "active") } else { ("down", "up") };

@@ -1,7 +1,7 @@
-//! The connection between one program and its manager, with injected faults.
+//! The connection between one pinnace process and its manager, with injected faults.
 //!
-//! A write that was sent continues even if its client no longer waits: a frozen process or manager may hold it, or it
-//! is applied long after it was reported as failed.
+//! A write can take effect after its client has stopped waiting. A frozen process or manager may hold the write back,
+//! or the write may be applied long after it was reported as failed.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -25,26 +25,25 @@ use super::monitor::Cause;
 use super::sequence::Dice;
 use super::step::Step;
 
-/// An injected fault.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Fault {
-    /// Status 500, never applied.
+    /// The request fails with status 500, and is never applied.
     Refused,
-    /// Status 500, applied later.
+    /// The request fails with status 500, but is applied later.
     Late,
-    /// Applied, and the answer is lost.
+    /// The request is applied, but the response is lost.
     Lost,
     /// The connection is cut before the write is applied.
     Cut,
-    /// No answer for a minute.
+    /// The request gets no response for a minute, and may or may not be applied.
     Hang,
-    /// An election moves all version indexes first.
+    /// A leader election changes all version indexes.
     Moved,
-    /// Writes fail from now on for a while; some of them are applied at its end.
+    /// All writes fail for a while, and some of them are applied when that period ends.
     Closed,
     /// The program is killed.
     Kill,
-    /// The program is frozen: its requests and their answers are held.
+    /// The program is frozen, so its requests and their responses are held back.
     Freeze,
     /// Another tool changes the image.
     Image,
@@ -54,7 +53,7 @@ pub(super) enum Fault {
     Scale,
     /// A node is drained.
     Drain,
-    /// A node loses its link.
+    /// A node is disconnected.
     Down,
 }
 
@@ -77,24 +76,24 @@ impl Fault {
     ];
 }
 
-/// A fault that is waiting for its step.
+/// A fault that triggers when the change reaches `step`.
 #[derive(Clone, Debug)]
 pub(super) struct Armed {
     pub(super) step: Step,
-    /// The number of the request among those of the step, from 1.
+    /// Which of the step's requests triggers the fault, counting from 1.
     pub(super) nth: u32,
     pub(super) fault: Fault,
-    /// Applies the request before the fault.
+    /// If true, the request is applied before the fault occurs.
     pub(super) after: bool,
-    /// Duration of the fault.
+    /// How long the fault lasts.
     pub(super) seconds: u64,
     /// A random number that selects a service, a node or a variant.
     pub(super) pick: u64,
-    /// Kills the program, or freezes it for the given seconds, before it receives the result.
+    /// A `Kill`, or a `Freeze` with its duration in seconds, that hits the program before it receives the result.
     pub(super) and: Option<(Fault, u64)>,
 }
 
-/// The connection of one program.
+/// The connection of one pinnace process.
 pub(super) struct Line {
     pub(super) stage: Arc<Stage>,
     number: usize,
@@ -104,12 +103,13 @@ pub(super) struct Line {
     dead: AtomicBool,
     pub(super) killed: Notify,
     frozen: watch::Sender<bool>,
-    /// Random delays of 0 to 3 ms for each request; `None`: no delay.
+    /// If set, each request is delayed by a random 0 to 3 ms.
     slow: Option<Mutex<Dice>>,
 }
 
 impl Line {
-    /// Creates a connection; with `slow` each request is delayed by some milliseconds.
+    /// Creates a connection to the manager that `number` selects. With `slow`, each request is delayed by a few
+    /// milliseconds.
     pub(super) fn new(stage: &Arc<Stage>, number: usize, armed: Vec<Armed>, slow: Option<Dice>) -> Arc<Self> {
         Arc::new(Self {
             stage: Arc::clone(stage),
@@ -157,7 +157,7 @@ impl Line {
         answer
     }
 
-    /// Waits until the program is not frozen; fails if it was killed.
+    /// Waits until the program is no longer frozen. Fails if the program was killed.
     async fn thawed(&self) -> io::Result<()> {
         let mut frozen = self.frozen.subscribe();
         let _ = frozen.wait_for(|frozen| !frozen).await;
@@ -243,7 +243,7 @@ impl Line {
         answer
     }
 
-    /// Applies a fault that does not concern the request itself.
+    /// Injects a fault that affects the swarm or the program, rather than a single request.
     async fn happen(self: &Arc<Self>, armed: &Armed) -> io::Result<()> {
         let span = Duration::from_secs(armed.seconds);
         match armed.fault {
@@ -263,7 +263,7 @@ impl Line {
         Ok(())
     }
 
-    /// Kills the program, or freezes it for some seconds; returns the broken connection that it then finds.
+    /// Kills the program, or freezes it for `seconds`. Returns the connection error that the program will see.
     fn ends(self: &Arc<Self>, (how, seconds): (Fault, u64)) -> io::Error {
         if how == Fault::Kill {
             self.dead.store(true, Ordering::SeqCst);
@@ -280,8 +280,8 @@ impl Line {
         broken()
     }
 
-    /// Handles a request without its own fault. While writes fail, a write is reported as
-    /// failed and may be applied later.
+    /// Handles a request that is not itself the target of a fault. During `Fault::Closed`, a write still fails, and may
+    /// be applied later.
     async fn plain(self: &Arc<Self>, asked: HttpRequest, pick: u64) -> ResponseResult {
         let Some(until) = self.stage.closed().filter(|_| asked.method != http::Method::GET) else {
             return self.deliver(asked).await;
@@ -304,7 +304,7 @@ impl Line {
         });
     }
 
-    /// Delivers a request to the swarm, with a check of the whole swarm before and after each write.
+    /// Delivers a request to the swarm. The monitor checks the whole swarm before and after each write.
     async fn deliver(&self, asked: HttpRequest) -> ResponseResult {
         let is_read = asked.method == http::Method::GET;
         let path = asked.path.clone();

@@ -1,12 +1,18 @@
-//! Every write of a change of three services: cut before it, cut after it, or delayed; the program is killed, or
-//! frozen and continued later; another manager continues the change or rolls it back. A write has twelve cases, so
-//! the sample of every eleventh has each write, and each kind of case.
+//! Interrupts a change of three services at every one of its writes.
+//!
+//! Each write has twelve cases, which combine these choices:
+//!
+//! - The connection is cut before the write, is cut after the write, or delays the write.
+//! - The program is killed, or is frozen and continues later.
+//! - Another manager continues the change, or rolls it back.
+//!
+//! The sample takes every eleventh case, so it covers each write and each kind of case.
 
 use super::faulty_connection::Armed;
 use super::*;
 use crate::support::sample;
 
-/// A case: the write, its fault, the end of the program, and the choice of the other manager.
+/// The write to interrupt, its fault, whether the program is killed or frozen, and the other manager's `resume` flag.
 #[derive(Clone, Copy, Debug)]
 struct Case {
     nth: u32,
@@ -15,9 +21,10 @@ struct Case {
     choice: &'static str,
 }
 
-/// Seconds that the program is frozen: longer than the takeover and the rest of the change.
+/// How many seconds the program stays frozen. This is longer than the takeover and the rest of the change.
 const STOPPED: u64 = 200;
-/// Seconds until a delayed write arrives: while the other manager waits for a heartbeat, or after the end.
+/// Delays of a late write, in seconds. The write arrives either while the other manager waits for a heartbeat, or after
+/// the change has ended.
 const LATE: [u64; 2] = [5, 300];
 
 async fn change(stage: &Arc<Stage>, armed: Vec<Armed>) -> String {
@@ -69,7 +76,7 @@ async fn tried(case: Case) -> Result<&'static str, String> {
     let mut wrong = stage.judge(|judge| judge.wrong.clone());
     let kind = match (begun.first(), outcomes.first()) {
         (None, None) if specs == before => "never began",
-        // A delayed or held write created the claim later; no other manager had taken it over.
+        // A delayed or held write created the claim late, so the other manager found nothing to take over.
         (None, Some((state, _))) if case.end == Fault::Freeze && state == "done" => "began when it was continued",
         (None, Some((state, letters))) if state == "running" && letters == "---" && specs == before => {
             "the claim came late, and nobody holds it"

@@ -1,9 +1,9 @@
-//! Random sequences of operations, faults and changes by other tools, under tokio's paused clock. In every sequence
-//! the journal must keep its guarantees.
+//! Random sequences of operations, faults and edits by other tools, under tokio's paused clock. The journal must keep
+//! its guarantees in every sequence.
 //!
-//! `PINNACE_SEQUENCES=5000` runs more sequences, `PINNACE_SEED=17` prints the log of a single one, and
-//! `PINNACE_SHRINK=0` disables the reduction of failing ones. Sequences that failed once are kept in `regressions.rs` in
-//! reduced form, so that they do not depend on the generator.
+//! `PINNACE_SEQUENCES=5000` runs more sequences, `PINNACE_SEED=17` prints the log of a single sequence, and
+//! `PINNACE_SHRINK=0` turns off the shrinking of failures. `regressions.rs` keeps past failures in shrunk form, so that
+//! they do not depend on the generator.
 
 mod claims;
 mod context;
@@ -38,11 +38,11 @@ const SHOP: &str = include_str!("world.toml");
 
 /// Number of sequences in a normal run.
 const SEQUENCES: u64 = 12;
-/// A run of so many goes on until each fault has met each step.
+/// A run of at least this many sequences continues until every fault has occurred at every step.
 const THOROUGH: u64 = 60;
 
-/// Runs more sequences for pairs of fault and step that did not occur: a sequence can miss its pair, because its
-/// program may be at another step by then.
+/// Runs extra sequences for the pairs of fault and step that have not occurred yet. A sequence can miss the pair it
+/// targets, because pinnace may be at a different step by then.
 fn aimed_again(from: u64, met: &mut Met) -> Vec<(u64, Vec<String>)> {
     let mut failed = Vec::new();
     for seed in from..from + 40 * cells().len() as u64 {
@@ -60,17 +60,17 @@ fn aimed_again(from: u64, met: &mut Met) -> Vec<(u64, Vec<String>)> {
     failed
 }
 
-/// Counts of faults by step.
+/// How often each fault occurred at each step.
 type Met = BTreeMap<(Fault, Step), u32>;
 
-/// The result of a sequence.
+/// The result of a sequence: the violations, the log, and the faults that occurred.
 struct Came {
     wrong: Vec<String>,
     story: Vec<String>,
     met: Met,
 }
 
-/// A program on a line, with its own home folder.
+/// One pinnace process, with its own connection and home folder.
 struct Someone {
     line: Arc<Line>,
     given: TestContext,
@@ -171,7 +171,7 @@ impl Someone {
     }
 }
 
-/// Waits for an open change; `None` after two minutes.
+/// Waits for an unfinished change, and returns its id. Returns `None` after two minutes.
 async fn unfinished(stage: &Stage) -> Option<String> {
     for _ in 0..120 {
         if let Some(change) = stage.judge(|judge| judge.unfinished()) {
@@ -221,7 +221,7 @@ async fn work(stage: Arc<Stage>, number: usize, op: Op) {
     stage.tell(&format!("line {number}: {told}"));
 }
 
-/// Runs a sequence and checks it.
+/// Runs a sequence, and checks the journal's guarantees.
 async fn play(sequence: &Sequence) -> Came {
     let stage = Stage::new(Swarm::of(SHOP));
     let works = sequence.ops.iter().cloned().enumerate();
@@ -231,7 +231,7 @@ async fn play(sequence: &Sequence) -> Came {
             stage.judge(|judge| judge.wrong.push(format!("it panicked: {error}")));
         }
     }
-    // At the end held requests are delivered and nodes return; then any operator can finish the change.
+    // Wait for held requests to arrive and for nodes to return. After that, any operator can finish the change.
     for _ in 0..600 {
         if stage.is_quiet() {
             break;
@@ -241,9 +241,10 @@ async fn play(sequence: &Sequence) -> Came {
     tokio::time::sleep(Duration::from_secs(120)).await;
     for number in 0..8 {
         let Some(change) = stage.judge(|judge| judge.unfinished()) else { break };
-        // At the first node, which stays a manager.
+        // The line's number selects `node-1`, which always stays a manager.
         let someone = Someone::new(Line::new(&stage, 102 + 3 * number, Vec::new(), None));
-        // A paused rollout may only be updated by continuing the change. That stops once for each change of the other kind.
+        // Fall back to `--continue`, the only choice that may update a paused rollout. Several attempts are needed,
+        // because a service change stops once for each node change, and vice versa.
         let choice = if number < 4 { sequence.last } else { "--continue" };
         let told = someone.run("resume", &[change, choice.to_owned()]).await;
         stage.tell(&format!("in the end: {told}"));
@@ -264,7 +265,7 @@ fn played(sequence: &Sequence) -> Came {
     came
 }
 
-/// Removes parts of a sequence as long as it still fails.
+/// Removes parts of a sequence for as long as the sequence still fails.
 fn shrunk(mut sequence: Sequence) -> (Sequence, Came) {
     let mut came = played(&sequence);
     while let Some((smaller, failed)) = sequence
@@ -286,7 +287,8 @@ fn told(seed: u64, sequence: &Sequence, came: &Came) -> String {
     format!("seed {seed}: {:#?}\n{sequence:#?}\n{}", came.wrong, came.story.join("\n"))
 }
 
-/// Tries the seeds below `count` on all cores, and returns those with violations; stops after five of them.
+/// Tries the seeds below `count` on all cores, and returns the failing seeds with their violations. Stops after five
+/// failures.
 fn in_parallel(count: u64, violations: impl Fn(u64) -> Vec<String> + Sync) -> Vec<(u64, Vec<String>)> {
     let (next, failed) = (AtomicU64::new(0), Mutex::new(Vec::new()));
     std::thread::scope(|scope| {

@@ -1,7 +1,7 @@
-//! A monitor of the simulated swarm: it records which program changes specs and tickets, and reports forbidden changes.
+//! Monitors the simulated swarm: records which process edits each spec and ticket, and reports forbidden edits.
 //!
-//! It checks the swarm right before and after each write, so that each change has one cause. It shares
-//! no code with the journal under test.
+//! The monitor inspects the swarm immediately before and after each write, so every difference has a single cause. It
+//! shares no code with the journal under test. As in the journal's format, a step of a plan is called a unit here.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -13,20 +13,20 @@ use super::specs::{Landing, Track, brief, node_spec, splice, with_own_policy};
 use super::step::{Labels, Step, is_terminal, label, labels_of, of_ticket};
 use super::swarm_checks::SwarmState;
 
-/// The cause of a change.
+/// Who changed something in the swarm.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Cause {
     /// The swarm itself.
     Itself,
     /// A client other than pinnace.
     Foreign,
-    /// The program on this line.
+    /// The pinnace process on the connection with this number.
     Line(usize),
 }
 
-/// The group of the services.
+/// The group that the services belong to.
 const STACK: &str = "stack/shop";
-/// The group of all changes of nodes.
+/// The group that all node changes belong to.
 const NODES: &str = "swarm/nodes";
 
 /// The last observed state of a ticket.
@@ -39,7 +39,7 @@ struct ChangeTicket {
     owners: BTreeSet<String>,
 }
 
-/// The observed state of the swarm, with the violations found.
+/// The observed state of the swarm, and the violations found so far.
 #[derive(Default)]
 pub(super) struct Judge {
     /// Services and nodes by name.
@@ -48,8 +48,8 @@ pub(super) struct Judge {
     records: BTreeMap<String, Value>,
     owners: BTreeMap<usize, BTreeSet<String>>,
     landings: Vec<Landing>,
-    /// Set once an operator takes over a change without waiting for a heartbeat. An owner may then still send what it
-    /// has begun, and only accepted updates are checked.
+    /// Set once an operator takes over a change without waiting for a heartbeat. The former owner may then still send a
+    /// write that it had begun, so only accepted updates are checked.
     pub(super) impatient: bool,
     /// A log of the run, for debugging.
     pub(super) story: Vec<String>,
@@ -68,12 +68,12 @@ impl Judge {
         self.tickets.values().find(|ticket| ticket.group == group && !is_terminal(&ticket.labels))
     }
 
-    /// Returns the id of an open change, of the services first.
+    /// Returns the id of an unfinished change, preferring a service change to a node change.
     pub(super) fn unfinished(&self) -> Option<String> {
         self.open(STACK).or_else(|| self.open(NODES)).map(|ticket| ticket.change.clone())
     }
 
-    /// Returns every ticket's state and unit letters, ordered by number.
+    /// Returns each ticket's state and `units` label (one letter per unit), in the order of the changes.
     pub(super) fn outcomes(&self) -> Vec<(String, String)> {
         let mut tickets: Vec<&ChangeTicket> = self.tickets.values().collect();
         tickets.sort_by_key(|ticket| ticket.seq);
@@ -83,13 +83,14 @@ impl Judge {
         tickets.into_iter().map(told).collect()
     }
 
-    /// Returns the numbers of accepted updates, forward and back.
+    /// Returns how many accepted updates applied a unit, and how many undid a unit.
     pub(super) fn counts(&self) -> (usize, usize) {
         let back = self.landings.iter().filter(|landing| landing.back).count();
         (self.landings.len() - back, back)
     }
 
-    /// Returns the update that the open ticket of a group announces: change, unit, version index, and true for a rollback.
+    /// Returns the update announced by a group's open ticket: the change, the unit, the version index, and whether the
+    /// update undoes the unit.
     fn announced(&self, group: &str) -> Option<(&str, usize, u64, bool)> {
         let ticket = self.open(group)?;
         let mut parts = label(&ticket.labels, "post").split(':');
@@ -97,13 +98,13 @@ impl Judge {
         Some((&ticket.change, unit, index, parts.next()? == "back"))
     }
 
-    /// Returns a spec of an object without the temporary update policy that its open ticket names.
+    /// Returns `spec` with the service's own update policy in place of any temporary policy that the open ticket lists.
     fn own_spec(&self, track: &Track, spec: &Value) -> Value {
         let policies = self.open(track.group).map_or("", |ticket| label(&ticket.labels, "policies"));
         with_own_policy(spec, &track.id, policies)
     }
 
-    /// Returns whether a write only ends a temporary update policy, which needs no announcement of its own.
+    /// Returns true if a write does nothing but remove a temporary update policy. Such a write needs no announcement.
     fn restores_policy(&self, track: &Track, spec: &Value) -> bool {
         track.spec != *spec && self.own_spec(track, &track.spec) == *spec
     }
@@ -112,7 +113,7 @@ impl Judge {
         self.records.get(change)?["plan"]["units"].get(unit)
     }
 
-    /// Checks a write when it is sent; returns the step that it belongs to.
+    /// Checks a write at the moment it is sent, and returns the step that the write belongs to.
     pub(super) fn sent(&mut self, line: usize, path: &[String], version: u64, body: &Value) -> Step {
         let parts: Vec<&str> = path.iter().map(String::as_str).skip_while(|part| part.starts_with("v1.")).collect();
         let name = body["Name"].as_str().unwrap_or_default();
@@ -124,7 +125,7 @@ impl Judge {
                 let old = self.tickets.get(name).map(|ticket| &ticket.labels);
                 old.map_or(Step::Other, |old| of_ticket(old, &labels_of(body)))
             }
-            // An update without a body only asks whether updates pass: the engine refuses it.
+            // An update without a body only tests whether updates are allowed. Docker always refuses such a request.
             ["services" | "nodes", _, "update"] if body.is_null() => Step::Other,
             ["services", id, "update"] => self.sent_update(line, id, version, body),
             ["nodes", id, "update"] => {
@@ -210,7 +211,7 @@ impl Judge {
         }
     }
 
-    /// Compares a service or node with its last observed state; returns pinnace's update that changed it.
+    /// Compares a service or node with its last observed state. If pinnace changed the spec, returns that update.
     fn object(
         &mut self,
         (name, id, group): (&str, &str, &'static str),
@@ -239,7 +240,7 @@ impl Judge {
         landed
     }
 
-    /// Checks a spec change without a client: it must be the engine's rollback.
+    /// Checks that a spec change that no client made is Docker's automatic rollback.
     fn by_itself(&mut self, service: &Service) {
         let name = &service.spec.name;
         let goes_back = service.update.as_ref().is_some_and(|update| {
@@ -354,7 +355,8 @@ impl Judge {
         self.tickets.insert(config.name.clone(), ticket);
     }
 
-    /// Checks the final state: the unit letters must match the accepted updates, and each service has its own update policy.
+    /// Checks the final state: each unit's letter must match the accepted updates, and no temporary update policy may
+    /// remain.
     pub(super) fn ended(&mut self) {
         let paced = self.objects.iter().filter(|(_, track)| track.spec["UpdateConfig"] != track.policy);
         let mut wrong: Vec<String> = paced.map(|(name, _)| format!("{name} keeps a temporary update policy")).collect();
@@ -370,7 +372,7 @@ impl Judge {
                     self.objects.values().filter_map(|track| track.last.as_ref()).any(|at| mine(&at) && !at.back);
                 let agrees = match letter {
                     'd' => last != Some(true),
-                    // The engine may have rolled it back automatically.
+                    // Docker may have rolled the unit back automatically.
                     'U' => last != Some(false) || !stays,
                     '-' => last.is_none(),
                     _ => true,

@@ -1,5 +1,5 @@
-//! Two operators at two managers that start a change of the same group within 5 ms: one
-//! wins, the other learns the owner.
+//! Two operators on different managers start a change of the same group within 5 ms. One operator wins, and the other
+//! is told who owns the change.
 
 use super::sequence::Dice;
 use super::*;
@@ -13,7 +13,7 @@ fn says_whose(text: &str, change: &str) -> bool {
     text.contains("ops on manager") && (text.contains(change) || text.contains("made another change in the meantime"))
 }
 
-/// Returns the pin arguments of a round; most of them change no service.
+/// Returns the pin arguments for a round. In most rounds, the arguments change no service.
 fn pins(round: u64) -> Vec<String> {
     match round % 5 {
         0 => sequence::pinned(&[if round.is_multiple_of(2) { "a=2" } else { "a=3" }], &[]),
@@ -56,7 +56,7 @@ async fn verbs() {
     println!("who won, by the gap in milliseconds: {gaps:?}");
 }
 
-/// Moves from the first screen to the plan of another image for `a`.
+/// Navigates from the first screen to a plan that gives `a` a different image.
 async fn planned(desk: &mut Desk) {
     desk.wait("the first screen", 10, |text| text.contains("shop")).await;
     desk.press("p t");

@@ -1,7 +1,7 @@
-//! Sequences: concurrent operations of several operators, with faults, generated from a seed.
+//! Generates sequences from a seed. A sequence consists of concurrent operations by several operators, with faults.
 //!
-//! They do not use `proptest`: each seed targets one pair of fault and step, so that every run covers every pair, and
-//! the sequences run on several threads. A failing sequence is reduced by removing parts.
+//! The generator does not use `proptest`, for two reasons: each seed targets one pair of fault and step so that a run
+//! can cover every pair, and the sequences run on several threads. A failing sequence is shrunk by removing parts.
 
 use std::sync::Arc;
 
@@ -9,7 +9,7 @@ use super::context::Stage;
 use super::faulty_connection::{Armed, Fault, Line};
 use super::step::Step;
 
-/// An operation; its position in the sequence determines the program that runs it.
+/// An operation. Its position in the sequence determines which process runs it.
 #[derive(Clone, Debug)]
 pub(super) enum What {
     /// `pinnace apply`, with these arguments.
@@ -20,15 +20,15 @@ pub(super) enum What {
     Scale(Vec<String>),
     /// `pinnace node`, with these arguments.
     Node(Vec<String>),
-    /// `pinnace resume` with this choice, once a change is open.
+    /// `pinnace resume` with this flag, run as soon as a change is unfinished.
     Resume(&'static str),
     /// A takeover without waiting for a heartbeat.
     Take(OperatorCommand),
-    /// A fault outside of all programs, with its random number and its duration in seconds.
+    /// A fault outside pinnace, with a random number that selects its target, and its duration in seconds.
     Happen(Fault, u64, u64),
 }
 
-/// The order of the operator who takes a change over.
+/// What an operator does with a change after taking it over.
 #[derive(Clone, Copy, Debug)]
 pub(super) enum OperatorCommand {
     Continue,
@@ -43,19 +43,19 @@ pub(super) struct Op {
     /// Start time, in milliseconds.
     pub(super) at: u64,
     pub(super) what: What,
-    /// Faults armed on its connection.
+    /// The faults to inject into the operation's connection.
     pub(super) armed: Vec<Armed>,
 }
 
 impl Op {
-    /// Creates its connection. Operations that start between full seconds get slow connections, so that they overlap.
+    /// Creates the operation's connection. Operations that do not start on a full second get slow connections, so that
+    /// they overlap.
     pub(super) fn line(&self, stage: &Arc<Stage>, number: usize) -> Arc<Line> {
         let dice = (!self.at.is_multiple_of(1000)).then_some(Dice(self.at));
         Line::new(stage, number, self.armed.clone(), dice)
     }
 }
 
-/// A generated sequence of operations.
 #[derive(Clone, Debug)]
 pub(super) struct Sequence {
     pub(super) ops: Vec<Op>,
@@ -101,7 +101,6 @@ impl Sequence {
         cells[usize::try_from(seed).unwrap() * 101 % cells.len()]
     }
 
-    /// Generates the sequence of a seed.
     pub(super) fn of(seed: u64) -> Self {
         let cells = cells();
         let (fault, step) = Self::aim(seed);
@@ -135,7 +134,7 @@ impl Sequence {
         Self { ops, last: dice.one(&CHOICES) }
     }
 
-    /// Returns the sequences with one part removed, for each part.
+    /// Returns every variant of the sequence that lacks exactly one part.
     pub(super) fn smaller(&self) -> Vec<Self> {
         let mut all = Vec::new();
         for (at, op) in self.ops.iter().enumerate() {
@@ -173,7 +172,7 @@ fn armed(dice: &mut Dice, fault: Fault, step: Step, nth: u32) -> Armed {
     Armed { step, nth, fault, after: dice.below(2) == 1, seconds, pick: dice.number(1000), and: None }
 }
 
-/// Returns operations that lead to a step; the last one reaches it.
+/// Returns operations that bring about `step`. The step occurs in the last operation.
 fn recipe(dice: &mut Dice, step: Step) -> Vec<Op> {
     let kill = |step, nth, after| Armed { step, nth, fault: Fault::Kill, after, seconds: 0, pick: 0, and: None };
     let op = |at, what, armed| Op { at, what, armed };
@@ -205,8 +204,8 @@ fn recipe(dice: &mut Dice, step: Step) -> Vec<Op> {
     }
 }
 
-/// Adds a later change: its owner is frozen or killed at some step, another operator takes it over, and the
-/// first owner's writes arrive afterwards.
+/// Adds a later change whose owner is frozen or killed at some step. Another operator takes the change over, and then
+/// the first owner's writes arrive.
 fn haunted(dice: &mut Dice, ops: &mut Vec<Op>) {
     const LATER: u64 = 240_000;
     let steps = [Step::Claim, Step::Claim, Step::Announce, Step::Post, Step::Post, Step::Post, Step::Mark, Step::End];
@@ -240,7 +239,7 @@ fn apply(pins: &[&str], more: &[&str]) -> What {
     What::Apply(pinned(pins, more))
 }
 
-/// Returns arguments of `apply`; `a=2` pins member `a` to the tag `2`.
+/// Returns arguments for `apply`. For example, `a=2` pins the service `a` to the tag `2`.
 pub(super) fn pinned(pins: &[&str], more: &[&str]) -> Vec<String> {
     let mut args = Vec::new();
     for pin in pins {
@@ -251,7 +250,7 @@ pub(super) fn pinned(pins: &[&str], more: &[&str]) -> Vec<String> {
     args
 }
 
-/// Returns an `apply` that succeeds without faults.
+/// Returns an operation, usually an `apply`, that is meant to succeed unless a fault interferes.
 fn good(dice: &mut Dice) -> What {
     let pins: &[&str] = match dice.below(4) {
         0 => &["a=2", "b=2", "c=2"],
@@ -265,7 +264,7 @@ fn good(dice: &mut Dice) -> What {
         2 => &["--on-failure", "continue"],
         _ => &[],
     };
-    // Both operators scale now and then, also the service that keeps a database.
+    // Occasionally change a node or scale a service instead, which can include the database.
     match dice.below(8) {
         0 => scale(dice),
         1 => node(dice),
@@ -273,7 +272,8 @@ fn good(dice: &mut Dice) -> What {
     }
 }
 
-/// Returns the operation of another operator at the same time: the same kind, or one that touches the same tasks.
+/// Returns an operation for a second operator to run at the same time as `what`. It is of the same kind, or affects the
+/// same tasks.
 fn rival(dice: &mut Dice, what: &What) -> What {
     match (what, dice.below(3)) {
         (_, 0) => node(dice),
@@ -282,8 +282,8 @@ fn rival(dice: &mut Dice, what: &What) -> What {
     }
 }
 
-/// Adds two operators at the same time who touch the same tasks or managers. The program of the first may be killed around
-/// one of its writes.
+/// Adds two simultaneous operations that affect the same tasks or managers. The first operator's process may be killed
+/// before or after one of its writes.
 fn duel(dice: &mut Dice, ops: &mut Vec<Op>) {
     const AT: u64 = 120_000;
     let node = |args: &[&str]| What::Node(args.iter().map(|arg| (*arg).to_owned()).collect());
@@ -305,7 +305,7 @@ fn duel(dice: &mut Dice, ops: &mut Vec<Op>) {
     ops.push(Op { at: AT + 1 + dice.number(most), what: second, armed: Vec::new() });
 }
 
-/// Returns a change of nodes. The first one stays an active manager, so that somebody can always finish a change.
+/// Returns a random node change. `node-1` always stays an active manager, so that someone can finish any change.
 fn node(dice: &mut Dice) -> What {
     let args: &[&str] = match dice.below(10) {
         0 | 1 => &["drain", "node-3"],
@@ -321,7 +321,7 @@ fn node(dice: &mut Dice) -> What {
     What::Node(args.iter().map(|arg| (*arg).to_owned()).collect())
 }
 
-/// Returns a `scale` of one or two services; a database has no more than one server.
+/// Returns a `scale` of one or two services. The database never gets more than one replica.
 fn scale(dice: &mut Dice) -> What {
     let args: &[&str] = match dice.below(6) {
         0 => &["shop_a=3"],

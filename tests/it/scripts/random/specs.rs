@@ -1,4 +1,4 @@
-//! Specs as the monitor compares them, edited without the product's code.
+//! The monitor's view of specs. Edits are reimplemented here, so that the checks do not depend on the code under test.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -19,34 +19,35 @@ pub(super) struct Landing {
 /// The last observed state of a service or a node.
 pub(super) struct Track {
     pub(super) id: String,
-    /// The group whose changes may edit it.
+    /// The group whose changes may edit the service or node.
     pub(super) group: &'static str,
     pub(super) index: u64,
     pub(super) spec: Value,
-    /// The update policy that it had at first.
+    /// The service's original update policy.
     pub(super) policy: Value,
     /// The previous spec of a service.
     pub(super) previous: Option<Arc<Spec>>,
     /// All images that the spec has had.
     pub(super) stood: BTreeSet<String>,
-    /// The last change of the spec; `None` if it was not pinnace's.
+    /// The latest update of the spec, or `None` if pinnace did not make that update.
     pub(super) last: Option<Landing>,
 }
 
-/// Returns a node's spec, as far as it can be edited here.
+/// Returns the fields of a node's spec that these tests can edit.
 pub(super) fn node_spec(node: &Node) -> Value {
     json!({ "Role": node.role, "Availability": node.availability, "Labels": node.labels })
 }
 
-/// Returns the part of a spec that changes edit.
+/// Summarises a spec for the log. For a service, the summary is the image and the mode.
 pub(super) fn brief(spec: &Value) -> String {
     let image = &spec["TaskTemplate"]["ContainerSpec"]["Image"];
     if image.is_null() { spec.to_string() } else { format!("{image} {}", spec["Mode"]) }
 }
 
-/// Returns a spec with its service's own update policy, if it has a temporary one that `policies`, the label of a slot, names.
+/// Returns `spec` with the service's own update policy restored, if its current policy is a temporary one. `policies`
+/// is the ticket label that lists the temporary policies.
 pub(super) fn with_own_policy(spec: &Value, id: &str, policies: &str) -> Value {
-    // The engine does not store every zero.
+    // Docker omits some zero values when it stores a policy.
     let stored = |policy: &Value| {
         let mut members = policy.as_object().cloned().unwrap_or_default();
         members.retain(|_, value| value.as_f64() != Some(0.0));

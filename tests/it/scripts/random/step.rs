@@ -1,4 +1,5 @@
-//! Classification of requests by the step of a change, from the request and the state of the swarm when it is sent.
+//! Determines which step of a change a request belongs to, from the request and the swarm's state when the request is
+//! sent.
 
 use std::collections::BTreeMap;
 
@@ -62,7 +63,6 @@ impl Step {
     }
 }
 
-/// Labels of a ticket.
 pub(super) type Labels = BTreeMap<String, String>;
 
 pub(super) fn label<'a>(labels: &'a Labels, key: &str) -> &'a str {
@@ -79,7 +79,7 @@ pub(super) fn labels_of(spec: &Value) -> Labels {
     pairs.map(|(key, value)| (key.clone(), value.as_str().unwrap_or_default().to_owned())).collect()
 }
 
-/// Returns the step of a ticket write.
+/// Classifies a ticket write by comparing the ticket's old and new labels.
 pub(super) fn of_ticket(old: &Labels, new: &Labels) -> Step {
     let same = |key: &str| label(old, key) == label(new, key);
     let moved = label(old, "units").chars().zip(label(new, "units").chars()).find(|(old, new)| old != new);

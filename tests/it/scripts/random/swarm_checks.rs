@@ -1,4 +1,4 @@
-//! What must hold for the swarm itself, whatever several operators do at once.
+//! Invariants of the swarm itself, which must hold whatever several operators do at once.
 
 use std::collections::BTreeMap;
 
@@ -7,7 +7,7 @@ use swarm_sim::{Service, World};
 
 use super::monitor::{Cause, Judge};
 
-/// The state that the checks compare with.
+/// The last observed state, for comparison.
 #[derive(Default)]
 pub(super) struct SwarmState {
     /// The role in each node's spec, by host name.
@@ -15,12 +15,13 @@ pub(super) struct SwarmState {
 }
 
 impl Judge {
-    /// Checks the managers' majority after each change of a role, and that only one server runs on a database.
+    /// Checks that the managers keep their majority after each role change, and that the database never has two running
+    /// tasks.
     pub(super) fn check_swarm(&mut self, world: &World, cause: Cause) {
         let roles: BTreeMap<String, String> =
             world.nodes().map(|node| (node.hostname.clone(), node.role.clone())).collect();
         if roles != self.swarm.roles {
-            // A promoted node counts once it has joined.
+            // A promoted node counts as a manager only after it has joined the other managers.
             let managers = || world.nodes().filter(|node| node.role == "manager" && node.member);
             let (all, up) = (managers().count(), managers().filter(|node| node.link).count());
             if matches!(cause, Cause::Line(_)) && up <= all / 2 {
@@ -29,8 +30,8 @@ impl Judge {
             self.swarm.roles = roles;
         }
         let database = world.services().find(|service| service.spec.name == "shop_d");
-        // The swarm itself replaces the task of a node that it lost, although its container goes on there until the node is
-        // back and is told to stop it.
+        // Ignore tasks on disconnected nodes. Swarm itself replaces such a task, although the old container keeps
+        // running until the node reconnects.
         let is_linked = |id: &str| world.find_node(id).is_ok_and(|node| node.link);
         let servers = database.map_or(0, |service| {
             let running =
@@ -42,7 +43,7 @@ impl Judge {
         }
     }
 
-    /// Checks that an update never starts a second server on the database of `shop_d`.
+    /// Checks that scaling `shop_d` never starts a second task on its data.
     pub(super) fn check_database(&mut self, world: &World, service: &Service, unit: &Value, back: bool) {
         let mut edits = unit["edits"].as_array().into_iter().flatten();
         let Some(edit) = edits.find(|edit| edit["path"] == "/Mode/Replicated/Replicas") else { return };

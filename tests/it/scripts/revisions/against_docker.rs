@@ -1,4 +1,7 @@
-//! Random sequences of deploys, outages and rollbacks by Docker. Each ends once with `docker service rollback`, and once with pinnace's.
+//! Compares pinnace's rollback with `docker service rollback`.
+//!
+//! Each random sequence of deploys, outages and Docker rollbacks is played twice, and ends once with each kind of
+//! rollback.
 
 use std::fmt::Write;
 
@@ -6,7 +9,7 @@ use super::*;
 use crate::scripts::random::sequence::Dice;
 use crate::support::sample;
 
-/// Edits one to three parts of a spec, for good or bad; returns which.
+/// Makes one to three random edits to a spec, which may fix or break the service. Returns a description of the edits.
 fn edit(swarm: &Swarm, dice: &mut Dice, spec: &mut Value) -> String {
     let mut story = Vec::new();
     for _ in 0..=dice.one(&[0, 0, 1, 2]) {
@@ -52,7 +55,7 @@ fn edit(swarm: &Swarm, dice: &mut Dice, spec: &mut Value) -> String {
     story.join(" + ")
 }
 
-/// Plays the deploys of a seed; returns the swarm, its number of replicas, and the story.
+/// Plays the deploys of a seed. Returns the swarm, the service's replica count, and a log.
 async fn played(seed: u64) -> (Swarm, usize, String) {
     let mut dice = Dice(seed);
     let mut story = format!(
@@ -81,9 +84,10 @@ async fn played(seed: u64) -> (Swarm, usize, String) {
             pass(20).await;
         }
     }
-    // Nobody rolls back before a failure shows.
+    // Wait for any failure to show, because nobody would roll back before that.
     pass(dice.one(&[45, 200])).await;
-    // Docker's rollback can wait a minute for a task that never had a node. What it restores gets the same time to fail.
+    // Docker's rollback can wait a minute for a task that was never scheduled. Give the restored spec the same time to
+    // fail afterwards.
     if service(&swarm, "web").await["UpdateStatus"]["State"] == "rollback_started" {
         pass(60 + 45).await;
     }
@@ -110,7 +114,8 @@ async fn a_rollback_restores_service_wherever_dockers_does() {
         let said = roll_back(&swarm.at("node-1"), &["web", "--ack", "--unverified"]).await;
         pass(120).await;
         let by_us = healthy(&swarm, "web").await.len();
-        // Of a service that works, an acknowledged rollback may bring what the registry cannot deliver.
+        // One exception is allowed: an acknowledged rollback of a working service may restore an image that cannot be
+        // pulled while the registry is down.
         if by_us < by_docker && (was_failing || !story.contains("the registry is down")) {
             failures.push(format!(
                 "seed {seed}: {by_us} of {replicas} run, and with Docker {by_docker}\n{story}{}{}",
@@ -133,7 +138,8 @@ fn fails_by_itself(template: &Value) -> bool {
         .any(|bad| text.contains(bad))
 }
 
-/// A previous spec whose tasks the engine has forgotten looks the same whether it worked or not, and is the one exception.
+/// There is one exception. If Docker has forgotten the previous spec's tasks, pinnace cannot tell whether that spec
+/// worked.
 #[tokio::test(start_paused = true)]
 async fn without_an_acknowledgement_a_rollback_does_no_harm() {
     let first = random::number("PINNACE_SEED").unwrap_or(0);

@@ -1,4 +1,4 @@
-//! Rollbacks with little to go by, and the exit codes of those that do not help.
+//! Rollbacks with little evidence to go on, and the exit codes of rollbacks that do not help.
 
 use super::*;
 

@@ -1,10 +1,11 @@
-//! Docker's own rollbacks as evidence.
+//! How pinnace uses Docker's own rollbacks as evidence that a revision failed.
 
 use super::*;
 use crate::scripts::keys::Desk;
 use crate::scripts::rollouts::desk_at;
 
-/// Returns a swarm in which an update of `shop_web` to 1.1.0 was rolled back by the `engine` or by a `client`.
+/// Returns a swarm in which an update of `shop_web` to 1.1.0 was rolled back. `by` is `engine` for an automatic
+/// rollback, or `client` for a manual one.
 async fn rolled_back(by: &str, edit: impl FnOnce(&mut Value)) -> Swarm {
     let swarm = swarm_of(&["shop_web"], 1, &ROLLS_BACK.replace("start-first", "stop-first"));
     deploy(&swarm, "shop_web", "1.1.0", edit);
@@ -45,7 +46,7 @@ async fn what_failed_is_not_offered_as_an_update() {
     outage(&swarm, "shop_web", 1).await;
     pass(60).await;
     says(&swarm.at("node-1").run(&["outdated"]).await, "1.2.0 was rolled back");
-    // Any write makes the engine forget its rollback.
+    // Any write to the service erases Docker's record of the rollback.
     meddle(&swarm, "shop_web", |_| ());
     says(&swarm.at("node-1").run(&["outdated"]).await, "1.2.0 failed here");
 }
@@ -75,7 +76,7 @@ async fn undoing_it_needs_a_named_target_and_an_acknowledgement() {
 
 #[tokio::test(start_paused = true)]
 async fn a_later_outage_does_not_lead_back_to_it() {
-    // After the long one, the engine has forgotten the tasks of both revisions.
+    // After the longer outage, Docker has forgotten the tasks of both revisions.
     for seconds in [15, 90] {
         let swarm = rolled_back("client", |_| ()).await;
         outage(&swarm, "shop_web", seconds).await;

@@ -1,9 +1,9 @@
-//! A crash loop pushes the last copy of the revision that worked out of the engine's tasks.
+//! Rollbacks after a crash loop has pushed the last task of the working revision out of Docker's history.
 
 use super::*;
 use crate::scripts::keys::Desk;
 
-/// Returns a swarm after a bad deploy and a harmless one, and the spec from before both.
+/// Returns a swarm after a bad deploy and a harmless deploy, together with the spec from before both.
 async fn two_deploys() -> (Swarm, Value) {
     let swarm = swarm_of(&["web"], 1, "");
     let good = spec(&swarm, "web").await;

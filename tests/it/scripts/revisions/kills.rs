@@ -1,4 +1,4 @@
-//! Kills before and after each write of a rollback that restores revisions with temporary policies.
+//! Kills pinnace before and after each write of a rollback that restores revisions under temporary update policies.
 
 use super::stacks::{SERVICES, deployed};
 use super::*;
@@ -56,7 +56,8 @@ async fn every_choice_after_a_kill_restores_the_policy() {
     }
 }
 
-/// Returns a swarm in which only the previous spec has the good revision, and a rollback was killed before its update.
+/// Returns a swarm in which the good revision exists only in the previous spec, and a rollback was killed just before
+/// its update.
 async fn announced() -> (Swarm, Value) {
     let swarm = swarm_of(&["web"], 1, "UpdateConfig = { Parallelism = 1, FailureAction = 'continue' }\n");
     let good = spec(&swarm, "web").await;

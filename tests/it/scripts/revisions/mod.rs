@@ -1,4 +1,4 @@
-//! Rollbacks of whole revisions: what is restored, at which pace, and that it survives kills.
+//! Rollbacks of whole revisions: what they restore, at what pace, and how they survive being killed.
 
 mod against_docker;
 mod dead_ends;
@@ -19,15 +19,16 @@ use crate::scripts::databases::says;
 use crate::scripts::rollouts::{fault, meddle};
 use crate::scripts::*;
 
-/// A value that must be stored nowhere.
+/// A secret value that pinnace must never store.
 pub(super) const MARKER: &str = "hunter2-4f9c";
-/// The delay lets the engine see a failure before it stops the next task, as a health check does.
+/// The delay lets Docker notice a failure before it stops the next task, as a health check would.
 const ONE_BY_ONE: &str = "UpdateConfig = { Parallelism = 1, FailureAction = 'pause', Delay = 3000000000 }\n";
 
 const ROLLS_BACK: &str =
     "UpdateConfig = { Parallelism = 1, FailureAction = 'rollback', Order = 'start-first', Monitor = 8000000000 }\n";
 
-/// Returns a swarm whose services have run `app:1.0.0` for long enough to prove it; `spec` has further keys of their specs.
+/// Returns a swarm whose services have run `app:1.0.0` long enough for the image to count as proven. `spec` adds TOML
+/// keys to each service's spec.
 fn swarm_of(services: &[&str], replicas: usize, spec: &str) -> Swarm {
     let mut text = format!("settled = 400.0\n[[registry]]\nname = '{HUB}'\ninsecure = true\n");
     text.extend((1..=3).map(|node| format!("[[node]]\nname = 'node-{node}'\nmanager = true\n")));
@@ -63,7 +64,7 @@ fn crash(spec: &mut Value) {
     set_variable(spec, "SIM_BEHAVIOUR", "exit:1");
 }
 
-/// Deploys a tag, with further edits.
+/// Deploys a tag from outside pinnace, and applies `edit` in the same update.
 fn deploy(swarm: &Swarm, service: &str, tag: &str, edit: impl FnOnce(&mut Value)) {
     let image = swarm.image(&format!("app:{tag}")).1;
     meddle(swarm, service, |spec| {
@@ -72,7 +73,7 @@ fn deploy(swarm: &Swarm, service: &str, tag: &str, edit: impl FnOnce(&mut Value)
     });
 }
 
-/// Creates a secret, and returns the list of secrets of a spec that has it.
+/// Creates a secret, and returns a `Secrets` list that refers to it, for use in a container spec.
 pub(super) fn secret(swarm: &Swarm, name: &str) -> Value {
     let id = swarm
         .sim
@@ -84,7 +85,7 @@ pub(super) fn docker_rollback(swarm: &Swarm, service: &str) {
     swarm.sim.with(|world| {
         let found = world.find_service(service).unwrap();
         let (spec, version) = (found.spec.value.clone(), found.index);
-        // It fails without a previous spec.
+        // Ignore the error that Docker returns when there is no previous spec.
         let _ =
             world.update_service(service, ServiceUpdate { version, spec, rollback: true, ..ServiceUpdate::default() });
     });
@@ -100,7 +101,7 @@ async fn release(swarm: &Swarm, tags: &[(&str, &str)]) {
     pass(30).await;
 }
 
-/// Checks a file of the stack `shop` with these tags.
+/// Runs `check --stack-file` on a file that gives the services of `shop` these tags.
 async fn gate(operator: &Operator, tags: &[(&str, &str)]) -> Said {
     let (file, mut text) = (operator.home().join("stack.yml"), "services:\n".to_owned());
     text.extend(tags.iter().map(|(name, tag)| format!("  {name}:\n    image: {HUB}/app:{tag}\n")));
@@ -108,7 +109,7 @@ async fn gate(operator: &Operator, tags: &[(&str, &str)]) -> Said {
     operator.run(&["check", "shop", "--stack-file", file.to_str().unwrap()]).await
 }
 
-/// Lets every task of a service crash for a while, through no fault of its own.
+/// Crashes every task of a service for `seconds`, as an outage unrelated to the service's spec would.
 async fn outage(swarm: &Swarm, service: &str, seconds: u64) {
     for _ in 0..seconds {
         pass(1).await;
@@ -133,7 +134,7 @@ async fn spec(swarm: &Swarm, name: &str) -> Value {
     service(swarm, name).await["Spec"].take()
 }
 
-/// Returns the ids of the running tasks that are not bound to end.
+/// Returns the ids of the running tasks whose spec will not make them fail.
 async fn healthy(swarm: &Swarm, name: &str) -> BTreeSet<String> {
     let filters = json!({"service": [name], "desired-state": ["running"]}).to_string();
     let tasks: Vec<Value> =
@@ -153,7 +154,7 @@ pub(super) async fn newest_change(operator: &Operator, group: &str) -> Option<Va
     operator.run(&["history", group, "--json"]).await.exit(0).json()["changes"].as_array().unwrap().first().cloned()
 }
 
-/// Checks that the marker is in no config of the swarm and in no file of an operator.
+/// Checks that `MARKER` appears in none of the swarm's configs and none of the operator's files.
 pub(super) async fn assert_no_marker(swarm: &Swarm, operator: &Operator) {
     use base64::Engine as _;
     let configs: Vec<Value> = serde_json::from_str(&swarm.ask("node-2", Method::GET, "/configs", &[]).await.1).unwrap();

@@ -1,4 +1,4 @@
-//! Which services the rollback of a stack takes, release after release.
+//! Which services a stack's rollback includes, over a series of releases.
 
 use super::*;
 use crate::scripts::random::sequence::Dice;
@@ -31,7 +31,7 @@ async fn only_the_newest_release_is_undone() {
                 file = wanted;
             }
         }
-        // A second rollback goes no further.
+        // Repeating the rollback must not go back any further.
         for _ in 0..2 {
             let said = roll_back(&operator, &["shop"]).await.exit(0);
             assert_eq!(

@@ -5,7 +5,9 @@ use super::*;
 const SLOW: &str =
     "UpdateConfig = { Parallelism = 1, FailureAction = 'pause', Delay = 20000000000, Monitor = 2000000000 }\n";
 
-/// Returns a swarm whose six tasks of `web` run `app:1.1.0`, and its spec from before. With a later label, the previous spec is no way back.
+/// Returns a swarm in which the six tasks of `web` run `app:1.1.0`, and the spec that a rollback should produce.
+///
+/// With `has_later_label`, a label edit follows the deploy, so Docker's previous spec also has the new image.
 pub(super) async fn deployed(policies: &str, has_later_label: bool) -> (Swarm, Value) {
     let swarm = swarm_of(&["web"], 6, &format!("{SLOW}{policies}"));
     let mut good = spec(&swarm, "web").await;
@@ -73,7 +75,7 @@ async fn a_change_that_rolls_itself_back_does_not_wait_either() {
         let change = newest_change(&operator, "web").await.unwrap();
         let said =
             operator.run(&["resume", change["id"].as_str().unwrap(), "--roll-back", "--settle", "1"]).await.exit(0);
-        // Half a minute is the wait for a heartbeat.
+        // The limit includes half a minute of waiting for a heartbeat.
         assert!(said.took.as_secs() < 80, "{said:?}");
         assert_eq!((spec(&swarm, "web").await, is_by_engine(&swarm, "web").await), (good, !has_label));
         let versions: BTreeSet<String> = (operator.writes().iter())

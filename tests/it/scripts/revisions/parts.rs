@@ -1,10 +1,10 @@
-//! Which parts a rollback restores, and where it finds them.
+//! Which parts of a spec a rollback restores, and where the rollback finds their old values.
 
 use super::*;
 
 type Edit = fn(&Swarm, &mut Value);
 
-/// Deploys that break a service, each with the words for what it changed.
+/// Deploys that break a service, each with the words that a plan uses for the edited part.
 const BAD: [(&str, Edit); 8] = [
     ("SIM_BEHAVIOUR", |_, spec| crash(spec)),
     ("PASSWORD", |_, spec| {
@@ -35,7 +35,7 @@ const BAD: [(&str, Edit); 8] = [
 #[tokio::test(start_paused = true)]
 async fn a_failing_service_gets_its_whole_revision_back_and_keeps_its_healthy_tasks() {
     for (words, edit) in BAD {
-        // More replicas than nodes, which a port of the host does not allow.
+        // Use more replicas than nodes, so that publishing a host port leaves some tasks unscheduled.
         let swarm = swarm_of(&["web"], 5, ONE_BY_ONE);
         let (good, tasks) = (spec(&swarm, "web").await, healthy(&swarm, "web").await);
         let mut bad = good.clone();
@@ -46,7 +46,7 @@ async fn a_failing_service_gets_its_whole_revision_back_and_keeps_its_healthy_ta
         let operator = swarm.at("node-1");
         let said = roll_back(&operator, &["web"]).await.exit(0);
         assert!(said.out.contains(words) && !said.out.contains(MARKER), "{}", said.out);
-        // That would wait a minute for a task without a node.
+        // Docker's own rollback would wait a minute for an unscheduled task.
         let has_no_node = ["placement constraints", "resources", "ports"].contains(&words);
         assert!(!(has_no_node && said.out.contains("Docker's own rollback")), "{}", said.out);
         assert_eq!(spec(&swarm, "web").await, good, "{words}");

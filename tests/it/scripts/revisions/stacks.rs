@@ -4,7 +4,8 @@ use super::*;
 
 pub(super) const SERVICES: [&str; 4] = ["shop_a", "shop_b", "shop_c", "shop_same"];
 
-/// Deploys the stack: all but the last service get an image and a variable, which is bad in some.
+/// Deploys the stack, and returns the swarm and the earlier specs. Every service but the last gets a new image and an
+/// environment variable, which crashes the services in `bad`.
 pub(super) async fn deployed(bad: &[&str]) -> (Swarm, Vec<String>) {
     let swarm = swarm_of(&SERVICES, 2, ONE_BY_ONE);
     let good = swarm.specs(&SERVICES).await;

@@ -2,8 +2,8 @@
 
 use super::*;
 
-/// Edits a label in the middle of a rollout. After the engine's rollback the bad image is still in the
-/// spec; pinnace detects it and rolls back.
+/// After a label edit during the rollout, Docker's automatic rollback leaves the bad image in the spec. pinnace must
+/// notice this and roll back itself.
 #[tokio::test(start_paused = true)]
 async fn a_label_edit_defeats_the_engines_rollback() {
     let swarm = Swarm::of(&world("exit:1", &part("a", "", &format!("replicas = 2\n{}", policy("rollback", 5)))));
@@ -14,7 +14,7 @@ async fn a_label_edit_defeats_the_engines_rollback() {
     let told = apply(&operator, &["a"], &["--settle", "0"]).await.exit(1).json();
     assert_eq!((&told["outcome"], &told["units"]), (&json!("failed"), &json!(["rolled-back"])));
     assert!(why(&told).contains("the new image is still in the spec"), "{told:#}");
-    // The engine's rollback also undid the label: its previous spec was pinnace's, without the label.
+    // Docker's rollback also removed the label, because the previous spec was the one that pinnace had posted.
     assert_eq!(swarm.spec("s_a").await, before);
     assert_eq!(
         landed(&operator),
@@ -24,7 +24,7 @@ async fn a_label_edit_defeats_the_engines_rollback() {
     until_runs(&swarm, "s_a", &swarm.image("app:1").1, 2).await;
 }
 
-/// Checks that a rollback by pinnace keeps an edit that another tool made in the meantime.
+/// A rollback by pinnace keeps an edit that another tool made during the rollout.
 #[tokio::test(start_paused = true)]
 async fn a_label_edit_survives_the_way_back() {
     let swarm = Swarm::of(&world("exit:1", &part("a", "", &format!("replicas = 2\n{}", policy("pause", 5)))));
@@ -41,7 +41,7 @@ async fn a_label_edit_survives_the_way_back() {
     all_spliced(&operator);
 }
 
-/// Checks an update to a good image with a label edit by another tool: both stay, and the output mentions both.
+/// If another tool edits a label during a successful update, both edits stay, and the output mentions both.
 #[tokio::test(start_paused = true)]
 async fn a_label_edit_is_told_and_stays() {
     let swarm = Swarm::of(&world("sleep", &part("a", "", "replicas = 3\n")));
@@ -55,7 +55,7 @@ async fn a_label_edit_is_told_and_stays() {
     until_runs(&swarm, "s_a", &swarm.image("app:new").1, 3).await;
 }
 
-/// Checks that a failure describes the other tool's change, and that this change stays.
+/// When another tool supersedes a step, the failure describes that tool's edit, and the edit stays.
 #[tokio::test(start_paused = true)]
 async fn others_are_told_by_what_they_did() {
     for (hand, says) in [
@@ -92,7 +92,7 @@ async fn others_are_told_by_what_they_did() {
         let operator = swarm.behind("node-1", at_first_look(act));
         let told = apply(&operator, &["a"], &["--settle", "0"]).await;
         if hand == "force" {
-            // Another `ForceUpdate` counter is no conflict: the image stays pinnace's, and the unit completes.
+            // A new `ForceUpdate` counter is not a conflict: the spec keeps pinnace's image, and the step completes.
             assert_eq!(told.exit(0).json()["units"], json!(["done"]));
             continue;
         }

@@ -1,5 +1,8 @@
-//! Rollouts on the simulator: the rows shared with the lab, and situations that the lab cannot produce on demand:
-//! failing writes, nodes that fail at a chosen moment, changes by other tools in between.
+//! Rollouts on the simulator.
+//!
+//! These tests run the table of cases (`ROWS`) that also runs on the lab's real engines. They add situations that the
+//! lab cannot produce on demand: failing writes, nodes that fail at a chosen moment, and concurrent edits by other
+//! tools.
 
 mod external_edits;
 mod node_failures;
@@ -16,8 +19,8 @@ use crate::changes::rollback::is_spliced;
 use crate::rollouts::rows::{ROWS, Row, errors};
 use crate::support::sample;
 
-/// Returns a scenario with three managers and a registry with `app:1`, `app:2` and an
-/// `app:new` of the given behaviour.
+/// Returns a scenario with three managers and the images `app:1`, `app:2` and `app:new`. `behaviour` applies to
+/// `app:new`.
 fn world(behaviour: &str, services: &str) -> String {
     let mut text = format!("settled = 120.0\n[[registry]]\nname = \"{HUB}\"\ninsecure = true\n");
     text.extend((1..=3).map(|node| format!("[[node]]\nname = \"node-{node}\"\nmanager = true\n")));
@@ -26,7 +29,8 @@ fn world(behaviour: &str, services: &str) -> String {
     text + services
 }
 
-/// Returns a service of the stack `s`, with a constraint if `node` is not empty.
+/// Returns the scenario text of a service in the stack `s`. Unless `node` is empty, the service is constrained to that
+/// node.
 fn part(name: &str, node: &str, more: &str) -> String {
     let place = if node.is_empty() { String::new() } else { format!("constraints = ['node.hostname=={node}']\n") };
     format!(
@@ -35,12 +39,12 @@ fn part(name: &str, node: &str, more: &str) -> String {
     )
 }
 
-/// Returns an update policy, as TOML; `monitor` is in seconds.
+/// Returns an update policy as TOML. `monitor` is in seconds.
 fn policy(action: &str, monitor: u64) -> String {
     format!("[service.spec.UpdateConfig]\nParallelism = 1\nFailureAction = '{action}'\nMonitor = {monitor}000000000\n")
 }
 
-/// Changes the spec of a service, as another tool.
+/// Edits a service's spec from outside pinnace.
 pub(super) fn meddle(swarm: &Swarm, service: &str, change: impl FnOnce(&mut Value)) {
     swarm.sim.with(|world| {
         let found = world.find_service(service).unwrap();
@@ -63,7 +67,8 @@ fn remove(world: &mut World, image: &str) {
     assert!(world.registries.get_mut(HUB).unwrap().remove(&named, false), "{image}");
 }
 
-/// Returns a hook that acts once: before the first update of the named service is sent, or after it is accepted.
+/// Returns a hook that calls `act` once, for the first update of the service named `text`. `at` selects whether that
+/// happens before the update is sent or after it is accepted.
 fn once(at: When, text: &'static str, act: impl Fn() + Send + Sync) -> impl Fn(&Call, When) -> Act + Send + Sync {
     let did = AtomicBool::new(false);
     move |call, when| {
@@ -75,7 +80,7 @@ fn once(at: When, text: &'static str, act: impl Fn() + Send + Sync) -> impl Fn(&
     }
 }
 
-/// Returns a hook that acts once: before the first task list is read after an accepted update.
+/// Returns a hook that calls `act` once, just before pinnace first lists the tasks after an accepted update.
 fn at_first_look(act: impl Fn() + Send + Sync) -> impl Fn(&Call, When) -> Act + Send + Sync {
     let posted = AtomicBool::new(false);
     let did = AtomicBool::new(false);
@@ -98,7 +103,7 @@ fn landed(operator: &Operator) -> usize {
     operator.calls().iter().filter(|call| call.landed()).count()
 }
 
-/// Checks that each update was the engine's own text except for the edits.
+/// Checks that each update sent Docker's own JSON back unchanged, apart from the edits.
 fn all_spliced(operator: &Operator) {
     let calls = operator.calls();
     for call in calls.iter().filter(|call| call.landed()) {
@@ -106,7 +111,7 @@ fn all_spliced(operator: &Operator) {
     }
 }
 
-/// Waits until exactly `count` tasks run in a service, all with this image; returns their ids.
+/// Waits until a service runs exactly `count` tasks, all with `image`, and returns their ids.
 async fn until_runs(swarm: &Swarm, service: &str, image: &str, count: usize) -> Vec<String> {
     for _ in 0..600 {
         let tasks = swarm.tasks(&[service]).await;
@@ -118,10 +123,10 @@ async fn until_runs(swarm: &Swarm, service: &str, image: &str, count: usize) -> 
     panic!("{service} has not {count} tasks of {image} in 60 s: {:?}", swarm.tasks(&[service]).await);
 }
 
-/// Plays a row, in which the nodes break off so many starts.
+/// Runs one case of the table on Docker version `engine`. The nodes abort `broken_starts` task starts.
 async fn row(row: &Row, engine: &str, broken_starts: u32) {
     let spec = toml::to_string(&json!({ "spec": row.spec() })).unwrap();
-    // The members go into the service's table.
+    // Nest the spec's keys in the scenario's service table.
     let spec = spec.replace("[spec", "[service.spec").replace("[service.spec]\n", "");
     let text =
         format!("[[service]]\nname = 'row'\nimage = '{HUB}/app:1'\npinned = true\nreplicas = {}\n{spec}", row.replicas);
@@ -171,7 +176,7 @@ async fn every_row() {
     }
 }
 
-/// A busy engine does that now and then, so the rows have to hold on the lab all the same.
+/// A busy engine occasionally aborts the start of a task, and the cases must still pass when that happens in the lab.
 #[tokio::test(start_paused = true)]
 async fn every_row_when_the_engine_breaks_off_a_start() {
     for one in ROWS.iter().step_by(sample::amount(3, 1)) {
@@ -192,7 +197,8 @@ fn why(told: &Value) -> String {
     format!("{} {}", told["failures"][0]["why"].as_str().unwrap(), told["failures"][0]["hint"].as_str().unwrap())
 }
 
-/// Checks that a change survives version indexes that move without a client, and conflicts reported with status 500.
+/// A version index can change while the spec stays the same. Docker reports the conflict with status 500, and pinnace
+/// must retry.
 #[tokio::test(start_paused = true)]
 async fn an_index_that_moves_by_itself() {
     let swarm = Swarm::of(&world("sleep", &part("a", "", "")));
@@ -205,7 +211,7 @@ async fn an_index_that_moves_by_itself() {
     assert_eq!(updates, [500, 200]);
 }
 
-/// Checks that an update that fails with 500 and is applied later is not made twice.
+/// An update that fails with status 500 but is applied later must not be made twice.
 #[tokio::test(start_paused = true)]
 async fn a_write_that_fails_and_lands_later() {
     for late in [Some(0.5), Some(25.0), None] {
@@ -226,7 +232,7 @@ async fn a_write_that_fails_and_lands_later() {
     }
 }
 
-/// Checks that a hanging write is reported while it hangs.
+/// A hanging write must be reported while it is still hanging.
 #[tokio::test(start_paused = true)]
 async fn reads_work_and_writes_do_not() {
     let swarm = Swarm::of(&world("sleep", &part("a", "", "")));
@@ -238,7 +244,7 @@ async fn reads_work_and_writes_do_not() {
     assert!(said.out.contains("problem: the manager answers reads but not writes"), "{}", said.out);
 }
 
-/// Checks that the cause is reported: a node's error is always `No such image`, whatever the reason.
+/// A node reports `No such image` whatever made the pull fail, so pinnace has to find and report the real cause.
 #[tokio::test(start_paused = true)]
 async fn the_cause_behind_no_such_image() {
     let down = || Fault::Registry { host: HUB.into(), how: swarm_sim::Misbehaviour::Down, seconds: 0.0 };
@@ -274,7 +280,8 @@ async fn the_cause_behind_no_such_image() {
     }
 }
 
-/// Checks that the image is verified again before each unit, and that an unreachable registry is only noted then.
+/// The image is verified again before each step. If the registry is unreachable by then, the change notes this and
+/// continues.
 #[tokio::test(start_paused = true)]
 async fn the_image_is_verified_before_each_unit() {
     let swarm = Swarm::of(&world("sleep", &(part("a", "", "") + &part("b", "", ""))));
@@ -301,7 +308,6 @@ async fn the_image_is_verified_before_each_unit() {
     assert!(said.out.contains("s_b: the image could not be checked again"), "{}", said.out);
 }
 
-/// Tries services whose tasks exit, and global services.
 #[tokio::test(start_paused = true)]
 async fn one_shots_and_global_services() {
     let once = "[service.spec.TaskTemplate.RestartPolicy]\nCondition = 'none'\n";
@@ -312,21 +318,21 @@ async fn one_shots_and_global_services() {
         json!(["done"]),
         "its end within the monitor time counts as a failure to the engine only"
     );
-    // The same image in a service whose task should keep running.
+    // The same image fails in a long-running service.
     let swarm = Swarm::of(&world("oneshot", &part("a", "", "")));
     let told = apply(&swarm.at("node-1"), &["a"], &["--settle", "1"]).await.exit(1).json();
     assert!(why(&told).contains("exited with code 0"), "{told:#}");
     let swarm = Swarm::of(&world("sleep", &part("a", "", "global = true\n")));
     apply(&swarm.at("node-1"), &["a"], &["--settle", "0"]).await.exit(0);
     until_runs(&swarm, "s_a", &swarm.image("app:new").1, 3).await;
-    // A paused node keeps the old image forever, and the engine reports `completed`.
+    // A paused node keeps the old image forever, although Docker reports `completed`.
     let swarm = Swarm::of(&world("sleep", &part("a", "", "global = true\n")));
     node(&swarm, "node-3", "pause");
     let told = apply(&swarm.at("node-1"), &["a"], &["--settle", "0", "--stuck", "10"]).await.exit(5).json();
     assert!(why(&told).contains("node-3 (ready, pause) accepts no new tasks, and still has the old task"), "{told:#}");
 }
 
-/// Moves to the fleet screen with the cursor on a service.
+/// Filters the service list, so that the cursor is on `service`.
 pub(super) async fn desk_at(desk: &mut Desk, service: &str) {
     desk.wait("the first screen", 10, |text| text.contains("╭ Services")).await;
     desk.press("/");

@@ -1,18 +1,20 @@
-//! Nodes that fail before, during and after a rollout: no useless update is made, a unit that waits forever leads to
-//! a question, and nothing is rolled back only because time has passed.
+//! Nodes that fail before, during and after a rollout.
+//!
+//! pinnace must make no pointless update, must ask about a step that would wait forever, and must never roll back just
+//! because time has passed.
 
 use std::sync::atomic::AtomicUsize;
 
 use super::*;
 
-/// Checks that a node without capacity for tasks keeps its old task: no update is made.
+/// If a service's only node stops accepting tasks, pinnace makes no update, and the old task stays.
 #[tokio::test(start_paused = true)]
 async fn a_node_that_goes_before_its_unit() {
     for to in ["pause", "down"] {
         let swarm = Swarm::of(&world("sleep", &part("a", "node-3", "")));
         let (before, tasks) = (swarm.spec("s_a").await, swarm.tasks(&["s_a"]).await);
         let (other, did) = (swarm.clone(), AtomicBool::new(false));
-        // The plan is made from lists; the single service is read right before the change starts.
+        // Planning reads only lists, so the first read of a single service marks the start of the change.
         let operator = swarm.behind("node-1", move |call, when| {
             let first = when == When::Before && call.method == "GET" && call.path.contains("/services/");
             if first && !did.swap(true, Ordering::SeqCst) {
@@ -24,7 +26,7 @@ async fn a_node_that_goes_before_its_unit() {
         let wait = if to == "down" { "30" } else { "0" };
         let said = apply(&operator, &["a"], &["--settle", "0", "--stuck", wait]).await;
         if to == "down" && said.code == Some(5) {
-            // The swarm had not noticed the failed node yet: the unit gets stuck and stays.
+            // The swarm had not yet noticed the failed node, so the step gets stuck and is left as it is.
             assert!(why(&said.json()).contains("stuck"), "{}", said.out);
             continue;
         }
@@ -35,7 +37,7 @@ async fn a_node_that_goes_before_its_unit() {
     }
 }
 
-/// Checks that a rollout that stays `updating` is reported as stuck with the scheduler's reason, and not rolled back.
+/// A rollout that stays `updating` is reported as stuck, with the scheduler's reason, and is not rolled back.
 #[tokio::test(start_paused = true)]
 async fn what_no_node_takes_is_left_and_not_undone() {
     let swarm = Swarm::of(&world("sleep", &(part("a", "node-3", &policy("rollback", 2)) + &part("b", "", ""))));
@@ -49,8 +51,8 @@ async fn what_no_node_takes_is_left_and_not_undone() {
     assert!(swarm.spec("s_a").await.contains("app:new"));
 }
 
-/// Checks that a unit does not complete if its node fails while it settles, although the
-/// engine still counts its task.
+/// A step must not complete if its node fails during the settle time, even though Docker still counts the task as
+/// running.
 #[tokio::test(start_paused = true)]
 async fn a_node_that_goes_down_while_it_settles() {
     let swarm = Swarm::of(&world("sleep", &part("a", "node-3", &policy("pause", 1))));
@@ -69,7 +71,7 @@ async fn a_node_that_goes_down_while_it_settles() {
     assert!(why.contains("does not respond") || why.contains("no suitable node"), "{why}");
 }
 
-/// Checks that a unit that cannot be rolled back is reported, and that the others continue.
+/// If one step cannot be rolled back, pinnace reports that step and still rolls back the others.
 #[tokio::test(start_paused = true)]
 async fn what_cannot_be_put_back_is_named_and_the_others_go_on() {
     let parts = part("a", "", "") + &part("b", "node-3", "") + &part("c", "", "");
@@ -99,7 +101,7 @@ async fn what_cannot_be_put_back_is_named_and_the_others_go_on() {
     until_runs(&swarm, "s_b", &swarm.image("app:1").1, 1).await;
 }
 
-/// Moves from the service's row to the plan of another image for a service of the stack `s`.
+/// Navigates from the first screen to a plan that updates `s_a` to `tag`.
 async fn desk_plans(desk: &mut Desk, tag: &str) {
     desk_at(desk, "s_a").await;
     desk.press("p t");
@@ -111,7 +113,7 @@ async fn desk_plans(desk: &mut Desk, tag: &str) {
     desk.wait("the plan", 10, |text| text.contains("preview")).await;
 }
 
-/// Checks that the console asks about a stuck unit, and that the question closes when the node is back.
+/// The console asks what to do about a stuck step, and closes the question when the node returns.
 #[tokio::test(start_paused = true)]
 async fn a_question_that_goes_by_itself() {
     for answer in ["", "C enter", "K", "R"] {
@@ -151,10 +153,10 @@ async fn a_question_that_goes_by_itself() {
     }
 }
 
-/// Checks that console and verbs wait as configured, by default 120 s; `--stuck` takes precedence.
+/// Both the console and the commands wait for `stuck_seconds`, which defaults to 120. `--stuck` overrides the setting.
 #[tokio::test(start_paused = true)]
 async fn how_long_something_waits_is_a_setting_of_console_and_verbs() {
-    // A unit that no node accepts once its update was made.
+    // The service's only node is paused just before the update, so the new task is never scheduled.
     let stuck = || {
         let swarm = Swarm::of(&world("sleep", &part("a", "node-3", "")));
         let other = swarm.clone();
@@ -164,7 +166,7 @@ async fn how_long_something_waits_is_a_setting_of_console_and_verbs() {
         [("", None, 120), ("stuck_seconds = 20\n", None, 20), ("stuck_seconds = 300\n", Some("20"), 20)]
     {
         let text = format!("settle_seconds = 0\n{text}");
-        // The unit starts to wait within this time after the update, in simulated time.
+        // Allow 15 simulated seconds between the update and the moment when the step begins to wait.
         let wanted = Duration::from_secs(seconds)..Duration::from_secs(seconds + 15);
         let operator = stuck();
         let file = operator.home().join("config.toml");
@@ -189,8 +191,8 @@ async fn how_long_something_waits_is_a_setting_of_console_and_verbs() {
     }
 }
 
-/// Checks that a start that a node broke off is not taken for a failure of the image: a rollout that the engine pauses
-/// because of it is continued, a few times.
+/// A task start that the node aborts is not blamed on the image. If Docker pauses the rollout as a result, pinnace
+/// continues the rollout, up to a few times.
 #[tokio::test(start_paused = true)]
 async fn a_start_that_the_node_breaks_off_is_no_failure_of_the_image() {
     for (each_time, outcome) in [(false, "done"), (true, "partial")] {

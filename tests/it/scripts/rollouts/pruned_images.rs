@@ -1,4 +1,4 @@
-//! Rollbacks to an image that the registry no longer has, of a service on the connected node.
+//! Rollbacks of a service on the current node, to an image that the registry no longer has.
 
 use super::*;
 

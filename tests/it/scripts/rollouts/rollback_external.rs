@@ -2,7 +2,7 @@
 
 use super::*;
 
-/// Deploys a missing tag as `docker stack deploy` does: a paused rollout with one of three tasks down.
+/// Deploys a missing tag, as `docker stack deploy` would. The rollout pauses with one of three tasks down.
 async fn badly_deployed() -> (Swarm, Vec<String>) {
     let swarm = Swarm::of(&world("sleep", &part("a", "", &format!("replicas = 3\n{}", policy("pause", 2)))));
     let (before, (_, old)) = (swarm.spec("s_a").await, swarm.image("app:1"));
@@ -30,7 +30,7 @@ async fn until_state(swarm: &Swarm, state: &str) {
     panic!("not {state} in 60 s");
 }
 
-/// Checks that the spec is exactly the old one and that tasks that still match it survived.
+/// Checks that the old spec is restored exactly, and that the tasks that still matched it were not restarted.
 async fn is_back(swarm: &Swarm, before: &[String]) {
     let (_, old) = swarm.image("app:1");
     let after = until_runs(swarm, "s_a", &old, 3).await;
@@ -61,12 +61,12 @@ async fn a_bad_deploy_that_pinnace_never_saw_goes_back() {
     is_back(&swarm, &tasks).await;
 }
 
-/// Rolls back an update from 16 to 17 by a build server, to the image that ran right before.
+/// After a build server's update has completed, a rollback restores the image that ran just before.
 #[tokio::test(start_paused = true)]
 async fn an_update_by_a_build_server_goes_back() {
     let swarm = Swarm::of(&world("sleep", &part("a", "", "replicas = 3\n")));
     let (before, (_, new)) = (swarm.spec("s_a").await, swarm.image("app:new"));
-    // The lifetime of the tasks proves that their image ran.
+    // Let the tasks run long enough to prove that their image works.
     tokio::time::sleep(Duration::from_secs(400)).await;
     meddle(&swarm, "s_a", |spec| spec["TaskTemplate"]["ContainerSpec"]["Image"] = json!(new));
     until_runs(&swarm, "s_a", &new, 3).await;

@@ -1,4 +1,4 @@
-//! Two operators at once, one of whom changes services and the other nodes: whoever finds the other's change stops and asks.
+//! One operator changes services while another changes nodes. Whichever change notices the other must stop and ask.
 
 use super::*;
 

@@ -1,4 +1,5 @@
-//! One table of what is admitted and what is refused. Each row runs through a verb and through the keys of a console.
+//! A table of which attempts are admitted and which are refused. Each row runs both as a command and as keys in the
+//! console.
 
 use pinnace_core::admission::{Admitted, Consent, Freshness, Guard, Request, admit};
 use pinnace_core::change::{ExecutionPolicy, OnFailure, PolicyChoice};
@@ -12,24 +13,23 @@ use tokio::sync::mpsc;
 use crate::scripts::keys::Desk;
 use crate::scripts::*;
 
-/// What the operator tries.
 #[derive(Clone, Copy, Debug, PartialEq)]
 enum Attempt {
     /// A plan without warnings.
     Redeploy,
     /// A plan with a warning.
     StopDatabase,
-    /// A plan whose service another tool changes before it is applied.
+    /// A plan whose service is edited by another tool before the plan is applied.
     Overtaken,
     Rollback,
     RollbackWithoutRegistry,
-    /// The takeover of an unfinished change, with each of its orders.
+    /// This variant and the next two take over an unfinished change.
     Continue,
     TakeBack,
     Keep,
 }
 
-/// What the operator says, by a flag or by keys.
+/// A confirmation that the operator gives, with a flag or with keys.
 #[derive(Clone, Copy, Debug, PartialEq)]
 enum Answer {
     Name,
@@ -39,7 +39,7 @@ enum Answer {
     Unverified,
 }
 
-/// The words of the verb and those of the console for a refusal; `None` if the change starts.
+/// The expected refusal from the command and from the console, or `None` if the change should start.
 type Refusal = Option<(&'static str, &'static str)>;
 
 const OPEN: &str = "";
@@ -161,7 +161,7 @@ async fn the_console_admits_by_the_table() {
     }
 }
 
-/// Returns a swarm that is ready for an attempt, and an operator who has not written to it.
+/// Returns a swarm that is set up for `attempt`, and an operator who has not written anything yet.
 async fn prepared(attempt: Attempt) -> (Swarm, Operator) {
     let swarm = Swarm::start();
     let [a, b] = ["a", "b"].map(|member| format!("--pin={member}={HUB}/app:2"));
@@ -170,7 +170,7 @@ async fn prepared(attempt: Attempt) -> (Swarm, Operator) {
         Attempt::Redeploy | Attempt::StopDatabase | Attempt::Overtaken => {}
         Attempt::Rollback => drop(swarm.at("node-2").run(&apply[..6]).await.exit(0)),
         Attempt::RollbackWithoutRegistry => {
-            // Only an image with a digest is known to be the one that ran.
+            // Pin twice, because pinnace can be sure that an image is the one that ran only if it has a digest.
             let slow = format!("--pin=a={HUB}/app:slow");
             for pin in [&a, &slow] {
                 swarm.at("node-2").run(&["apply", "shop", pin, "--ack", "--settle=0"]).await.exit(0);
@@ -183,7 +183,7 @@ async fn prepared(attempt: Attempt) -> (Swarm, Operator) {
     (swarm, operator)
 }
 
-/// Opens the screen of an attempt, and returns the key that makes it.
+/// Opens the screen for `attempt`, and returns the key that starts the change.
 async fn opened(desk: &mut Desk, attempt: Attempt) -> &'static str {
     desk.wait("the first screen", 10, |text| text.contains("storefront")).await;
     desk.press("/");
@@ -194,7 +194,7 @@ async fn opened(desk: &mut Desk, attempt: Attempt) -> &'static str {
         Attempt::Redeploy | Attempt::Overtaken => (Action::Redeploy, "a"),
         Attempt::StopDatabase => (Action::ScaleDown, "a"),
         Attempt::Rollback | Attempt::RollbackWithoutRegistry => (Action::Rollback, "a"),
-        // While a change is unfinished, the rollback key opens it.
+        // While a change is unfinished, the rollback key opens that change.
         Attempt::Continue => (Action::Rollback, "C"),
         Attempt::TakeBack => (Action::Rollback, "R"),
         Attempt::Keep => (Action::Rollback, "K"),
@@ -204,13 +204,13 @@ async fn opened(desk: &mut Desk, attempt: Attempt) -> &'static str {
     key
 }
 
-/// Admits a request with every consent, for tests of the executor alone.
+/// Admits a request with every consent given, for tests that concern only the executor.
 pub(crate) fn admitted(request: Request<'_>) -> Admitted {
     let guard = Guard { settings: &Settings::default(), cluster: "", protection: WriteProtection::None };
     admit(request, guard, &Consent { warnings: true, unverified: true, partial: true, ..Consent::default() }).unwrap()
 }
 
-/// Executes a plan as if it had just been found up to date.
+/// Executes a plan as if its freshness check had just passed.
 pub(crate) async fn carried_out(operator: &Operator, plan: Plan) -> Result<RunOutcome, StartRefusal> {
     let (cluster, draft) = (&operator.given.cluster, &PlanDraft { plan, wants: [].into() });
     let admitted = admitted(Request::Apply { draft, freshness: &Freshness::UpToDate });

@@ -1,4 +1,5 @@
-//! Guards fail closed: a configuration whose guards are in doubt changes nothing, and says where its mistake is.
+//! Guards fail closed. If a mistake in the configuration might affect a guard, pinnace changes nothing and says where
+//! the mistake is.
 
 use crate::lab::{Program, limit};
 use crate::process::secrets::Simulated;
@@ -8,7 +9,7 @@ use crate::support::terminal::Terminal;
 
 const PROTECTED: &str = "settle_seconds = 0\n[[guard]]\ncluster = '*'\nprotected = true\n";
 
-/// Writes a configuration file; returns its path.
+/// Writes the operator's `config.toml`, and returns its path.
 fn configure(operator: &Operator, text: impl AsRef<[u8]>) -> String {
     let file = operator.home().join("config.toml");
     std::fs::write(&file, text).unwrap();

@@ -1,8 +1,9 @@
-//! A safety label counts, or the plan names it.
+//! A safety label either takes effect, or the plan warns that the label is ignored.
 
 use crate::scripts::*;
 
-/// Plans an update of `a` and of the replica `b`; `a` has these labels on its service and on its container.
+/// Plans an update of `a` and of the replica `b`. `service` and `container` are the service labels and container labels
+/// of `a`.
 async fn plan(service: &str, container: &str, more: &[&str]) -> Said {
     let swarm = Swarm::of(&format!(
         "settled = 600.0\nnetwork = ['net']\n[[node]]\nname = 'node-1'\nmanager = true\n\

@@ -1,4 +1,4 @@
-//! Guards, and slips of the hand.
+//! The guards against unintended changes, and the user mistakes that pinnace must catch.
 
 pub(super) mod admission;
 mod guards;

@@ -1,4 +1,5 @@
-//! Protected clusters: a command names the cluster and a reason, unless it returns to what ran. The console asks for both.
+//! On a protected cluster, a command must name the cluster and give a reason, unless it restores what ran before. The
+//! console asks for the name and the reason.
 
 use serde_json::json;
 

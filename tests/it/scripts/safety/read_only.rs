@@ -1,5 +1,4 @@
-//! Read-only mode: whatever an operator runs or presses, no changing call leaves the process, and no file is written
-//! unasked.
+//! In read-only mode, no command or key may send a write request, or write a file that the user did not ask for.
 
 use std::process::Command;
 
@@ -12,7 +11,8 @@ use crate::scripts::keys::Desk;
 use crate::scripts::*;
 use crate::support::sample;
 
-/// Returns the files that an operator's program wrote, without those that a key asked for: copied texts and saved logs.
+/// Returns the files that pinnace wrote for an operator, except for copied text and saved logs, which the user requests
+/// with a key.
 fn files(operator: &Operator) -> Vec<std::path::PathBuf> {
     let mut folders = vec![operator.given.state.clone()];
     let mut files = Vec::new();
@@ -26,7 +26,7 @@ fn files(operator: &Operator) -> Vec<std::path::PathBuf> {
     files
 }
 
-/// Every verb that reaches a swarm, so that it would change something if it could.
+/// Every command that connects to a swarm, with arguments that would change something if writing were allowed.
 const VERBS: &[&[&str]] = &[
     &["status"],
     &["why", "shop_a"],
@@ -61,11 +61,10 @@ const VERBS: &[&[&str]] = &[
     &["where", "r.example:5000/app:1"],
 ];
 
-/// The verbs that reach no swarm.
+/// The commands that do not connect to a swarm.
 const WITHOUT_SWARM: [&str; 9] =
     ["console", "demo", "replay", "inspect", "config", "keys", "completions", "man", "sim"];
 
-/// An operator who may only read, or one who may write.
 fn operator(swarm: &Swarm, read_only: bool) -> Operator {
     let mut operator = swarm.at("node-1");
     let wire = Arc::clone(&operator.wire);
@@ -74,7 +73,7 @@ fn operator(swarm: &Swarm, read_only: bool) -> Operator {
     operator
 }
 
-/// Returns the changing calls, with heartbeats of the journal.
+/// Returns the method and path of every write request, including the journal's heartbeats.
 fn changes(operator: &Operator) -> Vec<String> {
     let calls = operator.wire.calls.lock().unwrap();
     calls.iter().filter(|call| call.is_write()).map(|call| format!("{} {}", call.method, call.path)).collect()
@@ -87,7 +86,7 @@ async fn no_verb_changes_anything() {
     let listed = crate::support::listed_verbs(&help);
     assert!(listed.len() > WITHOUT_SWARM.len(), "{help}");
     for verb in listed {
-        // `deploys/files.rs` tries that one, because it needs the `docker` program.
+        // `deploy` needs the Docker CLI, so `deploys/files.rs` tests that command.
         let is_tried = verb == "deploy" || VERBS.iter().any(|args| args[0] == verb);
         assert!(is_tried || WITHOUT_SWARM.contains(&verb), "{verb} is not tried in read-only mode");
     }
@@ -100,8 +99,8 @@ async fn no_verb_changes_anything() {
     }
 }
 
-/// Verbs that change something, with those that make it possible. `CHANGE` is the id of the newest change of `shop`, `FILE` a
-/// file for a plan.
+/// Pairs of a setup command and a command that changes something. `CHANGE` stands for the id of the newest change of
+/// `shop`, and `FILE` for the path of a saved plan.
 const CHANGING: &[(&[&str], &[&str])] = &[
     (&[], &["apply", "shop", "--pin", "a=r.example:5000/app:2"]),
     (&["plan", "shop", "--pin", "a=r.example:5000/app:2", "--out", "FILE"], &["apply", "FILE"]),
@@ -122,7 +121,7 @@ const CHANGING: &[(&[&str], &[&str])] = &[
     (STEP, &["resume", "CHANGE", "--keep"]),
 ];
 
-/// Leaves a change unfinished after its first unit.
+/// A command that leaves its change unfinished after the first step.
 const STEP: &[&str] = &[
     "apply",
     "shop",
@@ -163,7 +162,8 @@ async fn every_changing_verb_changes_something_and_nothing_in_read_only_mode() {
     }
 }
 
-/// Tries to record the deploy of another tool, and to repair a journal whose newest record is lost.
+/// Tries two journal writes that need no plan: recording another tool's deploy, and repairing a journal that has lost
+/// its newest record.
 #[tokio::test(start_paused = true)]
 async fn the_journal_is_not_written_in_read_only_mode() {
     let swarm = Swarm::start();
@@ -176,7 +176,7 @@ async fn the_journal_is_not_written_in_read_only_mode() {
     let said = writer.run(&["record"]).await.exit(0);
     assert!(!changes(&writer).is_empty(), "it records nothing where it may: {said:?}");
 
-    // What is lost can be written again from the local log of the machine that began the change.
+    // A lost record can be rewritten from the local log of the machine that began the change.
     writer.run(STEP).await.exit(5);
     let history = writer.run(&["history", "shop", "--json"]).await.exit(0).json();
     let record = format!("pinnace.r.{}", history["changes"][0]["id"].as_str().unwrap());
@@ -189,7 +189,8 @@ async fn the_journal_is_not_written_in_read_only_mode() {
     assert!(swarm.configs("pinnace.r.").await.contains(&record), "it can be repaired");
 }
 
-/// The keys that open each screen from the fleet, with its context. The change is an unfinished one.
+/// The keys that open each screen from the service list, and the screen's key context. The change screen shows an
+/// unfinished change.
 const SCREENS: &[(&str, KeyContext)] = &[
     ("", KeyContext::Fleet),
     ("tab", KeyContext::Fleet),
@@ -221,7 +222,7 @@ async fn desk_on_shop(operator: &Operator) -> Desk {
     desk
 }
 
-/// Runs an action, and presses what applies a plan and answers a question.
+/// Runs an action, then presses the keys that would apply a plan and answer a question.
 async fn run_and_confirm(desk: &mut Desk, action: Action) {
     desk.run_action(action);
     desk.idle(1).await;
@@ -244,7 +245,7 @@ async fn no_action_of_any_screen_changes_anything() {
         }
         assert_eq!(desk.screen(), *context, "{keys}:\n{}", desk.text());
         let opened = desk.state();
-        // In the sample, the screens share out the actions that they all have.
+        // In a sampled run, each screen tries only its share of the global actions.
         let stride = sample::amount(5, 1);
         let (shared, own): (Vec<_>, Vec<_>) =
             actions(*context).partition(|action| actions(KeyContext::Global).any(|global| global == *action));
@@ -257,12 +258,12 @@ async fn no_action_of_any_screen_changes_anything() {
     }
     let tried = |context: &KeyContext| SCREENS.iter().any(|(_, one)| one == context);
     let own = |context: KeyContext| actions(context).count() > actions(KeyContext::Global).count();
-    // The screen of the pins has the same actions as their text.
+    // The pins screen needs no entry, because it has the same actions as the pins' text.
     let of_pins = [KeyContext::Pins, KeyContext::Complete];
     let left: Vec<_> =
         KeyContext::ALL.iter().filter(|one| own(**one) && !tried(one) && !of_pins.contains(one)).collect();
     assert!(left.is_empty(), "screens without a test: {left:?}");
-    // The same keys do change a swarm that may be changed.
+    // As a control, check that the same keys do change the swarm when writing is allowed.
     for action in [Action::Rollback, Action::Redeploy, Action::ScaleUp] {
         let swarm = Swarm::start();
         operator(&swarm, false).run(&apply).await.exit(0);
@@ -279,7 +280,7 @@ async fn no_action_of_any_screen_changes_anything() {
     }
 }
 
-/// A random number generator (xorshift); the same keys for a seed.
+/// A source of random keys (xorshift). The same seed always gives the same keys.
 struct Keys {
     state: u64,
     known: Vec<String>,
@@ -297,7 +298,7 @@ impl Keys {
         self.state ^= self.state >> 7;
         self.state ^= self.state << 17;
         let at = usize::try_from(self.state >> 16).unwrap();
-        // What starts and confirms a change comes often: otherwise most keys only move about.
+        // Favour the keys that start and confirm a change. Otherwise, most keys would only navigate.
         match at % 10 {
             0 => "a",
             1 => "enter",
@@ -309,7 +310,8 @@ impl Keys {
     }
 }
 
-/// Presses so many keys in a console, or fewer if a service changes; returns the changing calls.
+/// Presses `count` random keys in a console, stopping early if a service changes. Returns the operator and the write
+/// requests.
 async fn press_keys(read_only: bool, seed: u64, count: u32) -> (Operator, Vec<String>) {
     let swarm = Swarm::start();
     let operator = operator(&swarm, read_only);
@@ -338,7 +340,7 @@ async fn no_key_changes_anything() {
     let (operator, changes) = press_keys(true, 1, 3000).await;
     assert_eq!(changes, Vec::<String>::new());
     assert_eq!(files(&operator), Vec::<std::path::PathBuf>::new());
-    // The same keys do change a swarm that may be changed.
+    // As a control, check that random keys do change the swarm when writing is allowed.
     let (_, changes) = press_keys(false, 1, 3000).await;
     assert!(changes.iter().any(|call| call.contains("/services/")), "the keys are too tame: {changes:?}");
 }

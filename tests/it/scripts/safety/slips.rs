@@ -1,4 +1,4 @@
-//! Slips of the hand: command lines and pin files that must not change what was not meant.
+//! Mistakes in command lines and pin files must not cause an unintended change.
 
 use pinnace_core::plan::{Goal, PlanOptions};
 use pinnace_core::swarm::GroupKey;
@@ -9,7 +9,6 @@ use crate::scripts::*;
 const ONE: &str = "r.example:5000/app:1";
 const TWO: &str = "r.example:5000/app:2";
 
-/// Runs a command line whose words are separated by blanks.
 async fn run(operator: &Operator, line: &str) -> Said {
     operator.run(&line.split(' ').collect::<Vec<_>>()).await
 }
@@ -20,20 +19,21 @@ fn file(operator: &Operator, text: &str) -> String {
     path.to_str().unwrap().to_owned()
 }
 
-/// Returns the image that the only task of a service runs, without its digest.
+/// Returns the image of a service's only task, without the digest.
 async fn runs(swarm: &Swarm, service: &str) -> String {
     let tasks = swarm.tasks(&[service]).await;
     assert_eq!(tasks.len(), 1, "{tasks:?}");
     tasks[0].2.split('@').next().unwrap().to_owned()
 }
 
-/// Returns the images of the pins in force.
+/// Returns the images in a group's current pins.
 async fn pins(operator: &Operator, group: &str) -> Vec<String> {
     let shown = operator.run(&["pins", group, "--json"]).await.exit(0).json();
     shown["pins"].as_array().unwrap().iter().map(|pin| pin["image"].as_str().unwrap().to_owned()).collect()
 }
 
-/// Puts a document in force whatever its findings, as an earlier release could. Its services must run its images already.
+/// Stores a pins document regardless of its findings, as an earlier release of pinnace could have. The services must
+/// already run the pinned images.
 async fn put_in_force(operator: &Operator, group: &str, text: &str) {
     let cluster = &operator.given.cluster;
     let goal = Goal::Pins { group: GroupKey::parse(group).unwrap(), text: text.to_owned(), set: [].into() };
@@ -79,7 +79,7 @@ async fn the_names_of_a_service_are_one_pin() {
         run(&operator, &format!("apply shop --unpin {second}")).await.exit(0);
         assert_eq!(pins(&operator, "shop").await, [""; 0]);
     }
-    // A service on its own is also its group.
+    // A standalone service is also a group of its own.
     let own = file(&operator, &format!("[service.cron-box]\nimage = '{TWO}'\n"));
     run(&operator, &format!("apply cron-box --pins {own}")).await.exit(0);
     run(&operator, &format!("apply cron-box --pin {ONE} --ack")).await.exit(0);

@@ -1,4 +1,4 @@
-//! What is printed has no hash of a spec, against which a guessed password could be tested.
+//! Output must never contain the hash of a spec, because an attacker could test password guesses against the hash.
 
 use pinnace_core::wire::without_spec_hashes;
 
@@ -7,7 +7,7 @@ use crate::scripts::revisions::newest_change;
 use crate::scripts::*;
 use crate::sources::{project_files, read};
 
-/// Returns whatever looks like a full hash, under any key or in any sentence, except for the digests of images.
+/// Returns everything in `text` that looks like a full hash, except for image digests.
 fn hashes(text: &str) -> Vec<&str> {
     let pattern = regex::Regex::new("(sha256:)?[0-9a-f]{32,}").unwrap();
     pattern.find_iter(text).map(|found| found.as_str()).filter(|hash| !hash.starts_with("sha256:")).collect()
@@ -80,7 +80,7 @@ async fn a_saved_plan_and_the_journal_keep_them() {
     assert_eq!(newest_change(&operator, "shop").await.unwrap()["outcome"], "done");
 }
 
-/// Every kind of step has a sample there, so a hash under a new key is noticed.
+/// The journal samples cover every kind of step, so this test notices a hash under a new key.
 #[test]
 fn no_sample_of_the_journal_is_printed_with_one() {
     let mut stored = 0;
@@ -89,7 +89,7 @@ fn no_sample_of_the_journal_is_printed_with_one() {
         stored += hashes(&sample.to_string()).len();
         let printed = without_spec_hashes(&sample).to_string();
         let mut left = hashes(&printed);
-        // The oldest sample has a longer id than plans get.
+        // The oldest sample's plan id is longer than current ids, and only looks like a hash.
         left.retain(|hash| sample["data"]["plan"]["id"] != *hash);
         assert!(left.is_empty(), "{file}: {left:?}");
     }

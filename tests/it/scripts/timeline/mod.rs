@@ -1,4 +1,5 @@
-//! What crashed, what worked and what was one deploy, as every verb and the console see it.
+//! How the commands and the console decide which tasks crashed, which revisions worked, and which updates formed one
+//! deploy.
 
 mod properties;
 mod verbs;
@@ -9,7 +10,8 @@ use swarm_sim::merge_spec;
 use super::databases::nodes_and_registry;
 use super::*;
 
-/// Starts a swarm with these tags and their behaviours, and with services of the stack `s` that have run for three days.
+/// Starts a swarm with `images`, given as tags and behaviours. The `services` belong to the stack `s`, and have run for
+/// three days.
 fn swarm(images: &[(&str, &str)], services: &[String]) -> Swarm {
     let mut text = nodes_and_registry(3).replace("400.0", "'3d'");
     text.extend(images.iter().map(|(tag, how)| format!("[[image]]\nref = '{HUB}/app:{tag}'\nbehaviour = '{how}'\n")));
@@ -35,7 +37,7 @@ async fn pass(seconds: u64) {
     tokio::time::sleep(Duration::from_secs(seconds)).await;
 }
 
-/// Runs a verb that records nothing, so that no answer rests on an earlier one.
+/// Runs a command in read-only mode, so that it records nothing that could affect a later answer.
 async fn ask(swarm: &Swarm, args: &[&str]) -> Said {
     swarm.at("node-1").run(&[args, &["--json", "--read-only"]].concat()).await
 }
@@ -44,7 +46,7 @@ async fn state(swarm: &Swarm, name: &str) -> String {
     ask(swarm, &["status", name]).await.json()["services"][0]["state"].as_str().unwrap().to_owned()
 }
 
-/// Returns what `history` says of a tag.
+/// Returns the result that `history` reports for a tag.
 async fn result(swarm: &Swarm, name: &str, tag: &str) -> String {
     let history = ask(swarm, &["history", name]).await.exit(0).json();
     let mut rows = history["candidates"].as_array().unwrap().iter();

@@ -1,4 +1,5 @@
-//! Random releases of servers, jobs and periodic services. `PINNACE_SEQUENCES=2000` plays more, `PINNACE_SEED=17` a single one.
+//! Random releases of long-running services, jobs and periodic services. `PINNACE_SEQUENCES=2000` runs more releases,
+//! and `PINNACE_SEED=17` runs a single one.
 
 use super::*;
 use crate::scripts::keys::Desk;
@@ -16,7 +17,7 @@ enum Kind {
     Periodic,
 }
 
-/// What happens beside a release, and is not its fault.
+/// An unrelated event during a release, for which the release must not be blamed.
 #[derive(Clone, Copy, Debug, PartialEq)]
 enum Noise {
     None,
@@ -32,10 +33,10 @@ struct Story {
     kind: Kind,
     replicas: u64,
     is_good: bool,
-    /// The seconds after which a task of the new release ends, if it does.
+    /// How many seconds a task of the new release runs, if the task ends at all.
     life: u64,
     on_failure: &'static str,
-    /// The seconds between the end of that life and the first look.
+    /// How many seconds pass between the end of `life` and the first check.
     delay: u64,
     noise: Noise,
 }
@@ -109,7 +110,8 @@ impl Story {
         swarm
     }
 
-    /// Returns whether a word of `status`, `history` or the console says that it works; `None` if it leaves that open.
+    /// Returns whether a state or result from `status`, `history` or the console means that the release works. Returns
+    /// `None` if `word` is inconclusive.
     fn works(self, word: &str) -> Option<bool> {
         match word.to_lowercase().replace('-', "").as_str() {
             "ok" | "running" => self.is_server().then_some(true),
@@ -120,7 +122,7 @@ impl Story {
     }
 }
 
-/// Edits the node of the newest task.
+/// Evicts the newest task by setting `key` in the spec of the task's node.
 async fn evict(swarm: &Swarm, key: &str, value: Value) {
     let read = async |path: &str| serde_json::from_str::<Value>(&swarm.ask("node-1", Method::GET, path, &[]).await.1);
     let tasks = read("/tasks").await.unwrap();
@@ -195,7 +197,7 @@ fn verbs_and_console_never_contradict_each_other() {
 
 #[test]
 fn what_is_not_the_fault_of_a_revision_never_reverses_its_verdict() {
-    // Fewer seeds have no story in which an eviction could pass for a crash.
+    // With fewer seeds, no story has an eviction that could be mistaken for a crash.
     for_each_seed(60, async |story| {
         let mut faults = Vec::new();
         for noise in [Noise::None, story.noise] {
@@ -205,7 +207,7 @@ fn what_is_not_the_fault_of_a_revision_never_reverses_its_verdict() {
                 ("the new release", result(&swarm, NAME, "new").await, story.is_good),
                 ("the old release", result(&swarm, NAME, "old").await, true),
             ] {
-                // Without noise, "unknown" will not do for what the service has now.
+                // Without noise, the current release must have a definite result, not "unknown".
                 let is_vague = noise == Noise::None && what == "the new release" && story.works(&word).is_none();
                 if is_vague || are_opposite(story.works(&word), Some(truth)) {
                     faults.push(format!("with {noise:?}, {what} is {word}"));

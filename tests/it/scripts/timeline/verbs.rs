@@ -152,7 +152,7 @@ async fn the_console_calls_no_step_done_while_it_is_too_early() {
     release(&swarm, "s_api", "2");
     pass(415).await;
     let operator = swarm.at("node-1");
-    // With the default settle time: that of `Desk::open` skips the watch.
+    // Use the default settle time, because `Desk::open` sets it to zero, which skips the change watch.
     let mut desk = Desk::configured(&operator.given, (80, 24), "");
     desk.wait("the loop", 10, |text| text.contains("crash-loop")).await;
     desk.press("R");
@@ -168,7 +168,7 @@ async fn a_drain_that_pauses_a_rollout_does_not_fail_its_release() {
         let swarm = swarm(&[("1", "run"), ("2", "run")], &[service("api", "1", "replicas = 3")]);
         let operator = swarm.at("node-1");
         let drain = async {
-            // The first new task runs, and the engine still watches it.
+            // Wait until the first new task is running, while Docker still monitors it.
             let node = loop {
                 tokio::time::sleep(Duration::from_millis(100)).await;
                 if let Some(node) = swarm.sim.with(|world| node_of_new_task(world)) {
@@ -245,7 +245,7 @@ async fn a_deploy_that_repeats_an_undone_change_at_once_is_blamed() {
         release(&swarm, "s_api", tag);
         pass(12).await;
         if is_scaled {
-            // Now only Docker's events show the deploy.
+            // After scaling, only Docker's events still show the deploy.
             scale(&swarm, "s_api", 2);
         }
         for verb in ["status", "why"] {
@@ -267,7 +267,7 @@ async fn a_service_that_a_reboot_has_stopped_is_down_and_the_hint_starts_it() {
 
         let row = &ask(&swarm, &["status"]).await.exit(1).json()["services"][0];
         assert_eq!([&row["state"], &row["next"]["command"]], ["failing", "pinnace restart s_worker"], "{row}");
-        // What is never restarted could still be a long job, so the plan asks before it runs that again.
+        // A service that is never restarted could be a long job, so the plan asks before running the service again.
         let consent: &[&str] = if condition == "none" { &["--ack=will-run-again"] } else { &[] };
         swarm.at("node-1").run(&[&["redeploy", "s_worker"], consent].concat()).await.exit(0);
         assert_eq!(ask(&swarm, &["status"]).await.exit(0).json()["services"][0]["running"], 2);

@@ -1,8 +1,8 @@
-//! The builds behind tags: a restart keeps its own, and a plan says what a tag stands for.
+//! The builds behind tags: a redeploy keeps the running build, and a plan says which build a tag points to.
 
 use super::*;
 
-/// Returns a swarm in which `db` runs `latest` on node-1, which has moved from 1.0.0 to 1.1.0 since.
+/// Returns a swarm in which `db` runs `latest` on `node-1`. The tag has since moved from 1.0.0 to 1.1.0.
 fn swarm(is_pinned: bool, more: &str) -> Swarm {
     let images = [image("app:1.0.0", "also = ['latest']"), image("app:1.1.0", "also = ['latest']\nlater = true")];
     let db = format!(

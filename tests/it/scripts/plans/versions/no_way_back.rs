@@ -1,4 +1,4 @@
-//! Updates after which the older server refuses the data.
+//! Updates that cannot be rolled back, because the older version refuses the upgraded data.
 
 use super::*;
 use crate::support::sample;

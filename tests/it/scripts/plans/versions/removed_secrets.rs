@@ -1,4 +1,4 @@
-//! A spec that a rollback brought back, and that names a secret and a config which were removed in between.
+//! A rollback can restore a spec that refers to a secret or config that has since been removed.
 
 use pinnace_tui::action::Action;
 use serde_json::json;
@@ -13,7 +13,7 @@ fn create(swarm: &Swarm, store: ConfigOrSecret, name: &str) -> String {
     swarm.sim.with(|world| world.create_config(store, &json!({ "Name": name, "Data": "eA==" }))).unwrap().to_string()
 }
 
-/// Posts the spec of `db` with these members of its container, or asks for a rollback, and waits for the rollout.
+/// Sets `members` in the container spec of `db`, or asks Docker for a rollback, and waits for the rollout.
 async fn update(swarm: &Swarm, members: Value, rollback: bool) {
     let (_, body) = swarm.ask("node-1", Method::GET, "/services/db", &[]).await;
     let service: Value = serde_json::from_str(&body).unwrap();
@@ -40,7 +40,7 @@ async fn with_references() -> Swarm {
     swarm
 }
 
-/// Takes the references out of the spec, removes what these stores have, and rolls back.
+/// Removes the references from the spec, deletes `old` from each of `stores`, and has Docker roll the service back.
 async fn roll_back_without(swarm: &Swarm, stores: &[ConfigOrSecret]) {
     update(swarm, json!({ "Secrets": [], "Configs": [] }), false).await;
     for store in stores {
@@ -57,7 +57,7 @@ async fn missing(operator: &Operator, verb: &[&str]) -> Option<Value> {
 async fn check_and_every_plan_name_what_was_removed() {
     let swarm = with_references().await;
     roll_back_without(&swarm, &STORES).await;
-    // The spec names the id, so a new secret of the same name does not help.
+    // The spec refers to the secret by id, so a new secret with the same name does not help.
     create(&swarm, ConfigOrSecret::Secrets, "old");
     let (operator, (tag, first)) = (swarm.at("node-1"), swarm.image("app:1"));
     for verb in [
@@ -109,7 +109,7 @@ async fn the_console_asks_when_it_checks_and_again_after_another_rollback() {
     assert_eq!(asked(), 0);
     desk.run_action(Action::Redeploy);
     desk.wait("the question about the secret", 30, |_| asked() == 1).await;
-    // Only a plan that is complete can become stale.
+    // Wait for planning to finish, because only a complete plan can become stale.
     desk.idle(2).await;
     roll_back_without(&swarm, &[ConfigOrSecret::Secrets]).await;
     desk.wait("the stale plan", 60, |text| text.contains("is now blocked: the service uses the secret old")).await;

@@ -1,4 +1,5 @@
-//! In random worlds, console and verbs give one answer at each point, and no other one an hour later.
+//! In random worlds, the console and the commands must always agree, and must not give a different answer an hour
+//! later.
 
 use super::*;
 use crate::scripts::agreement::{self, Answer};
@@ -17,7 +18,7 @@ async fn look(stage: &mut Stage<'_>) -> BTreeMap<String, Answer> {
     answers
 }
 
-/// Returns the story of a world if answers differed, and the number of those that were compared.
+/// Plays a plot. Returns the log if any answers differed, and the number of answers compared.
 async fn play(plot: &Plot) -> (Vec<String>, usize) {
     let (mut stage, mut compared) = (Stage::new(plot), 0);
     for (seconds, deed) in plot.past.iter().chain(&plot.present) {
@@ -25,14 +26,15 @@ async fn play(plot: &Plot) -> (Vec<String>, usize) {
         tokio::time::sleep(Duration::from_secs(*seconds)).await;
         compared += look(&mut stage).await.len();
     }
-    // By then, the slowest image has crashed, and every rollout has ended.
+    // After this wait, the slowest image has crashed and every rollout has ended.
     tokio::time::sleep(Duration::from_secs(800)).await;
     let before = look(&mut stage).await;
     tokio::time::sleep(Duration::from_secs(3600)).await;
     for (service, later) in look(&mut stage).await {
         if let Some(earlier) = before.get(&service).filter(|earlier| earlier.state == later.state) {
             compared += 1;
-            // A crash loop pushes out the tasks that prove a cause or a target. That never makes another one right.
+            // A crash loop pushes the tasks that prove a cause or a target out of Docker's history. The answer may then
+            // become unknown, but must not change to a different one.
             let is_forgotten = later.state == "crash-loop" && later.cause[0] == "unknown";
             if (later.cause != earlier.cause && !is_forgotten)
                 || later.target.as_ref().is_some_and(|tag| earlier.target.as_ref() != Some(tag))

@@ -1,4 +1,5 @@
-//! Each random world is played twice: with equal clocks, and with the clock of each node up to ten minutes off.
+//! Clock skew must not change any verdict. Each random world is played twice: with synchronised clocks, and with each
+//! node's clock up to ten minutes off.
 
 use std::collections::VecDeque;
 
@@ -7,7 +8,7 @@ use serde_json::json;
 use super::*;
 use crate::scripts::random::sequence::Dice;
 
-/// Seconds by which a clock is ahead. Shifting all other nodes is the same as shifting the leader.
+/// How far a node's clock may be ahead, in seconds. Shifting all other nodes is equivalent to shifting the leader.
 const SHIFTS: [i64; 10] = [-600, -240, -45, -8, -2, 2, 8, 45, 240, 600];
 
 /// Returns what `status`, `history` and the plan of a rollback conclude about each service.
@@ -32,10 +33,10 @@ async fn verdicts(stage: &Stage<'_>) -> Vec<String> {
     found
 }
 
-/// Plays a plot, and returns all verdicts. With a seed, the clocks are shifted.
+/// Plays a plot, and returns all verdicts. If `seed` is set, the clocks are shifted.
 ///
-/// A command can take a moment longer with shifted clocks. So the first play leaves time after each deed, and records in `schedule`
-/// when the next one began. The second play keeps those times.
+/// A command can take slightly longer with shifted clocks. The first run therefore leaves spare time after each event,
+/// and records in `schedule` when the next event began. The second run follows that schedule.
 async fn play_with_clocks(plot: &Plot, seed: Option<u64>, schedule: &mut VecDeque<Duration>) -> Vec<String> {
     let (mut stage, began) = (Stage::new(plot), Instant::now());
     let mut pause = async |seconds: u64| {
@@ -46,7 +47,7 @@ async fn play_with_clocks(plot: &Plot, seed: Option<u64>, schedule: &mut VecDequ
             tokio::time::sleep_until(began + schedule.pop_front().unwrap()).await;
         }
     };
-    // Docker has no other way to show a node's clock than through a task.
+    // Docker reveals a node's clock only through its tasks, so run a task on every node.
     let image = stage.pinned["1"].clone();
     let agent =
         json!({ "Name": "agent", "Mode": { "Global": {} }, "TaskTemplate": { "ContainerSpec": { "Image": image } } });

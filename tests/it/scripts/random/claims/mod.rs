@@ -1,7 +1,7 @@
-//! What screens and verbs claim about random worlds, held against the simulator's own knowledge: health, causes, images
-//! that ran, nodes that have them, and registries that have them.
+//! Compares what screens and commands claim about random worlds with what the simulator knows to be true. The claims
+//! cover health, causes, which images ran, and which nodes and registries have those images.
 //!
-//! `PINNACE_WORLDS=5000` tries more worlds, `PINNACE_SEED=17` prints the log of a single one.
+//! `PINNACE_WORLDS=5000` tries more worlds, and `PINNACE_SEED=17` prints the log of a single world.
 
 mod answers;
 mod clocks;
@@ -23,13 +23,13 @@ use worlds::{Deed, Plot};
 /// Number of worlds in an exhaustive run.
 const WORLDS: u64 = 40;
 
-/// A world while its plot is played.
+/// A running world, in which a `Plot` is being played.
 struct Stage<'a> {
     swarm: Swarm,
     truth: Arc<Mutex<Truth>>,
     plot: &'a Plot,
     registry: &'static str,
-    /// The references of all images with their digests, by tag.
+    /// Each tag's image reference, including the digest.
     pinned: BTreeMap<&'static str, String>,
     wrong: Vec<String>,
     story: Vec<String>,
@@ -47,7 +47,7 @@ impl<'a> Stage<'a> {
         Self { swarm, truth, plot, registry: "fine", pinned, wrong: Vec::new(), story: Vec::new(), looks: 0 }
     }
 
-    /// Returns the services to look at closely: two of them, in turn.
+    /// Returns two services to check in detail. Successive calls rotate through all services.
     fn chosen(&mut self) -> Vec<&'a worlds::Service> {
         self.looks += 1;
         let services = &self.plot.services;
@@ -70,7 +70,7 @@ impl<'a> Stage<'a> {
         }
     }
 
-    /// Returns the truth of this moment.
+    /// Brings the ground truth up to date, and returns it.
     fn truth(&self) -> std::sync::MutexGuard<'_, Truth> {
         let mut truth = self.truth.lock().unwrap();
         self.swarm.sim.with(|world| truth.see(world));
@@ -131,7 +131,7 @@ impl<'a> Stage<'a> {
         }
     }
 
-    /// Changes a service's spec, as another tool does.
+    /// Edits a service's spec from outside pinnace.
     fn edit(&self, at: usize, change: impl Fn(&mut Value)) {
         self.swarm.sim.with(|world| {
             let found = world.find_service(&self.plot.services[at].name).unwrap();
@@ -141,7 +141,7 @@ impl<'a> Stage<'a> {
         });
     }
 
-    /// Runs a verb to its end, or until it is killed at a write.
+    /// Runs a command. If `killed` is set, the command is killed just before the write with that number.
     async fn run(&mut self, args: &[&str], killed: Option<usize>) {
         let hook = move |call: &Call, when| {
             if call.nth.is_some() && call.nth == killed && when == When::Before { Act::Kill } else { Act::Pass }
@@ -152,7 +152,7 @@ impl<'a> Stage<'a> {
     }
 }
 
-/// Plays a plot, and returns the claims that were wrong, and what happened.
+/// Plays a plot, and returns the false claims and a log of what happened.
 async fn play(plot: &Plot) -> Came {
     let mut stage = Stage::new(plot);
     for (seconds, deed) in &plot.past {
@@ -183,7 +183,7 @@ fn played(plot: &Plot) -> Came {
     came.unwrap_or_else(|_| Came { wrong: vec!["it panicked".to_owned()], story: Vec::new(), met: Met::new() })
 }
 
-/// Removes deeds as long as a claim is still wrong.
+/// Removes events from a plot for as long as some claim is still false.
 fn shrunk(mut plot: Plot) -> (Plot, Came) {
     let mut came = played(&plot);
     while let Some((smaller, failed)) = plot
@@ -223,7 +223,7 @@ fn no_screen_and_no_verb_claims_what_is_not_true() {
     }
 }
 
-/// Worlds with cases that the first ones lack.
+/// These seeds produce cases that the regular range of seeds lacks.
 #[test]
 fn claims_hold_in_rare_worlds() {
     let worlds = [

@@ -1,10 +1,11 @@
-//! The claims of the console's screens, read from their text.
+//! Checks the claims of the console's screens by reading their text.
 
 use super::truth::{SECOND, Standing, StateClaim, Truth, bare};
 use super::verbs::is_ours;
 use super::*;
 
-/// The seconds that a screen may lag behind: services are listed every ten seconds, running tasks every five.
+/// How many seconds a screen may lag behind the swarm. Services are listed every ten seconds, and running tasks every
+/// five.
 const LAG: u64 = 12;
 const WORDS: [&str; 12] = [
     "ok",
@@ -21,7 +22,7 @@ const WORDS: [&str; 12] = [
     "unknown",
 ];
 
-/// Looks at the fleet, and at one service with the plan of its rollback.
+/// Checks the service list, then one service's screen and its rollback plan.
 pub(super) async fn look(stage: &mut Stage<'_>, desk: &mut Desk) {
     desk.press("esc esc esc");
     desk.idle(6).await;
@@ -53,7 +54,7 @@ fn report(stage: &mut Stage<'_>, text: &str, wrong: Vec<String>) {
     stage.faults(wrong);
 }
 
-/// Reads `2/3`, and `1+1/3` of a rollout.
+/// Parses a task count such as `2/3`, or `1+1/3` during a rollout, into the running and desired numbers.
 fn counts(word: &str) -> Option<(u64, u64)> {
     let (running, desired) = word.split_once('/')?;
     let running = running.split('+').map(|part| part.parse::<u64>().ok()).sum::<Option<u64>>()?;
@@ -101,8 +102,8 @@ fn fleet(truth: &Truth, plot: &Plot, text: &str) -> Vec<String> {
     wrong
 }
 
-/// Checks a sentence about the cause of a service's state: an exit code is that of the present image, and a node that is
-/// named is out of service and had a task.
+/// Checks a sentence about the cause of a service's state. An exit code must belong to the current image. A named node
+/// must be down or drained, and must have had one of the service's tasks.
 fn cause(truth: &Truth, service: &str, since: u64, line: &str) -> Option<String> {
     let of_image = [("41", "crash"), ("42", "loops"), ("43", "late"), ("44", "later"), ("unhealthy", "sick")];
     for (sign, tag) in of_image {
@@ -128,8 +129,10 @@ fn cause(truth: &Truth, service: &str, since: u64, line: &str) -> Option<String>
     None
 }
 
-/// Checks the rollback target in the footer: it ran in the service. docs/concepts/rollbacks.md allows two others, whose plan has to say that
-/// they are unproven: one that likely ran, and the previous spec of a failing service.
+/// Checks that the footer's rollback target has run in the service.
+///
+/// `docs/concepts/rollbacks.md` allows two exceptions: an image that likely ran, and the previous spec of a failing
+/// service. In both cases, the plan must say that the target is unproven.
 async fn footer(stage: &mut Stage<'_>, desk: &mut Desk, service: &str) {
     let text = desk.text();
     let foot = text.lines().last().unwrap_or_default();

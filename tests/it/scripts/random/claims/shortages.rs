@@ -1,4 +1,4 @@
-//! `status` never ends with 0 once a service has lacked tasks for the stuck time, whatever the cause.
+//! Once a service has lacked tasks for the stuck time, `status` must never exit with 0, whatever the cause.
 
 use serde_json::json;
 use swarm_sim::World;
@@ -7,12 +7,13 @@ use super::super::sequence::Dice;
 use super::*;
 use crate::conformance::lay;
 
-/// The default stuck time, and the second between two samples.
+/// The default stuck time in seconds, plus one second for the sampling interval.
 const OVERDUE: u64 = 121;
-/// The states in which `status` ends with 0.
+/// The states for which `status` exits with 0.
 const GREEN: [&str; 6] = ["ok", "updating", "starting", "finished", "stopped", "unknown"];
 
-/// Returns edits of a spec that keep its tasks from running, or that do so together with an image or an update.
+/// Returns spec edits that prevent tasks from running. Some edits do so only in combination with a certain image or an
+/// update.
 fn obstacles(port: usize) -> Vec<Value> {
     let template = |members: Value| json!({ "TaskTemplate": members });
     let published = json!({ "Ports": [{ "TargetPort": 80, "PublishedPort": 8000 + port, "PublishMode": "host" }] });
@@ -34,7 +35,8 @@ fn obstacles(port: usize) -> Vec<Value> {
     ]
 }
 
-/// Returns whether a service has fewer tasks than it should. A task that completed counts unless it is meant to run on.
+/// Returns true if a service has fewer tasks than it should. A completed task counts as present, unless the service is
+/// long-running.
 fn lacks_tasks(world: &World, name: &str) -> bool {
     let service = world.find_service(name).unwrap();
     let spec = &service.spec.value;
@@ -51,15 +53,17 @@ fn lacks_tasks(world: &World, name: &str) -> bool {
     (counted.count() as u64) < spec["Mode"]["Replicated"]["Replicas"].as_u64().unwrap_or(1)
 }
 
-/// Returns the last moment before which the engine's data cannot show a lack: a job forgets its former runs, and a task that
-/// was stopped after its start does not tell whether it had come up.
+/// Returns the time before which Docker's data cannot prove that tasks were missing.
+///
+/// Docker forgets a job's earlier runs, and does not record whether a task that was started and then stopped had come
+/// up.
 fn last_doubt(world: &World, name: &str) -> u64 {
     let service = world.find_service(name).unwrap();
     let stopped = world.tasks_of(&service.id).filter(|task| task.state.word() == "shutdown" && task.started.is_some());
     stopped.map(|task| task.since).chain(service.job.map(|job| job.last)).max().unwrap_or(0)
 }
 
-/// Lets a world run into trouble; returns the claims that were wrong, and the number of those that were checked.
+/// Plays a world in which services lose tasks. Returns the false claims, and the number of claims checked.
 async fn play(seed: u64) -> (Vec<String>, usize) {
     let mut plot = Plot::of(seed);
     let image = format!("[[image]]\nref = \"{HUB}/app:never-ready\"\nbehaviour = \"healthy-after:9000\"\n");
@@ -88,7 +92,7 @@ async fn play(seed: u64) -> (Vec<String>, usize) {
                 let truth = stage.truth();
                 let (lacks, doubt) =
                     stage.swarm.sim.with(|world| (lacks_tasks(world, &service.name), last_doubt(world, &service.name)));
-                // A task that comes up is progress: a long rollout lacks one all the time.
+                // Each task that starts counts as progress, because a long rollout is always one task short.
                 *well = if lacks { truth.last_start(&service.name).max(doubt).max(*well) } else { truth.now };
                 if truth.now - *well >= OVERDUE * SECOND {
                     overdue.push(service.name.as_str());

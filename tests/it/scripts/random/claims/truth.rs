@@ -1,5 +1,5 @@
-//! What is true of a simulated swarm: every task from its creation on, whatever the engine has forgotten since. It
-//! shares no code with the program under test.
+//! The ground truth about a simulated swarm: the full life of every task, including those that Docker has since
+//! forgotten. This module shares no code with the program under test.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::fmt;
@@ -9,7 +9,7 @@ use swarm_sim::{Nanos, Sim, World};
 
 pub(super) const SECOND: Nanos = 1_000_000_000;
 
-/// Returns an image reference without its digest; tags never move in these worlds.
+/// Returns an image reference without its digest. The tag is enough, because tags never move in these worlds.
 pub(super) fn bare(image: &str) -> &str {
     image.split('@').next().unwrap_or_default()
 }
@@ -26,9 +26,9 @@ pub(super) struct Life {
     pub(super) state: &'static str,
     desired: &'static str,
     pub(super) err: String,
-    /// The start and the end of its container's run.
+    /// When the task's container started and, if it has stopped, when it stopped.
     pub(super) ran: Option<(Nanos, Option<Nanos>)>,
-    /// True if it has the service's present template.
+    /// True if the task has the service's current template.
     current: bool,
 }
 
@@ -44,12 +44,13 @@ impl fmt::Debug for Life {
 }
 
 impl Life {
-    /// Returns how long its container ran by now.
+    /// Returns how long the task's container has run so far.
     fn length(&self, now: Nanos) -> Nanos {
         self.ran.map_or(0, |(from, until)| until.unwrap_or(now) - from)
     }
 
-    /// Returns the time from its creation to the end of its run. Docker keeps no more than that of an ended task.
+    /// Returns the time from the task's creation until its container stopped. Docker keeps only this span for an ended
+    /// task.
     fn lifetime(&self) -> Nanos {
         self.ran.and_then(|(_, until)| until).map_or(0, |until| until - self.created)
     }
@@ -72,9 +73,9 @@ pub(super) struct Standing {
     /// True if every task that ends is replaced.
     endless: bool,
     counts: (u64, u64, u64),
-    /// The tasks that the engine still knows.
+    /// The tasks that are still in Docker's history.
     pub(super) tasks: Vec<Life>,
-    /// Nodes that are down, and nodes that are drained, by host name.
+    /// The host names of the nodes that are down. `drained` lists the drained nodes likewise.
     down: Arc<Vec<String>>,
     drained: Arc<Vec<String>>,
 }
@@ -112,7 +113,7 @@ impl Standing {
     /// Returns the number of tasks that should run now.
     pub(super) fn wanted(&self) -> u64 {
         match self.mode.split(' ').next() {
-            // The engine's count leaves out tasks that wait for their restart delay.
+            // Docker's own count omits tasks that are waiting out their restart delay.
             Some("Global") => {
                 let is_open = |task: &&Life| task.desired == "ready" || (task.desired == "running" && !task.is_over());
                 self.tasks.iter().filter(is_open).map(|task| &task.slot).collect::<BTreeSet<_>>().len() as u64
@@ -123,7 +124,7 @@ impl Standing {
         }
     }
 
-    /// Returns whether the newest task of a slot failed, and is not replaced.
+    /// Returns true if the newest task of some slot has failed and has no replacement.
     fn ended_badly(&self) -> bool {
         let mut newest: BTreeMap<&str, &Life> = BTreeMap::new();
         for task in self.tasks.iter().filter(|task| task.current) {
@@ -135,7 +136,7 @@ impl Standing {
         newest.values().any(|task| task.has_failed())
     }
 
-    /// Returns the tasks of the present template that ended by themselves within some seconds, by slot.
+    /// Counts, for each slot, the current revision's tasks that ended on their own within the last `seconds`.
     fn ended(&self, now: Nanos, seconds: Nanos) -> BTreeMap<&str, usize> {
         let mut ended = BTreeMap::new();
         for task in &self.tasks {
@@ -147,30 +148,32 @@ impl Standing {
         ended
     }
 
-    /// Returns the number of tasks with the present template that ended by themselves, as far as the engine knows them.
+    /// Counts the current revision's tasks that ended on their own and are still in Docker's history.
     pub(super) fn crashes(&self) -> u64 {
         let is_crash = |task: &&Life| task.state == "failed" || (self.endless && task.state == "complete");
         self.tasks.iter().filter(|task| self.has_revision_of(task)).filter(is_crash).count() as u64
     }
 
-    /// Another run of a job is no other revision.
+    /// Returns true if `task` belongs to the current revision. A job's earlier runs of the same image count as that
+    /// revision.
     fn has_revision_of(&self, task: &Life) -> bool {
         task.current || (self.is_job() && task.image == self.image)
     }
 
-    /// Returns whether it is a periodic service between its runs, which goes back without proof.
+    /// Returns true for a periodic service between runs. Such a service may be rolled back to an unproven image.
     pub(super) fn is_idle(&self) -> bool {
         self.wanted() == 0 && !self.endless
     }
 
-    /// Returns whether a slot's tasks end again and again, beyond doubt.
+    /// Returns true if some slot is unmistakably in a crash loop.
     fn loops(&self, now: Nanos) -> bool {
         let lives =
             |slot: &str| self.up().any(|task| task.slot == slot && now.saturating_sub(task.since) > 25 * SECOND);
         self.ended(now, 60).into_iter().any(|(slot, ends)| ends >= 2 && !lives(slot))
     }
 
-    /// Returns whether a task of a server's present template crashed, and none has lasted yet: see docs/concepts/states.md.
+    /// Returns true if a long-running service's current template has crashed, and none of its tasks has stayed up yet.
+    /// See `docs/concepts/states.md`.
     fn has_only_crashed(&self, now: Nanos, crash_time: impl Fn(&Life) -> Nanos) -> bool {
         let mut current = self.tasks.iter().filter(|task| task.current);
         let crashes = current.clone().filter(|task| task.state == "failed");
@@ -179,16 +182,16 @@ impl Standing {
         self.endless && current.all(|task| task.length(now) < needed)
     }
 
-    /// Returns whether the present template was replaced, and has come back since.
+    /// Returns true if the current template was once replaced, and has since been restored.
     fn is_restored(&self) -> bool {
         let first = self.tasks.iter().filter(|task| task.current).map(|task| task.created).min();
         first.is_some_and(|first| self.tasks.iter().any(|task| !task.current && task.created > first))
     }
 
-    /// Returns whether a word describes the state.
+    /// Returns true if `word`, such as `crash-loop`, is a correct name for the service's state.
     fn is(&self, word: &str, now: Nanos) -> bool {
         let (up, wanted) = (self.running(), self.wanted());
-        // The engine makes no task of a global service that no node may run.
+        // Docker creates no task for a global service that no node is allowed to run.
         let is_absent = self.mode.starts_with("Global") && up == 0 && self.counts.2 == 0;
         let lacks = up < wanted || is_absent;
         let waits = self
@@ -203,10 +206,10 @@ impl Standing {
             }
             "failing" if self.has_only_crashed(now, Life::lifetime) => true,
             "failing" => (lacks || self.is_job()) && self.tasks.iter().any(|task| task.current && task.has_failed()),
-            // Crashes in several slots are a loop too, until a task of the revision has lasted.
+            // Crashes in different slots also count as a loop, until one task of the revision has stayed up.
             "crash-loop" if self.crashes() >= 2 && self.has_only_crashed(now, Life::lifetime) => true,
             "crash-loop" => self.ended(now, 620).values().any(|ends| *ends >= 2),
-            // Once is enough while the next task starts.
+            // A single crash is enough while the replacement task is still starting.
             "restarting" => self.ended(now, 620).values().any(|ends| *ends >= if lacks { 1 } else { 2 }),
             "node-down" => lacks && self.tasks.iter().any(|task| self.down.contains(&task.node)),
             "paused" => self.phase.is_some_and(|phase| phase.ends_with("paused")),
@@ -221,28 +224,28 @@ impl Standing {
         }
     }
 
-    /// Returns whether tasks are missing or crash.
+    /// Returns true if tasks are missing or crashing.
     pub(super) fn is_failing(&self, now: Nanos) -> bool {
         self.running() < self.wanted() || ["failing", "crash-loop"].iter().any(|word| self.is(word, now))
     }
 
-    /// Returns whether the service needs nobody.
+    /// Returns true if the service needs no attention.
     pub(super) fn is_quiet(&self, now: Nanos) -> bool {
         ["ok", "finished", "stopped"].iter().any(|word| self.is(word, now))
     }
 
-    /// Returns whether the service needs nobody, or is being updated.
+    /// Returns true if the service needs no attention, or is being updated.
     pub(super) fn is_fine(&self, now: Nanos) -> bool {
         self.is_quiet(now) || matches!(self.phase, Some("updating" | "rollback_started"))
     }
 
-    /// Returns whether an error explains the present state: a task of the present template has it.
+    /// Returns true if a task of the current template has `error`, so that the error can explain the current state.
     pub(super) fn explains(&self, error: &str) -> bool {
         let meant = |task: &&Life| !task.err.is_empty() && (error.contains(&task.err) || task.err.contains(error));
         self.tasks.iter().filter(meant).any(|task| task.current)
     }
 
-    /// Returns whether a node is out of service in this way, and had a task of the service.
+    /// Returns true if `node` had one of the service's tasks, and is `down` or `drained`, as `how` specifies.
     pub(super) fn lost(&self, node: &str, how: &str) -> bool {
         let nodes = if how == "drained" { &self.drained } else { &self.down };
         nodes.iter().any(|name| name == node) && self.tasks.iter().any(|task| task.node == node)
@@ -256,9 +259,9 @@ type Frame = BTreeMap<String, Standing>;
 #[derive(Default)]
 pub(super) struct Truth {
     lives: BTreeMap<String, Life>,
-    /// The images that the spec of each service had, in their order.
+    /// The successive images in each service's spec, oldest first.
     images: BTreeMap<String, Vec<String>>,
-    /// The moments of the last seconds, while somebody looks.
+    /// Snapshots of the last few seconds, recorded only while `looked_at` is set.
     frames: VecDeque<(Nanos, Frame)>,
     pub(super) looked_at: bool,
     index: u64,
@@ -266,7 +269,7 @@ pub(super) struct Truth {
 }
 
 impl Truth {
-    /// Follows a simulated swarm.
+    /// Spawns a task that keeps the returned truth up to date with the simulator.
     pub(super) fn follow(sim: &Arc<Sim>) -> Arc<Mutex<Self>> {
         let truth = Arc::new(Mutex::new(Self::default()));
         let (mut moved, weak, shared) = (sim.follow(), Arc::downgrade(sim), Arc::clone(&truth));
@@ -282,7 +285,7 @@ impl Truth {
         truth
     }
 
-    /// Takes in what changed.
+    /// Records what has changed in the world since the last call.
     pub(super) fn see(&mut self, world: &World) {
         self.now = world.now();
         let nodes: BTreeMap<_, _> = world.nodes().map(|node| (node.id.clone(), node.hostname.clone())).collect();
@@ -352,7 +355,7 @@ impl Truth {
         world.services().map(|service| (service.spec.name.clone(), standing(service))).collect()
     }
 
-    /// Returns whether something was true of a service at some moment since `since`.
+    /// Returns true if `is_true` held for a service at some moment since `since`.
     pub(super) fn was(&self, service: &str, since: Nanos, is_true: impl Fn(&Standing, Nanos) -> bool) -> bool {
         let ends = self.frames.iter().skip(1).map(|(at, _)| *at).chain([self.now]);
         let frames = self.frames.iter().zip(ends).filter(|(_, end)| *end >= since);
@@ -360,8 +363,10 @@ impl Truth {
         standing.any(|(standing, at, end)| is_true(standing, at.max(since)) || is_true(standing, end))
     }
 
-    /// Returns whether a claim about a service's state was true at some moment since `since`. Its numbers may be those of
-    /// any moment between: several tasks can change at the same time, and a list can see half of them.
+    /// Returns true if a claim about a service's state held at some moment since `since`.
+    ///
+    /// The claim's numbers may lie between the recorded values, because several tasks can change at once and a listing
+    /// may see only some of those changes.
     pub(super) fn was_in_state(&self, service: &str, since: Nanos, claim: &StateClaim) -> bool {
         let among = |number: u64, of: fn(&Standing) -> u64| {
             self.was(service, since, |standing, _| of(standing) >= number)
@@ -371,50 +376,53 @@ impl Truth {
         (counts || claim.word == "unknown") && self.was(service, since, |standing, now| standing.is(&claim.word, now))
     }
 
-    /// Returns the newest moment of a service.
+    /// Returns the latest snapshot of a service.
     pub(super) fn newest(&self, service: &str) -> Option<&Standing> {
         self.frames.back()?.1.get(service)
     }
 
-    /// Returns all tasks of a service that ever had an image.
+    /// Returns every task of `service` that ever had `image`.
     pub(super) fn lives<'a>(&'a self, service: &'a str, image: &'a str) -> impl Iterator<Item = &'a Life> {
         self.lives.values().filter(move |life| life.service == service && life.image == bare(image))
     }
 
-    /// Returns whether the present image of a service replaced this one.
+    /// Returns true if `image` came directly before the service's current image.
     pub(super) fn was_replaced_last(&self, service: &str, image: &str) -> bool {
         self.images[service].iter().nth_back(1).is_some_and(|before| before == bare(image))
     }
 
-    /// Returns when a task of a service last came up; 0 if none did.
+    /// Returns when a task of the service last started running, or 0 if none has.
     pub(super) fn last_start(&self, service: &str) -> Nanos {
         let runs = self.lives.values().filter(|life| life.service == service).filter_map(|life| life.ran);
         runs.map(|(from, _)| from).max().unwrap_or(0)
     }
 
-    /// Returns the longest run of one task with an image in a service.
+    /// Returns the longest time that any one task of `service` ran with `image`.
     pub(super) fn longest(&self, service: &str, image: &str) -> Nanos {
         self.lives(service, image).map(|life| life.length(self.now)).max().unwrap_or(0)
     }
 
-    /// Returns whether a task with an image ended as it should, in a service whose tasks may end.
+    /// Returns true if a task with `image` completed, and the service's tasks are allowed to end.
     pub(super) fn completed(&self, service: &str, image: &str) -> bool {
         let ends = self.newest(service).is_some_and(|standing| !standing.endless);
         ends && self.lives(service, image).any(|life| life.state == "complete")
     }
 
-    /// Returns whether a service ran with an image for a settle time, or to its end.
+    /// Returns true if a task with `image` ran for the settle time, or ran to completion.
     pub(super) fn ran(&self, service: &str, image: &str) -> bool {
         self.longest(service, image) >= 10 * SECOND || self.completed(service, image)
     }
 
-    /// Returns whether a task with an image was stopped after a life of a settle time, of which it may have run only a part.
+    /// Returns true if a task with `image` existed for the settle time before it was stopped. The container may have
+    /// run for only part of that time.
     pub(super) fn likely_ran(&self, service: &str, image: &str) -> bool {
         self.lives(service, image).any(|life| life.state == "shutdown" && life.lifetime() >= 10 * SECOND)
     }
 
-    /// Returns whether the engine knows a failure that counts against an image. A task that was rejected did not crash, and does not
-    /// count once another has outlived it: see docs/concepts/states.md.
+    /// Returns true if Docker's history has a failure that counts against `image`.
+    ///
+    /// A rejected task did not crash, so the rejection stops counting once another task has run past it. See
+    /// `docs/concepts/states.md`.
     pub(super) fn is_known_to_fail(&self, service: &str, image: &str) -> bool {
         let Some(standing) = self.newest(service) else { return false };
         let runs = self.lives(service, image).filter_map(|life| life.ran);
@@ -423,7 +431,7 @@ impl Truth {
         failures.any(|task| task.state == "failed" || ran_until < Some(task.since))
     }
 
-    /// Returns the time from the first start of an image in a service to its last end.
+    /// Returns the time from when `image` first started in `service` until it last ran there.
     pub(super) fn period(&self, service: &str, image: &str) -> Nanos {
         let runs = || self.lives(service, image).filter_map(|life| life.ran);
         let from = runs().map(|(from, _)| from).min().unwrap_or(0);

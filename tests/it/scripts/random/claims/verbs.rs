@@ -1,16 +1,16 @@
-//! The claims of `status`, `history` and the plan of a rollback.
+//! Checks the claims of `status`, `history` and rollback plans.
 
 use super::truth::{Life, SECOND, Standing, StateClaim, Truth, bare};
 use super::*;
 
-/// The run from which a failure of the same image is outweighed.
+/// A run of this many seconds outweighs a failure of the same image.
 const LONG_RUN: u64 = 300;
 
 fn text<'a>(value: &'a Value, key: &str) -> &'a str {
     value[key].as_str().unwrap_or_default()
 }
 
-/// Reads the swarm with each verb, and checks what it says.
+/// Runs each command, and checks its output against the ground truth.
 pub(super) async fn look(stage: &mut Stage<'_>) {
     let operator = stage.swarm.at("node-1");
     status(stage, &operator).await;
@@ -51,7 +51,7 @@ async fn status(stage: &mut Stage<'_>, operator: &Operator) {
     stage.faults(wrong);
 }
 
-/// Returns whether a reason is one of pinnace's own, about a task on its way.
+/// Returns true if `reason` is pinnace's own description of a task's progress, rather than an error from Docker.
 pub(super) fn is_ours(reason: &str) -> bool {
     [
         "the node is pulling",
@@ -115,7 +115,7 @@ async fn history(stage: &mut Stage<'_>, operator: &Operator, service: &str) {
     stage.faults(wrong);
 }
 
-/// Returns the units that are called done although their image never came up.
+/// Describes each step that is reported as done although its image never came up.
 fn never_came_up(truth: &Truth, view: &Value) -> Vec<String> {
     let mut wrong = Vec::new();
     for change in view["changes"].as_array().into_iter().flatten() {
@@ -134,8 +134,11 @@ fn never_came_up(truth: &Truth, view: &Value) -> Vec<String> {
     wrong
 }
 
-/// Checks the plan of a rollback without a chosen target: it goes to what ran, and says truly where. Only a failing service goes
-/// to its previous spec without proof, or to the image of one that was overwritten or failed, and the plan says so.
+/// Checks the plan of a default rollback. The target must have run, and the plan must be right about the nodes on which
+/// it ran.
+///
+/// A failing service may be rolled back without proof, to its previous spec or to the image of a spec that was
+/// overwritten or failed. The plan must then say so.
 async fn way_back(stage: &mut Stage<'_>, operator: &Operator, service: &str) {
     let plan = operator.run(&["rollback", service, "--dry-run", "--json"]).await.json();
     let mut wrong = Vec::new();

@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 
 use super::super::sequence::Dice;
 
-/// Images by tag with their behaviour. Each that fails has its own exit code, so that an error names its image.
+/// Each image's tag and behaviour. Every failing image has its own exit code, so that an error identifies the image.
 pub(super) const IMAGES: [(&str, &str); 13] = [
     ("1", "sleep"),
     ("2", "sleep"),
@@ -23,13 +23,12 @@ pub(super) const IMAGES: [(&str, &str); 13] = [
     ("work", "exit-after:90:0"),
 ];
 
-/// Words that name the services.
 const NAMES: [&str; 7] = ["alpha", "bravo", "charlie", "delta", "echo", "foxtrot", "golf"];
 
-/// Something that happens in a world.
+/// An event in a world. In most variants, the first number is the index of the affected service.
 #[derive(Clone, Debug)]
 pub(super) enum Deed {
-    /// Another tool deploys an image; `true`: with its digest.
+    /// Another tool deploys a tag. If the flag is true, the reference includes the digest.
     Deploy(usize, &'static str, bool),
     /// Another tool updates a service without changing its tasks.
     Label(usize),
@@ -38,9 +37,9 @@ pub(super) enum Deed {
     Scale(usize, u64),
     Node(usize, &'static str),
     Registry(&'static str),
-    /// `pinnace apply` of an image; killed at the write with this number.
+    /// `pinnace apply` of a tag, optionally killed at the write with the given number.
     Apply(usize, &'static str, Option<usize>),
-    /// `pinnace rollback`; killed at the write with this number.
+    /// `pinnace rollback`, optionally killed at the write with the given number.
     Rollback(usize, Option<usize>),
     Resume(&'static str),
 }
@@ -49,29 +48,28 @@ pub(super) enum Deed {
 #[derive(Clone, Debug)]
 pub(super) struct Service {
     pub(super) name: String,
-    /// The word by which its row shows it.
+    /// The word that identifies the service's row on the screen.
     pub(super) word: &'static str,
     pub(super) group: String,
     pub(super) spec: Value,
 }
 
-/// A world, what happens in it, and when it is looked at.
+/// A world, the events in it, and the times at which the claims are checked.
 #[derive(Clone, Debug)]
 pub(super) struct Plot {
     pub(super) scenario: String,
     pub(super) services: Vec<Service>,
-    /// Deeds with the seconds that pass before each.
+    /// The events before the first check, each with the seconds to wait before it.
     pub(super) past: Vec<(u64, Deed)>,
-    /// The seconds before the first look.
+    /// The seconds to wait before the first check.
     pub(super) rest: u64,
-    /// Deeds while a console is open.
+    /// The events that happen while a console is open.
     pub(super) present: Vec<(u64, Deed)>,
     /// The size of the terminal.
     pub(super) size: (u16, u16),
 }
 
 impl Plot {
-    /// Generates the world of a seed.
     pub(super) fn of(seed: u64) -> Self {
         let mut dice = Dice(seed.wrapping_mul(0x2545_F491_4F6C_DD1D) + 7);
         let nodes = 2 + dice.below(3);
@@ -95,13 +93,13 @@ impl Plot {
         Self { scenario, services, past, rest, present, size }
     }
 
-    /// Returns the plots with one deed removed, for each deed.
+    /// Returns every variant of the plot that lacks exactly one event.
     pub(super) fn smaller(&self) -> Vec<Self> {
         let mut all = Vec::new();
         for at in 0..self.past.len() + self.present.len() {
             let mut less = self.clone();
             if at < self.past.len() {
-                // The time that passes is kept.
+                // Keep the event's delay, so that later events happen at the same times.
                 let (seconds, _) = less.past.remove(at);
                 match less.past.get_mut(at) {
                     Some(next) => next.0 += seconds,
@@ -116,13 +114,12 @@ impl Plot {
     }
 }
 
-/// Returns some seconds: a moment, minutes, or seldom hours.
+/// Returns a random delay in seconds, ranging from a moment to about half an hour.
 fn wait(dice: &mut Dice) -> u64 {
     let most = dice.one(&[3, 12, 12, 60, 60, 400, 400, 2000]);
     1 + dice.number(most)
 }
 
-/// Generates a service.
 fn service(dice: &mut Dice, at: usize) -> Service {
     let word = NAMES[at];
     let (name, group, labels) = match dice.below(3) {
@@ -167,7 +164,7 @@ fn service(dice: &mut Dice, at: usize) -> Service {
     Service { name, word, group, spec }
 }
 
-/// The tags that a deploy may bring; `nothing` does not exist.
+/// The tags that a deploy can use. The tag `nothing` does not exist in the registry.
 const TAGS: [&str; 14] =
     ["1", "2", "2", "3", "3", "4", "slow", "crash", "loops", "late", "later", "sick", "bare", "nothing"];
 
