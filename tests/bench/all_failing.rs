@@ -1,6 +1,7 @@
-//! How long the console takes when every service fails: to take the news in, to work out what follows, and to answer a
-//! key with a frame, also while pins of 3,000 lines are edited. A key has to be painted within 50 ms.
-//! `cargo bench --bench all_failing`.
+//! Measures the console while every service is failing: the time to process new observations, and the time from a key
+//! press to its frame. It also measures editing 3,000 lines of pins. A key press must be drawn within 50 ms.
+//!
+//! Run with `cargo bench --bench all_failing`.
 
 #![expect(clippy::print_stdout, reason = "a benchmark prints its figures")]
 
@@ -24,7 +25,7 @@ mod fixture;
 
 use fixture::{NOW, One};
 
-/// The number of turns of which the median is printed.
+/// How often each measurement is repeated. The median is printed.
 const TURNS: usize = 9;
 
 /// Returns a service whose two tasks failed five times each, after an image that ran for a day.
@@ -47,7 +48,7 @@ fn timed<T>(what: &str, work: impl FnOnce() -> T) -> T {
     result
 }
 
-/// Presses keys and draws the frame that answers them; prints the median of several turns.
+/// Prints the median time to press `keys` and draw the resulting frame.
 fn painted(what: &str, state: &mut State, terminal: &mut Terminal<TestBackend>, keys: &str) {
     let mut times = Vec::new();
     for _ in 0..TURNS {
@@ -64,12 +65,12 @@ fn painted(what: &str, state: &mut State, terminal: &mut Terminal<TestBackend>, 
     println!("  {what:<34} {whole:>8.1} ms, {update:.1} of them before the frame");
 }
 
-/// Returns the milliseconds for which this thread has worked: other programs do not count.
+/// Returns this thread's CPU time in milliseconds, which excludes the load from other programs.
 fn worked() -> f64 {
     Duration::try_from(clock_gettime(ClockId::ThreadCPUTime)).unwrap_or_default().as_secs_f64() * 1000.0
 }
 
-/// Prints how long a key can wait for news: to take them in, and to work out what follows.
+/// Prints how long a batch of observations can delay a key press: the time to apply the batch, plus the follow-up work.
 fn news(state: &mut State) {
     let world = state.model.clusters[ClusterId::FIRST].world.clone();
     let ids: Vec<&ServiceId> = world.services.keys().collect();
@@ -135,7 +136,7 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
     Ok(())
 }
 
-/// Edits pins of 3,000 lines, for a stack of 1,000 services among 5,000 that fail.
+/// Measures editing 3,000 lines of pins for a stack of 1,000 services, in a swarm of 5,000 failing services.
 fn pins(terminal: &mut Terminal<TestBackend>) {
     let section = |at: usize| format!("[service.x{at}]\nimage = \"r.example/app:{at}\"\n\n");
     for (what, text) in [

@@ -1,5 +1,7 @@
-//! How long a key of a search takes in a log of 100,000 lines, from the key to the frame that shows it; it has to be
-//! painted within 50 ms. `cargo bench --bench log_search`.
+//! Measures a search in a log of 100,000 lines, from each key press to its frame. A key press must be drawn within 50
+//! ms.
+//!
+//! Run with `cargo bench --bench log_search`.
 
 #![expect(clippy::print_stdout, reason = "a benchmark prints its figures")]
 
@@ -14,7 +16,7 @@ use ratatui::backend::TestBackend;
 #[expect(clippy::unwrap_used, dead_code, reason = "a fixture of the tests, which use more of it")]
 mod fixture;
 
-/// The lines of the log, as many as the console keeps.
+/// The maximum number of log lines that the console keeps.
 const LINES: i64 = 100_000;
 
 fn main() -> Result<(), Box<dyn std::error::Error>> {

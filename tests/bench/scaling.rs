@@ -1,5 +1,6 @@
-//! The time of each pure step from a swarm to a frame, for swarms of several sizes, and how it grows with the size.
-//! `cargo bench --bench scaling`.
+//! Measures each pure step between reading a swarm and drawing a frame, and how the time grows with the swarm's size.
+//!
+//! Run with `cargo bench --bench scaling`.
 
 #![expect(clippy::print_stdout, reason = "a benchmark prints its figures")]
 
@@ -28,7 +29,7 @@ mod fixture;
 use fixture::{NOW, One};
 
 const SIZES: [usize; 4] = [10, 100, 1000, 5000];
-/// The number of turns of which the median counts.
+/// How often each measurement is repeated. The median is used.
 const TURNS: usize = 9;
 
 /// Returns a healthy service with ten tasks.
@@ -49,7 +50,7 @@ fn median(mut step: impl FnMut()) -> f64 {
     times[TURNS / 2]
 }
 
-/// Measures a movement of the cursor, and the drawing of a frame.
+/// Returns the milliseconds needed to move the cursor, and to draw a frame.
 fn key_and_frame(state: &mut State) -> Result<(f64, f64), Box<dyn std::error::Error>> {
     let mut terminal = Terminal::new(TestBackend::new(200, 60))?;
     let mut down = false;
@@ -64,14 +65,14 @@ fn key_and_frame(state: &mut State) -> Result<(f64, f64), Box<dyn std::error::Er
     Ok((key, frame))
 }
 
-/// Measures each step for one size.
+/// Measures each step on a swarm of `size` healthy services.
 fn steps(size: usize) -> Result<Vec<(&'static str, f64)>, Box<dyn std::error::Error>> {
     let all: Vec<One> = (0..size).map(|at| healthy(at, &format!("s{}", at / 10))).collect();
     let services: Vec<_> = all.iter().map(|one| one.service.clone()).collect();
     let mut state = fixture::console(200, 60, fixture::seen(all, fixture::six_nodes(), Vec::new()));
     let mut turn = 0;
     let rows = median(|| {
-        // Each turn changes a label of each service: the same list again has nothing to do.
+        // Change a label of every service in each turn, because an unchanged list would cause no work.
         turn += 1;
         let mut services = services.clone();
         for service in &mut services {
@@ -98,7 +99,7 @@ fn steps(size: usize) -> Result<Vec<(&'static str, f64)>, Box<dyn std::error::Er
     Ok(steps)
 }
 
-/// Measures what an operator does and sees while all services fail.
+/// Measures the console on a swarm of `size` failing services.
 fn failing(size: usize) -> Result<Vec<(&'static str, f64)>, Box<dyn std::error::Error>> {
     let one =
         |at: usize| One::new(&format!("s{}_x{at}", at / 10), "r.example/app:1", 1).stack(&format!("s{}", at / 10));
@@ -124,7 +125,7 @@ fn failing(size: usize) -> Result<Vec<(&'static str, f64)>, Box<dyn std::error::
     ])
 }
 
-/// Checks and plans an image for each service of a stack of this size.
+/// Measures checking and planning a new image for every service in a stack of `size` services.
 fn planned(size: usize) -> Result<[(&'static str, f64); 2], Box<dyn std::error::Error>> {
     let all = (0..size).map(|at| healthy(at, "big")).collect();
     let state = fixture::console(200, 60, fixture::seen(all, fixture::six_nodes(), Vec::new()));
@@ -142,7 +143,7 @@ fn planned(size: usize) -> Result<[(&'static str, f64); 2], Box<dyn std::error::
     Ok([("checks", checks), ("plan", planning)])
 }
 
-/// Folds a local log with this many changes.
+/// Measures `fold` on a local log of `size` changes.
 fn folded(size: usize) -> Result<f64, Box<dyn std::error::Error>> {
     let seen = fixture::change("stack/big", 1, ChangeState::Done, 1, &[("big_x", "x", "app:1", "app:2")]);
     let record =
@@ -160,7 +161,7 @@ fn folded(size: usize) -> Result<f64, Box<dyn std::error::Error>> {
     Ok(median(|| assert_eq!(fold(logs.pop().unwrap_or_default()).len(), size)))
 }
 
-/// Ranks this many tags of a repository.
+/// Measures ranking `size` tags of a repository for completion.
 fn completed(size: usize) -> f64 {
     let names: Vec<String> = (0..size).map(|at| format!("{}.{}.{}", at % 7, at % 31, at)).collect();
     let facts = sample::unanswered(&[]);

@@ -1,4 +1,5 @@
-//! Answers of engines and registries, read by pinnace's own clients over connections within the process.
+//! Fuzz targets for responses from engines and registries. pinnace's real clients read the responses over in-memory
+//! connections.
 
 use std::convert::Infallible;
 use std::sync::Arc;
@@ -21,10 +22,10 @@ use tokio::io::DuplexStream;
 const MANIFEST: &str = "application/vnd.oci.image.manifest.v1+json";
 const INDEX: &str = "application/vnd.oci.image.index.v1+json";
 
-/// The answer for a path.
+/// Maps a request's path to the response.
 type Answers = Arc<dyn Fn(&str) -> Response<Full<Bytes>> + Send + Sync>;
 
-/// The line between two answers of a script.
+/// Separates the responses in a script.
 const SEPARATOR: &str = "\n--\n";
 
 fn success(kind: &str, body: &[u8]) -> Response<Full<Bytes>> {
@@ -32,8 +33,8 @@ fn success(kind: &str, body: &[u8]) -> Response<Full<Bytes>> {
     head.body(Full::new(Bytes::copy_from_slice(body))).unwrap()
 }
 
-/// Returns the answers of a script, one after another and then again from the first. Each has its status in the first line,
-/// then headers, an empty line and the body. What HTTP cannot carry is left out.
+/// Serves the responses in a script in order, and starts over after the last. Each response has a status line, headers,
+/// an empty line and a body. Anything that is invalid in HTTP is dropped.
 fn scripted(data: &[u8]) -> Answers {
     let script: Vec<String> = String::from_utf8_lossy(data).split(SEPARATOR).map(str::to_owned).collect();
     let asked = AtomicUsize::new(0);
@@ -54,7 +55,7 @@ fn scripted(data: &[u8]) -> Answers {
     })
 }
 
-/// Connects to a server with these answers.
+/// Starts an in-memory server that sends `answers`, and returns a connection to the server.
 fn connect(answers: &Answers) -> DuplexStream {
     let (ours, theirs) = tokio::io::duplex(64 * 1024);
     let answers = Arc::clone(answers);
@@ -65,18 +66,18 @@ fn connect(answers: &Answers) -> DuplexStream {
     ours
 }
 
-/// Runs work on a clock that passes over each pause at once.
+/// Runs `work` with tokio's clock paused, so that every sleep ends immediately.
 fn run(work: impl Future<Output = ()>) {
     let mut runtime = tokio::runtime::Builder::new_current_thread();
     runtime.enable_all().start_paused(true).build().unwrap().block_on(work);
 }
 
-/// Checks that a text for the screen has nothing that a terminal would obey.
+/// Checks that `text` has no control characters other than newlines, because a terminal would interpret them.
 fn assert_harmless(text: &str) {
     assert!(!text.chars().any(|one| one.is_control() && one != '\n'), "{text:?}");
 }
 
-/// Reads an answer as each list, object and stream of the engine, and as its refusal.
+/// Serves `data` as the engine's response to requests for lists, objects and streams, and then as an error response.
 pub fn engine(data: &[u8]) {
     for status in [StatusCode::OK, StatusCode::SERVICE_UNAVAILABLE] {
         let body = data.to_vec();
@@ -112,7 +113,7 @@ async fn read_everything(docker: &Docker) {
     }
 }
 
-/// Reads an answer as the manifest of an image, then as an index of platforms.
+/// Serves `data` as an image manifest, and then as a multi-platform index.
 pub fn manifest(data: &[u8]) {
     for kind in [MANIFEST, INDEX] {
         let body = data.to_vec();
@@ -120,12 +121,13 @@ pub fn manifest(data: &[u8]) {
     }
 }
 
-/// Asks a registry that answers by a script: challenges, tokens, redirects, pages of tags, limits and errors.
+/// Treats `data` as a script of registry responses, such as challenges, tokens, redirects, tag pages, rate limits and
+/// errors.
 pub fn registry(data: &[u8]) {
     ask_registry(scripted(data));
 }
 
-/// Reads an answer as the configuration of an image.
+/// Serves `data` as an image's configuration.
 pub fn image_config(data: &[u8]) {
     let descriptor = |kind: &str, data: &[u8]| {
         let digest = format!("sha256:{}", hex(&Sha256::digest(data)));

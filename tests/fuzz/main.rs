@@ -1,4 +1,4 @@
-//! The fuzz targets for libFuzzer. `tests/fuzz/run` builds and runs it; `PINNACE_FUZZ` names the target.
+//! The entry point for libFuzzer, which `tests/fuzz/run` builds and runs. `PINNACE_FUZZ` selects the target.
 #![no_main]
 
 mod answers;

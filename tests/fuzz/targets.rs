@@ -1,4 +1,4 @@
-//! The fuzz targets: everything that reads text or bytes from outside. Each checks what holds for any input.
+//! A fuzz target for each parser of outside input. Each target checks properties that must hold for any input.
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;
@@ -26,10 +26,10 @@ use pinnace_tui::filter::FleetFilter;
 
 use super::answers;
 
-/// A target: its name, files of the project that it starts from besides its own corpus, and what it does with an input.
+/// A target's name, the repository's folders that seed the target in addition to its own corpus, and the function to
+/// fuzz.
 pub type FuzzTarget = (&'static str, &'static [&'static str], fn(&[u8]));
 
-/// All targets.
 pub const TARGETS: &[FuzzTarget] = &[
     ("reference", &[], reference),
     ("pins", &[], pin_document),
@@ -62,7 +62,8 @@ pub const TARGETS: &[FuzzTarget] = &[
     ("release", &["tests/compatibility/releases"], release),
 ];
 
-/// Reads the log of a task, as that of a crash and as that of a task that runs. No quote has the value of a secret variable.
+/// Parses `data` as the log of both a crashed and a running task. No quoted line may contain the value of a secret
+/// environment variable.
 fn task_log(data: &[u8]) {
     let (log, variables) = (text(data), ["PASSWORD=coupons".to_owned()]);
     let mut counter = LogCounter::default();
@@ -76,7 +77,7 @@ fn task_log(data: &[u8]) {
     }
 }
 
-/// Reads the lines of a node's sampler.
+/// Parses `data` as the output of a node's usage sampler. No percentage may exceed 100.
 fn sample(data: &[u8]) {
     let samples: Vec<_> = text(data).lines().filter_map(pinnace_engine::docker::Sample::read).collect();
     for pair in samples.windows(2) {
@@ -94,7 +95,8 @@ fn text(data: &[u8]) -> Cow<'_, str> {
     String::from_utf8_lossy(data)
 }
 
-/// Opens a release with the key and in the place of the samples in `tests/compatibility/releases`; with `is_plain`, it seals the data first.
+/// Decrypts a release, using the key, swarm, group and number of the samples in `tests/compatibility/releases`. If
+/// `is_plain` is set, `data` is encrypted first.
 pub fn open_release(data: &[u8], is_plain: bool) -> Result<ReleaseContent, ReleaseFault> {
     let key = ReleaseKey::parse("AAECAwQFBgcICQoLDA0ODxAREhMUFRYXGBkaGxwdHh8=").unwrap();
     let place = ReleasePlace { swarm: "sample", group: &GroupKey::parse("stack/shop").unwrap(), number: 3 };
@@ -105,7 +107,7 @@ pub fn open_release(data: &[u8], is_plain: bool) -> Result<ReleaseContent, Relea
 fn release(data: &[u8]) {
     let genuine = include_bytes!("../compatibility/releases/v1.sealed");
     assert_eq!(open_release(data, false).is_ok(), data == genuine);
-    // Whoever has the key can seal anything.
+    // Anyone who has the key can encrypt arbitrary data, so decrypted content is untrusted too.
     if let Ok(content) = open_release(data, true) {
         let services = content.outline(open_release(genuine, false).ok().as_ref());
         assert!(services.iter().all(|service| !service.spec.name.contains(char::is_control)));
@@ -128,7 +130,8 @@ fn pin_document(data: &[u8]) {
     }
     for scope in document.pins.keys() {
         let edited = pins::read(&pins::set(&text, scope, "r/a:9"));
-        // What can be read of a broken text depends on all of it. It must stay broken then: that blocks every plan.
+        // In an invalid document, an edit can change which pins are readable. If the new pin is lost, the document must
+        // still have a syntax error, which blocks every plan.
         let is_whole = document.slips.is_empty();
         let is_set = edited.pins.get(scope).is_some_and(|pin| pin == "r/a:9");
         assert!(is_set || (!is_whole && edited.slips.iter().any(|slip| slip.code == Code::PinSyntax)), "{scope:?}");
@@ -161,7 +164,7 @@ fn version_manifest(data: &[u8]) {
     }
 }
 
-/// Checks that each warning names a line of the text, or one of the files that it inherits from.
+/// Checks that each warning about `text` has a valid line number. Warnings about inherited files are skipped.
 fn check_warnings(text: &str, warnings: &[ConfigWarning]) {
     for warning in warnings.iter().filter(|warning| warning.file == "fuzz.toml") {
         assert!((1..=text.matches('\n').count() + 1).contains(&warning.line), "{warning:?}");
@@ -184,7 +187,7 @@ fn packages(data: &[u8]) {
     }
 }
 
-/// Reads a list of Patroni's replies, or the control plane's answers with a spec file.
+/// Parses `data` as a list of Patroni responses, or as control plane responses with a spec file.
 fn databases(data: &[u8]) {
     let Ok(value) = serde_json::from_slice::<serde_json::Value>(data) else { return };
     let at = pinnace_core::time::Time::default();
@@ -240,7 +243,7 @@ fn filter(data: &[u8]) {
     let _ = FleetFilter::read(&text(data));
 }
 
-/// Plays a recording to its end, and back.
+/// Parses `data` as a recording, and steps through the recording in both directions.
 fn recording(data: &[u8]) {
     let Ok(recording) = ScreenRecording::read(&text(data)) else { return };
     let mut player = Player::new(recording);
@@ -257,7 +260,7 @@ fn saved_plan(data: &[u8]) {
     }
 }
 
-/// Reads a stored config, as the files in `tests/compatibility/journal` have it, or lines of a local log.
+/// Parses `data` as a stored config, in the format of `tests/compatibility/journal`, and as the lines of a local log.
 fn journal(data: &[u8]) {
     #[derive(serde::Deserialize)]
     struct Stored {

@@ -1,6 +1,6 @@
 //! The integration tests of pinnace.
 #![cfg(test)]
-// The proof that a whole change is `Send` nests deeply.
+// The compiler exceeds the default limit while proving that a change's future is `Send`.
 #![recursion_limit = "256"]
 
 mod changes;

@@ -7,7 +7,7 @@ use std::process::Command;
 const PROGRAM: &str = "--edges normal,build";
 const TESTS: &str = "--edges normal,build,dev";
 
-/// Returns the crates that Cargo builds for some packages, each with its features.
+/// Returns the crates that Cargo builds for `packages`, each with its enabled features.
 fn crates(edges: &str, packages: &str) -> BTreeSet<String> {
     let output = Command::new(env!("CARGO"))
         .args(["tree", "--locked", "--prefix", "none", "--format", "{p} with [{f}]"])

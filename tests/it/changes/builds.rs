@@ -1,4 +1,5 @@
-//! Commit tags, `latest` and local images on a real swarm: see what is newer, pin it, roll back, and deploy the next build.
+//! Commit tags, `latest` and local images on a real swarm: finding a newer build, pinning it, rolling back, and
+//! deploying the next build.
 
 use std::process::Command;
 
@@ -12,7 +13,8 @@ struct Stack {
     node: usize,
     program: Program,
     name: String,
-    /// Set if its builds have a provenance, as those of `docker build` do. An engine before 29.2 then does not say that it built them.
+    /// Whether builds get a provenance attestation, as with `docker build`. Engines before 29.2 do not report such an
+    /// image as locally built.
     is_attested: bool,
 }
 
@@ -84,7 +86,7 @@ impl Stack {
         self.lab.engine(1).image(&self.service())
     }
 
-    /// Returns the id of the image that its container runs.
+    /// Returns the image id of the service's container.
     fn running_id(&self) -> String {
         let label = format!("com.docker.swarm.service.name={}", self.service());
         wait_for("one container", 30, || {
@@ -95,8 +97,10 @@ impl Stack {
         })
     }
 
-    /// Lets Docker replace its task, and returns the id of the image that the next one runs. A kill would count as a crash of the
-    /// revision, and later plans would doubt that by how long the task happened to live.
+    /// Forces Docker to replace the task, and returns the new task's image id.
+    ///
+    /// Killing the task instead would count as a crash, and later plans would then depend on how long the task happened
+    /// to run.
     fn restarted_id(&self) -> String {
         let containers = format!("docker ps -q -f name={}", self.service());
         let replaced = self.docker(&containers);
@@ -200,7 +204,7 @@ fn with_a_local_image_on_the_first_node() {
     with_a_local_image(1);
 }
 
-/// With a newer engine, that node has containerd's store.
+/// On newer engines, node-3 uses containerd's image store.
 #[test]
 #[ignore = "belongs to `tests/run lab-more`"]
 fn with_a_local_image_on_the_third_node() {
@@ -228,7 +232,7 @@ fn a_later_build_takes_nothing_away(stack: &Stack) {
     assert_eq!((stack.running_id(), stack.kept()), (third, 4));
 
     for day in 5..8 {
-        // An image stays while a container has it.
+        // An image cannot be removed while a container uses it, even a stopped container.
         stack.docker(&format!("docker ps -aq -f name={} -f status=exited | xargs -r docker rm", stack.service()));
         stack.build(&image, day);
         stack.deploy(&image).exit(0);

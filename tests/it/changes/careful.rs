@@ -1,4 +1,4 @@
-//! Pull first, canary and probe, with a real HTTP server and a client that asks every task.
+//! Pulling first, canaries and probes, with a real HTTP server and a client that sends requests to every task.
 
 use std::collections::BTreeSet;
 
@@ -6,11 +6,11 @@ use serde_json::{Value, json};
 
 use crate::lab::{Group, Image, Lab, Program, Said, name, part, wait_for};
 
-/// Asks each task of `web` again and again, and logs the addresses of those that answer with an error.
+/// A script that polls every task of `web`, and logs the address of each task that responds with status 500.
 const CLIENT: &str = r"trap exit TERM; while sleep 0.5; do for a in $(nslookup -type=a tasks.web. | sed -n 's/^Address: \([0-9.]*\)$/\1/p'); do
     case $(timeout 2 wget -O /dev/null http://$a:8080/cgi-bin/up 2>&1) in *' 500 '*) echo bad $a;; esac; done; done";
 
-/// A stack whose `web` has six replicas on a network of its own.
+/// A stack whose `web` service has six replicas on a dedicated network.
 struct Shop {
     group: Option<Group>,
     network: String,

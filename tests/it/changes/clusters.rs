@@ -1,4 +1,5 @@
-//! Real etcd, and real Redis with Sentinel, with the labels of the manual and a writer that counts acknowledged writes.
+//! Updates of real etcd and Redis Sentinel clusters, labelled as the manual describes. A background writer counts the
+//! acknowledged writes.
 
 use std::path::Path;
 use std::process::Command;
@@ -8,11 +9,11 @@ use serde_json::Value;
 use crate::lab::{Group, Lab, Program, Said, name};
 use crate::support::proxy::{Call, Proxy};
 
-/// A stack of `tests/lab/clusters.py`.
+/// A stack that `tests/lab/clusters.py` manages.
 struct Stack {
     name: String,
     kind: &'static str,
-    /// The references of the builds.
+    /// The image reference of each build, by the build's name.
     images: Value,
     keeper: Option<Group>,
 }
@@ -37,7 +38,8 @@ impl Stack {
         serde_json::from_slice(&done.stdout).unwrap()
     }
 
-    /// Applies a build under the writer; returns what was said, the number of updates, and what the writer counted.
+    /// Applies a build while the writer runs, and checks that no write is lost. Returns pinnace's output, the number of
+    /// service updates, and the writer's counts.
     fn apply(&self, lab: &Lab, build: &str, stuck: &str) -> (Said, usize, Value) {
         self.tool("write");
         let proxy = Proxy::watching(&lab.socket(1));
@@ -50,7 +52,7 @@ impl Stack {
         (said, proxy.writes().iter().filter_map(Call::service).count(), counted)
     }
 
-    /// Returns the fewest members that the writer saw in the cluster.
+    /// Returns the smallest number of cluster members that the writer saw during either change.
     fn takes_a_good_build_and_refuses_one_that_cannot_join(&self, lab: &Lab) -> u64 {
         let (said, updates, good) = self.apply(lab, "v2", "120");
         assert_eq!((said.code, updates), (Some(0), 3), "{said:#?}");

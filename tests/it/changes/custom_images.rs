@@ -1,5 +1,5 @@
-//! The five test cases of pgEdge control-plane pull request 401 on a real swarm: images named for a database or for a
-//! db node. The simulated version covers more: `scripts/plans/custom_images.rs`.
+//! Custom images for a pgEdge database or db node, on a real swarm. These are the five test cases of pgEdge
+//! control-plane pull request 401. `scripts/plans/custom_images.rs` covers more cases on the simulator.
 
 use serde_json::{Value, json};
 
@@ -9,8 +9,8 @@ use crate::support::pull_errors::in_classic_words;
 
 const TAG: &str = "17.9-spock5.0.6-standard-2";
 
-/// A database on three hosts, another one whose name starts with the same text, and an operator
-/// with a version manifest in a file.
+/// A database on three hosts, a second database whose name has the same prefix, and an operator with a version manifest
+/// file.
 struct Script {
     lab: Lab,
     /// The image repository, `HOST:PORT/path/pgedge-postgres`.
@@ -53,7 +53,7 @@ impl Script {
         Image::push(&format!("{}:{tag}", self.repository), "sleep", &["--label", &format!("tag={tag}")])
     }
 
-    /// Writes a request body that names these images; nodes and versions are always the same.
+    /// Writes a control plane request body with the given images to a file, and returns the file's path.
     fn body(&self, of_database: Option<&str>, of_node: Option<&str>) -> String {
         let opts = |image: &str| json!({ "swarm": { "image": image } });
         let mut spec = json!({ "database_name": "storefront", "postgres_version": "17.9", "spock_version": "5",
@@ -71,7 +71,7 @@ impl Script {
         self.program.run(&[args, &["--json"]].concat()).exit(code).json()
     }
 
-    /// Returns the findings of a check: severity, code, subject.
+    /// Runs `pinnace check`, and returns each finding as `severity code: subject`.
     fn found(&self, edit: &[&str], code: i32) -> Vec<String> {
         let told = self.json(&[&["check", &self.ours.name], edit].concat(), code);
         let text = |finding: &Value, key: &str| finding[key].as_str().unwrap().to_owned();
@@ -79,7 +79,7 @@ impl Script {
         told["findings"].as_array().unwrap().iter().map(line).collect()
     }
 
-    /// Returns images and replicas, as in `docker service ls`.
+    /// Returns each service's image and replicas, as `docker service ls` shows them.
     fn listed(&self, group: &Group) -> Vec<(String, String)> {
         let status = self.program.run(&["status", &group.name, "--json"]).json();
         let rows = status["services"].as_array().unwrap();
@@ -99,7 +99,8 @@ impl Script {
         self.ours.services.iter().map(read).collect()
     }
 
-    /// Removes an image: the registry deletes it, its tasks end, and the nodes remove it.
+    /// Makes an image unavailable: deletes the image from the registry, stops its tasks, and removes it from every
+    /// node.
     fn lose(&self, image: &Image) {
         image.delete();
         for node in [1, 2, 3] {
@@ -119,7 +120,7 @@ impl Script {
         }
     }
 
-    /// Checks that the other database did not change, and that no request concerned it.
+    /// Checks that the second database is unchanged, and that pinnace sent no update for it.
     fn end(self) {
         assert_eq!((self.beside.specs(), self.beside.tasks()), self.theirs);
         let beside =
@@ -134,7 +135,8 @@ fn heavy(found: &[String]) -> Vec<&String> {
 
 const N1: &str = "n1 on node-1, node-2, node-3";
 
-/// Cases 1 and 4: no image is named, or the manifest's. It runs in three services on three hosts, without warnings.
+/// Cases 1 and 4: the spec names either no image or the manifest's image. All three hosts run the manifest's image,
+/// without warnings.
 #[test]
 #[ignore = "belongs to `tests/run lab-more`"]
 fn the_manifests_image_named_or_not_is_nothing_to_warn_of() {
@@ -159,7 +161,8 @@ fn the_manifests_image_named_or_not_is_nothing_to_warn_of() {
     script.end();
 }
 
-/// Case 2: a missing image is refused with one finding; if another tool deployed it, a single step rolls back.
+/// Case 2: a missing image is refused with one finding. If another tool has deployed the image, a single step rolls it
+/// back.
 #[test]
 #[ignore = "belongs to `tests/run lab-more`"]
 fn an_image_that_is_not_there_is_refused_and_undone() {
@@ -190,7 +193,8 @@ fn an_image_that_is_not_there_is_refused_and_undone() {
     script.end();
 }
 
-/// Case 3: one image for the database and one for its db node. The latter counts, and only it has to exist.
+/// Case 3: both the database and its db node name an image. The db node's image takes precedence, so the database's
+/// image need not exist.
 #[test]
 #[ignore = "belongs to `tests/run lab-more`"]
 fn the_db_nodes_image_wins() {
@@ -206,7 +210,7 @@ fn the_db_nodes_image_wins() {
         assert_eq!((&service["image"], &service["from"]), (&json!(node.text), &json!("pin n1")));
         assert_eq!(service["shadowed"], json!([{ "key": "the group's pin", "image": db }]));
     }
-    // Pins become permanent from what was applied; taking them over again changes no service.
+    // `--permanent` prints a spec with the applied images, so a plan from that spec changes no service.
     let fix = script.json(&["pins", &script.ours.name, "--permanent"], 0);
     let spec: Value = serde_json::from_str(fix["text"].as_str().unwrap()).unwrap();
     assert_eq!(spec["orchestrator_opts"]["swarm"]["image"], node.pinned(), "all db nodes share it: {spec:#}");
@@ -216,7 +220,8 @@ fn the_db_nodes_image_wins() {
     script.end();
 }
 
-/// Case 5: an update drops a failing image; the services fall back to the manifest's image in place, as planned.
+/// Case 5: an update removes a failing custom image. The services are updated in place to the manifest's image, as
+/// planned.
 #[test]
 #[ignore = "belongs to `tests/run lab-more`"]
 fn dropping_a_failing_image_mends_the_services_in_place() {
@@ -250,7 +255,7 @@ fn dropping_a_failing_image_mends_the_services_in_place() {
     script.end();
 }
 
-/// Checks that a cleared pin without a manifest image keeps the running image, and that the console says so.
+/// A stack has no manifest image to fall back to, so clearing a pin keeps the running image. The console must say so.
 #[test]
 #[ignore = "belongs to `tests/run lab-more`"]
 fn a_cleared_pin_of_a_stack_keeps_what_runs() {

@@ -1,4 +1,4 @@
-//! Drains of random worlds on a real swarm: what becomes of each task is what the plan said.
+//! Drains nodes of a real swarm with random services, and checks that the plan predicted what happens to each task.
 
 use std::ops::Range;
 
@@ -11,20 +11,20 @@ fn text<'a>(value: &'a Value, pointer: &str) -> &'a str {
     value.pointer(pointer).and_then(Value::as_str).unwrap_or_default()
 }
 
-/// Returns whether a task is in a state that it does not leave without a cause.
+/// Returns whether a task will stay in its current state unless something else changes.
 fn is_settled(task: &Value) -> bool {
     let state = text(task, "/Status/State");
     let has_no_room = state == "pending" && !text(task, "/Status/Err").is_empty();
     match text(task, "/DesiredState") {
         "running" | "complete" => state == "running" || has_no_room,
-        // It waits for the delay of its restart policy.
+        // The task is waiting for its restart delay to pass.
         "ready" => state == "ready" || has_no_room,
         // A global task that found no room on its node stays pending.
         _ => ["pending", "complete", "shutdown", "failed", "rejected", "remove", "orphaned"].contains(&state),
     }
 }
 
-/// Waits until no task and no rollout has changed for some reads; returns all tasks.
+/// Waits until the tasks and rollouts are unchanged over several reads, and returns all tasks.
 fn settled(engine: &Engine, seed: u64) -> Vec<Value> {
     const READS: u32 = 4;
     let (mut same, mut last) = (0, Vec::new());
@@ -43,21 +43,21 @@ fn settled(engine: &Engine, seed: u64) -> Vec<Value> {
     })
 }
 
-/// Starts a rollout of an image that fails, and that the engine then pauses.
+/// Starts a rollout of a failing image, which the engine will pause.
 fn fail_a_rollout(engine: &Engine, service: &str, image: &str) {
     wait_for("the update", 10, || {
         let read = engine.get(&format!("/services/{service}"));
         let mut spec = read["Spec"].clone();
         spec["TaskTemplate"]["ContainerSpec"]["Image"] = image.into();
         spec["UpdateConfig"] = json!({ "Parallelism": 1, "FailureAction": "pause", "Monitor": 5_000_000_000_u64 });
-        // A task that failed is not started again while the drain is planned and watched.
+        // The long delay keeps failed tasks from restarting while the drain is planned and watched.
         spec["TaskTemplate"]["RestartPolicy"] = json!({ "Condition": "any", "Delay": 3_600_000_000_000_u64 });
         let path = format!("/services/{service}/update?version={}", read["Version"]["Index"]);
         (engine.ask("POST", &path, &spec.to_string()).0 == 200).then_some(())
     });
 }
 
-/// Drains one or two nodes of a random world, and compares its plan with what became of the tasks.
+/// Creates random services, drains one or two nodes, and compares the plan with what happened to the tasks.
 fn world(lab: &Lab, images: &[String; 2], seed: u64, compared: &mut Comparison) {
     let engine = lab.engine(1);
     let mut lots = Lots(seed.wrapping_mul(0x2545_F491_4F6C_DD1D) + 5);
@@ -72,7 +72,7 @@ fn world(lab: &Lab, images: &[String; 2], seed: u64, compared: &mut Comparison) 
     settled(&engine, seed);
     let first = usize::try_from(lots.below(3)).unwrap();
     if lots.below(2) == 0 {
-        // An earlier drain uses up restarts.
+        // Drain the node once beforehand, to use up some restart attempts.
         engine.set_availability(text(&nodes[first], "/ID"), "drain");
         settled(&engine, seed);
         engine.set_availability(text(&nodes[first], "/ID"), "active");

@@ -55,7 +55,8 @@ fn a_service_that_somebody_changes_before_the_claim() {
     let group = Group::new(&lab, "stack", |name| vec![part(name, "a", &old.text, 0)]);
     let (service, engine, did) = (group.services[0].clone(), lab.engine(3), AtomicBool::new(false));
     let id = engine.get(&format!("/services/{service}"))["ID"].as_str().unwrap().to_owned();
-    // The plan is made from the service list; before the change starts, each service is read individually.
+    // pinnace plans from the service list, and reads each service again before the change starts. Edit the service just
+    // before that read.
     let proxy = Proxy::new(&lab.socket(1), move |call, when| {
         let first = call.method == "GET" && when == When::Before && call.path.contains(&format!("/services/{id}"));
         if first && !did.swap(true, Ordering::SeqCst) {
@@ -69,7 +70,8 @@ fn a_service_that_somebody_changes_before_the_claim() {
     assert!(proxy.calls().iter().all(|call| !call.is_write()) && group.tickets().is_empty());
 }
 
-/// Sets another image from another tool while a unit is updating. `second`: after a first unit is done.
+/// Simulates another tool that sets a different image while pinnace is updating the service. If `second` is set, this
+/// happens during the second step, after the first has finished.
 fn overtaken(lab: &Lab, second: bool) {
     let old = lab.push("it/overtaken/app:1", "sleep", &[]);
     let slow = lab.push("it/overtaken/app:2", "healthy-after:4", &[]);
@@ -107,8 +109,8 @@ fn a_service_that_somebody_changes_meanwhile() {
     });
 }
 
-/// Checks that a second operator learns whose change is running, and that a signal finishes the
-/// current unit and leaves the rest.
+/// A second operator is told whose change is running. After a signal, pinnace finishes the current step and leaves the
+/// remaining steps to be resumed.
 #[test]
 #[ignore = "belongs to `tests/run lab-more`"]
 fn one_change_at_a_time_and_a_signal_leaves_it_resumable() {

@@ -1,4 +1,5 @@
-//! The jobs of pinnace run once, also where Swarm's own jobs do not: under a manager that leads for the second time (moby#53632).
+//! pinnace's helper jobs run only once, even under a manager that has become leader for the second time. Such a manager
+//! runs Swarm's own jobs twice (moby#53632).
 
 use std::sync::{Arc, Mutex};
 
@@ -7,7 +8,7 @@ use serde_json::{Value, json};
 use crate::lab::{Engine, Group, Image, Lab, Program, SecondTerm, SpareLab, agreed_leader, name, part, wait_for};
 use crate::support::proxy::{Act, Proxy, When};
 
-/// Words by which the spec of each kind of job is known.
+/// For each kind of helper job, a substring that identifies its spec.
 const KINDS: [&str; 4] = ["-pull-", "-probe", "echo ready", "echo step-down"];
 
 fn tasks(engine: &Engine, service: &str) -> Vec<Value> {
@@ -20,7 +21,8 @@ fn wait_for_task(engine: &Engine, service: &str, states: &[&str]) -> Value {
     })
 }
 
-/// The control. The two orchestrators race for each job, so there are several.
+/// The control case, which shows that the swarm has the bug. The bug is a race between two orchestrators, so several
+/// jobs are created to make a repeat likely.
 fn a_job_of_swarm_runs_twice(lab: &Lab, image: &Image) {
     let template = json!({
         "ContainerSpec": { "Image": image.pinned(), "Command": ["true"], "Healthcheck": { "Test": ["NONE"] } },
@@ -36,7 +38,7 @@ fn a_job_of_swarm_runs_twice(lab: &Lab, image: &Image) {
     wait_for("a job to complete twice", 20, || jobs.services.iter().any(|job| runs(job) > 1).then_some(()));
 }
 
-/// Updates a member with a pull, its commands and a probe. Returns the spec of each job, with the number of tasks that it got.
+/// Runs an update that needs a pull, member commands and a probe. Returns each helper job's spec and number of tasks.
 fn jobs_of_an_update(lab: &Lab, image: &Image) -> Vec<(Value, usize)> {
     let network = name("net");
     lab.engine(1).post("/networks/create", &json!({ "Name": network, "Driver": "overlay" }).to_string());
@@ -77,7 +79,8 @@ fn jobs_of_an_update(lab: &Lab, image: &Image) -> Vec<(Value, usize)> {
     jobs.lock().unwrap().clone()
 }
 
-/// Makes a job again with another script, as if a killed process had left it. Returns its name and the id of its task.
+/// Creates a copy of `job` that runs `script`, as if a killed process had left the job behind. Waits for its task to
+/// reach `state`, and returns the job's name and the task's id.
 fn leave(engine: &Engine, job: &Value, script: &str, state: &str) -> (String, Value) {
     let name = format!("pinnace-{}", name("left"));
     let mut spec = job.clone();
@@ -104,7 +107,7 @@ fn each_runs_once_under_a_manager_that_leads_again_and_never_after() {
     let most_tasks = KINDS.map(|kind| (kind, of_kind(kind).map(|(_, tasks)| *tasks).max()));
     assert_eq!(most_tasks, KINDS.map(|kind| (kind, Some(1))));
 
-    // Leftovers on node-2 meet a drain, the restart of their node, and a new leader.
+    // Leftover jobs on node-2 must not run again after a drain, a node restart or a leader election.
     let (step_down, _) = of_kind("echo step-down").next().unwrap();
     let mut left = vec![
         leave(&engine, step_down, "true", "complete"),

@@ -1,4 +1,4 @@
-//! Labels on a real swarm: tasks come and go as the plan said.
+//! Edits of node labels on a real swarm start and stop the tasks that the plan predicted.
 
 use serde_json::json;
 

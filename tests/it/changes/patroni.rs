@@ -8,10 +8,10 @@ use serde_json::Value;
 use crate::lab::{Group, Lab, Program, Running, name, wait_for};
 use crate::support::proxy::{Act, Call, Proxy, When};
 
-/// A stack of `tests/lab/patroni.py`.
+/// A stack that `tests/lab/patroni.py` manages.
 struct Stack {
     name: String,
-    /// The references of the builds.
+    /// The image reference of each build, by the build's name.
     images: Value,
     keeper: Option<Group>,
 }
@@ -42,7 +42,8 @@ impl Stack {
         program.start(&["apply", &self.name, &pins[0], &pins[1], &pins[2], "--ack", "--stuck", stuck])
     }
 
-    /// Stops the writer, and checks that no row is lost and that the cluster is whole.
+    /// Stops the writer, and checks that no row was lost, that both replicas are streaming, and that the leader changed
+    /// `leader_changes` times.
     #[track_caller]
     fn is_unharmed(&self, leader_changes: u64, context: &dyn std::fmt::Debug) {
         self.tool("whole", &[]);
@@ -181,7 +182,7 @@ fn a_db_node_of_pgedge_is_rolled_back_with_its_former_primary_first() {
         let row = status["services"].as_array().unwrap().iter().find(|row| row["name"] == member).unwrap().clone();
         (row["running"] == 1 && row["database"]["text"] == "PostgreSQL is not running").then_some(())
     };
-    // The primary takes writes while its replicas are down.
+    // Break the primary last, so that it accepts writes while its replicas are down.
     for member in [1, 3, 2].map(|member| format!("{}_pg-{member}", stack.name)) {
         lab.engine(1).set_image(&member, image);
         wait_for("a healthy task without a server", 120, || is_down(&member));
@@ -195,7 +196,7 @@ fn a_db_node_of_pgedge_is_rolled_back_with_its_former_primary_first() {
 #[ignore = "belongs to `tests/run patroni`"]
 fn a_single_member_is_back_soon_if_it_cannot_start_and_is_waited_for_if_it_is_slow() {
     let lab = Lab::get();
-    // With Patroni's default of 10 s between two attempts.
+    // This stack keeps Patroni's default of 10 s between attempts.
     let mut stack = Stack { name: name("pg"), images: Value::Null, keeper: None };
     stack.images = stack.tool("up", &["--pgedge", "--single"]);
     stack.keeper = Some(Group::keeping_network(&lab, &format!("{}_net", stack.name)));
@@ -217,7 +218,7 @@ fn a_single_member_is_back_soon_if_it_cannot_start_and_is_waited_for_if_it_is_sl
     assert!(began.elapsed().as_secs() >= 90 && is_up(), "{said:#?}");
 }
 
-/// The program is killed after the update of each member, and after it has sent the job that switches over.
+/// Kills pinnace after each member's update, and after it has created the switchover job.
 #[test]
 #[ignore = "belongs to `tests/run patroni`"]
 fn killed_at_each_step() {

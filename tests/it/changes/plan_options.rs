@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 use crate::lab::{Group, Image, Lab, Program, part};
 use crate::support::pull_errors::in_classic_words;
 
-/// Returns a program with a login at the private registry.
+/// Returns a program with credentials for the private registry.
 fn logged_in(lab: &Lab, node: usize) -> Program {
     let var = |name: &str| std::env::var(name).unwrap();
     let program = lab.program(node);
@@ -38,7 +38,7 @@ fn a_service_moves_to_a_private_registry_and_back_by_whom_has_no_credentials() {
     assert_eq!(done["plan"]["units"][0]["credentials"], "operator");
     // An operator without credentials can roll back to the exact old spec, with the credentials that the engine kept.
     let nobody = lab.program(2);
-    // The way back to another repository is a warning.
+    // Rolling back to a different repository is a warning, so `--ack` is needed.
     let back = nobody.run(&["rollback", &group.name, "--settle", "0", "--ack", "--json"]).exit(0).json();
     assert_eq!((&back["outcome"], &back["plan"]["units"][0]["credentials"]), (&json!("done"), &json!("previous")));
     assert_eq!(group.specs(), before);
@@ -72,7 +72,7 @@ fn start_first_keeps_the_old_tasks_until_the_new_ones_serve() {
     assert_eq!(least.load(Ordering::SeqCst), 2, "never fewer than both");
     let spec: Value = serde_json::from_str(&group.specs()[0]).unwrap();
     assert_eq!(spec["UpdateConfig"]["Order"], "start-first");
-    // The way back leads to another repository.
+    // Rolling back to a different repository is a warning, so `--ack` is needed.
     lab.program(2).run(&["rollback", &group.name, "--settle", "0", "--ack"]).exit(0);
     assert_eq!(group.specs(), before, "the policy went back with it");
 }

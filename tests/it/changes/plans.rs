@@ -1,11 +1,11 @@
-//! Plans and their findings, and the result of verbs when there is nothing to update.
+//! Plans and their findings, and what commands do when there is nothing to update.
 
 use serde_json::Value;
 
 use crate::lab::{Group, Image, Lab, Program, instance, part};
 use crate::support::proxy::Proxy;
 
-/// Returns the findings of a severity: code, subject, message.
+/// Returns the code, subject and message of each finding with the given severity.
 fn findings(plan: &Value, severity: &str) -> Vec<[String; 3]> {
     let all = plan["findings"].as_array().unwrap().iter().filter(|finding| finding["severity"] == severity);
     all.map(|finding| ["code", "subject", "message"].map(|key| finding[key].as_str().unwrap().to_owned())).collect()

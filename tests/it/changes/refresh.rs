@@ -6,7 +6,7 @@ use crate::lab::{Group, Image, Lab, Program, Said, name, part, wait_for};
 
 type Label = (&'static str, &'static str);
 
-/// Each service with its repository and a label. Two share their image.
+/// Each service's name, repository and optional label, by stack. `web` and `cron` share an image.
 const STACKS: [[(&str, &str, Option<Label>); 4]; 3] = [
     [("web", "blog", None), ("cron", "blog", None), ("crash", "crash", None), ("docs", "docs", None)],
     [
@@ -67,7 +67,8 @@ impl Fleet {
         said
     }
 
-    /// Returns the patch number that each service runs; a dash unless it has exactly one task.
+    /// Returns one character per service: the patch version that the service runs, or `-` unless it has exactly one
+    /// task.
     fn patches(&self) -> String {
         let of_service = |tasks: Vec<(String, String)>| match &tasks[..] {
             [(_, image)] => image.split('@').next().unwrap().chars().last().unwrap(),
@@ -105,7 +106,7 @@ fn four_nights() {
     assert!(fleet.run().exit(0).has("nothing to update"));
     assert_eq!(tasks(), before);
 
-    // Nothing listens at the registry of this image.
+    // This image's registry is unreachable, because nothing listens on its port.
     let far = Group::new(&fleet.lab, "service", |name| {
         let host = fleet.lab.registry.split(':').next().unwrap();
         let image = format!("{host}:9/far:1.0.0@sha256:{}", "0".repeat(64));

@@ -1,4 +1,4 @@
-//! Rollbacks of whole revisions on a real engine, after deploys by the `docker` command line.
+//! Rollbacks of whole revisions on a real engine, after deploys with the Docker CLI.
 
 use std::collections::BTreeSet;
 use std::process::Command;
@@ -8,9 +8,9 @@ use serde_json::{Value, json};
 use crate::lab::{Group, Lab, limit, name, wait_for};
 use crate::support::terminal::Terminal;
 
-/// A value that must be stored nowhere.
+/// A secret value that pinnace must never store.
 const MARKER: &str = "hunter2-4f9c";
-/// The program of the services: it runs only with the right variable, secret and config.
+/// The services' command, which fails unless the environment variable, secret and config are all correct.
 const PROGRAM: &str = "[ $$MODE = good ] && grep -q good /run/secrets/pw && grep -q good /conf && exec /behave";
 
 /// A stack, with the files of its secrets and configs.
@@ -29,7 +29,7 @@ impl Stack<'_> {
             .unwrap()
     }
 
-    /// Deploys services of two tasks each, with these keys over the good ones.
+    /// Deploys services with two tasks each. Each service's keys override those of a working definition.
     fn deploy(&self, image: &str, services: &[(&str, Value)]) {
         let file = |name: &str| {
             std::fs::write(self.folder.path().join(name), name).unwrap();
@@ -51,7 +51,6 @@ impl Stack<'_> {
         assert!(done.status.success(), "{}", String::from_utf8_lossy(&done.stderr));
     }
 
-    /// Waits until the rollouts of these services are paused.
     fn wait_until_paused(&self, services: &[String]) {
         for service in services {
             let state = || self.lab.engine(1).get(&format!("/services/{service}"))["UpdateStatus"]["State"].take();
@@ -60,7 +59,7 @@ impl Stack<'_> {
         self.lab.wait_for_orchestrator();
     }
 
-    /// Returns the template and the update policy of each service.
+    /// Returns the task template and the update policy of each service.
     fn specs(&self) -> Vec<[Value; 2]> {
         let specs = self.group.specs().into_iter().map(|text| serde_json::from_str::<Value>(&text).unwrap());
         specs.map(|mut spec| [spec["TaskTemplate"].take(), spec["UpdateConfig"].take()]).collect()
@@ -77,7 +76,7 @@ impl Drop for Stack<'_> {
     }
 }
 
-/// Deploys a stack, breaks each of its services in another way, and checks what `roll_back` makes of it.
+/// Deploys a stack, breaks each service in a different way, and checks the result of `roll_back`.
 fn broken_and_back(lab: &Lab, image: &str, bad: &[(&str, Value)], roll_back: impl FnOnce(&Stack<'_>)) {
     let stack = name("stack");
     let group = Group::known(lab, "stack", &stack, bad.iter().map(|(name, _)| format!("{stack}_{name}")).collect());

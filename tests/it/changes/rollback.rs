@@ -1,4 +1,4 @@
-//! Changes and rollbacks, checked in the requests and in the swarm.
+//! Changes and rollbacks on a real swarm. The tests check both the requests that pinnace sends and the resulting state.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -10,10 +10,10 @@ use serde_json::Value;
 use crate::lab::{Engine, Group, Lab, Program};
 use crate::support::proxy::{Call, Proxy};
 
-/// The spec members that a change of images may edit.
+/// The only spec fields that an image change may edit.
 const ALLOWED: [&str; 2] = ["/TaskTemplate/ContainerSpec/Image", "/TaskTemplate/Placement/Platforms"];
 
-/// A sampler that records every 100 ms which of these services have no running task.
+/// Records which services have no running task, every 100 ms.
 struct Sampler {
     stop: Arc<AtomicBool>,
     thread: std::thread::JoinHandle<(usize, BTreeSet<Vec<String>>)>,
@@ -36,14 +36,14 @@ impl Sampler {
         Self { stop, thread }
     }
 
-    /// Returns the number of samples, and the distinct sets of services without a task.
+    /// Stops sampling. Returns the number of samples, and each distinct set of services that had no running task.
     fn end(self) -> (usize, BTreeSet<Vec<String>>) {
         self.stop.store(true, Ordering::SeqCst);
         self.thread.join().unwrap()
     }
 }
 
-/// Checks that the posted text is the spec as the program read it, except for the editable fields.
+/// Checks that the posted spec is byte for byte the spec that pinnace read, except for the fields in `ALLOWED`.
 pub fn is_spliced(call: &Call, calls: &[Call]) {
     let id = call.service().unwrap();
     let was = call.was.as_ref().unwrap();
@@ -56,7 +56,7 @@ pub fn is_spliced(call: &Call, calls: &[Call]) {
             let (parent, key) = path.rsplit_once('/').unwrap();
             spec.pointer_mut(parent).and_then(Value::as_object_mut).map(|parent| parent.remove(key));
         }
-        // A new placement may only hold the platforms.
+        // A placement that was added only to hold the platforms is empty at this point, and is not a difference.
         let template = spec["TaskTemplate"].as_object_mut().unwrap();
         if template
             .get("Placement")
@@ -84,7 +84,7 @@ fn without_edits(text: &str) -> String {
     rest
 }
 
-/// Returns the changes in a history: id, kind, outcome and the units' outcomes.
+/// Returns each change in a group's history as its id, kind, outcome and step outcomes.
 fn outline(program: &Program, group: &str) -> Vec<(String, String, String, Vec<String>)> {
     let history = program.run(&["history", group, "--json"]).exit(0).json();
     let text = |value: &Value| value.as_str().unwrap().to_owned();
@@ -146,7 +146,8 @@ fn a_database_member_goes_to_a_new_image_and_back() {
     }
 }
 
-/// Creates a service with every field that the engine stores, except its own ports and without a placement on a rack.
+/// Creates a copy of the lab's `kitchen-sink` service, which sets every field that the engine stores. The copy has its
+/// own name, image and published ports.
 fn kitchen_sink(lab: &Lab, image: &str) -> Group {
     let mut spec: Value = serde_json::from_str(&lab.engine(1).spec("kitchen-sink")).unwrap();
     let port = 20_000 + u64::from(std::process::id() % 10_000);

@@ -1,4 +1,4 @@
-//! Scaling on a real swarm: up, down, to 0 and back, and its refusal during a paused rollout.
+//! Scaling on a real swarm: up, down, to 0 and back. Scaling is refused while a rollout is paused.
 
 use std::collections::BTreeSet;
 
@@ -6,13 +6,13 @@ use serde_json::{Value, json};
 
 use crate::lab::{Group, Lab, instance, part, wait_for};
 
-/// Returns the slots with a task that should run.
+/// Returns the slots that have a task with the desired state `running`.
 fn slots(lab: &Lab, service: &str) -> BTreeSet<u64> {
     let tasks = lab.engine(1).list("tasks", &[("service", service), ("desired-state", "running")]);
     tasks.iter().map(|task| task["Slot"].as_u64().unwrap()).collect()
 }
 
-/// Returns the slots that a plan says to stay: `2 tasks end: slots 4, 5; slots 1, 2, 3 stay`.
+/// Parses the remaining slots from a plan's note, such as `2 tasks end: slots 4, 5; slots 1, 2, 3 stay`.
 fn told(plan: &Value) -> BTreeSet<u64> {
     let note = plan["units"][0]["notes"][0].as_str().unwrap();
     let stay = note.rsplit_once("; slots ").and_then(|(_, stay)| stay.strip_suffix(" stay"));
@@ -75,7 +75,7 @@ fn not_during_a_paused_rollout() {
         assert!(refused.out.contains("the rollout is paused"), "{}", refused.out);
     }
     assert_eq!(group.specs(), before);
-    // The image's way back ends the rollout; then it can be scaled.
+    // The rollback ends the paused rollout, after which the service can be scaled.
     lab.program(1).run(&["rollback", service, "--to", &good.text, "--ack", "--settle", "1"]).exit(0);
     wait_for("the rollout to end", 60, || {
         let said = lab.program(1).run(&["scale", &format!("{service}=4"), "--settle", "1"]);

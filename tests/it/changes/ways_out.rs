@@ -1,4 +1,4 @@
-//! Tests on a real swarm: an update that Docker has paused is finished, and a login is renewed.
+//! Recovery on a real swarm: finishing an update that Docker has paused, and renewing registry credentials.
 
 use serde_json::{Value, json};
 

@@ -1,5 +1,6 @@
-//! Tests on a real swarm: a rollback to an earlier digest while its registry is stopped, images that are in no registry,
-//! credentials that have expired, and drift by `docker service update`.
+//! Changes on a real swarm that cannot rely on a registry: a rollback to an earlier digest while the registry is
+//! stopped, images that are in no registry, and expired credentials. Also covers drift caused by
+//! `docker service update`.
 
 use std::process::Command;
 use std::time::Duration;
@@ -115,7 +116,8 @@ fn a_plan_offers_the_operators_login_once_the_stored_one_is_refused() {
         crate::lab::Image::push(&format!("{path}:{tag}"), "sleep", &["--label", &format!("of={path}{tag}")])
     };
     let (first, second) = (image("1"), image("2"));
-    // On one node: the automatic rollback needs its image cached, as the stored login is refused.
+    // Keep the service on one node. The stored credentials are refused, so the automatic rollback needs the node's
+    // cached image.
     let group = Group::new(&lab, "stack", |name| {
         let mut spec = crate::lab::part(name, "app", &lab.push("it/expired:0", "sleep", &[]).text, 1);
         spec["TaskTemplate"]["Placement"] = serde_json::json!({ "Constraints": ["node.hostname==node-1"] });

@@ -1,9 +1,9 @@
-//! Captures checked against the expectations: the update states recorded from a real engine (20.10) must be the ones that the
-//! scenario of the same rollout expects.
+//! Checks the expected transcripts against captures from a real 20.10 engine. A capture and the scenario for the same
+//! rollout must have the same update states.
 
 use serde_json::Value;
 
-/// Pairs of a capture and the scenario with the same rollout.
+/// Each capture, paired with the scenario that performs the same rollout.
 const SAME: &[(&str, &str)] = &[
     ("20-success-startfirst", "start_first"),
     ("20-fail-pause", "fails_pause"),

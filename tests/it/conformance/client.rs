@@ -1,4 +1,4 @@
-//! The client of the conformance scenarios: plain HTTP, without any product code.
+//! The client for the conformance scenarios. It sends plain HTTP requests, and uses none of pinnace's code.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
@@ -32,7 +32,6 @@ pub struct Target {
     made: Arc<Mutex<Vec<String>>>,
 }
 
-/// An HTTP reply: status and body.
 pub struct Reply {
     pub status: u16,
     pub body: Value,
@@ -40,7 +39,7 @@ pub struct Reply {
 }
 
 impl Reply {
-    /// Returns the reply as one line of the transcript.
+    /// Formats the reply as one transcript line.
     pub fn line(&self) -> String {
         match self.body.get("message").and_then(Value::as_str) {
             Some(message) => format!("{} {message}", self.status),
@@ -68,7 +67,7 @@ impl Target {
         Self { way, registry, private, suffix, seen: Arc::default(), names, made: Arc::default() }
     }
 
-    /// Pushes a new, unique image to the registry that requires a login.
+    /// Pushes a new, unique image to the registry that requires credentials.
     pub fn push_private(&self, tag: &str) -> String {
         let own = format!("{tag}-{}", self.suffix);
         let text = format!("{}/conf/private:{own}", self.private.host);
@@ -86,19 +85,18 @@ impl Target {
         text
     }
 
-    /// Returns a unique name for an object of this run.
+    /// Returns a unique object name, which appears in the transcript as `<name>`.
     pub fn name(&self, name: &str) -> String {
         let own = format!("conf-{name}-{}", self.suffix);
         self.call_it(&own, &format!("<{name}>"));
         own
     }
 
-    /// Replaces a text that varies between runs with a fixed name in the transcript.
+    /// Replaces `text`, which varies between runs, with the fixed `name` in later transcript lines.
     pub fn call_it(&self, text: &str, name: &str) {
         self.names.lock().unwrap().insert(text.to_owned(), name.to_owned());
     }
 
-    /// Returns the reference of a scenario image.
     pub fn image(&self, tag: &str) -> String {
         format!("{}/conf/app:{tag}", self.registry)
     }
@@ -115,7 +113,7 @@ impl Target {
         self.seen.lock().unwrap().extend([text.as_str(), "\n"]);
     }
 
-    /// Removes the lines with this text from the transcript, because they are not observed in every run.
+    /// Removes every transcript line that contains `part`. Use this for states that not every run observes.
     pub fn forget(&self, part: &str) {
         let mut seen = self.seen.lock().unwrap();
         *seen = seen.split_inclusive('\n').filter(|line| !line.contains(part)).collect();
@@ -131,7 +129,7 @@ impl Target {
     }
 
     pub async fn call_with(&self, method: &str, path: &str, body: String, headers: &[(&str, &str)]) -> Reply {
-        // Without a version in the path, an engine serves its own highest one.
+        // The path has no API version, so the engine uses the highest version that it supports.
         let mut request = Request::builder().method(method).uri(path).header("host", "docker");
         if !body.is_empty() {
             request = request.header("content-type", "application/json");
@@ -170,7 +168,7 @@ impl Target {
         reply
     }
 
-    /// Returns a service spec with the given number of replicas; `over` is merged over it.
+    /// Returns a replicated service's spec, with the fields of `over` merged in.
     pub fn spec(&self, name: &str, tag: &str, replicas: u64, over: Value) -> Value {
         let mut spec = json!({ "Name": name, "Mode": { "Replicated": { "Replicas": replicas } },
             "TaskTemplate": { "ContainerSpec": { "Image": self.image(tag), "StopSignal": "SIGKILL" } } });
@@ -201,7 +199,8 @@ impl Target {
         reply.body.as_array().cloned().unwrap_or_default()
     }
 
-    /// Updates a service at its current version; retries if the version moved in between.
+    /// Applies `change` to a service's spec and posts the result. Retries if the version index has changed in the
+    /// meantime.
     pub async fn post(&self, id: &str, query: &str, change: impl Fn(&mut Value)) -> Reply {
         for _ in 0..20 {
             let service = self.service(id).await;
@@ -247,7 +246,7 @@ impl Target {
         panic!("never: {what}\n{}\n{:#?}", self.seen(), self.tasks(id).await);
     }
 
-    /// Waits until exactly this many tasks should run, and all of them run with the tag.
+    /// Waits until exactly `many` tasks have the desired state `running`, and all of them are running the image `tag`.
     pub async fn until_runs(&self, id: &str, tag: &str, many: usize) {
         let image = self.image(tag);
         self.until(&format!("{many} of {tag} run"), id, |tasks| {
@@ -258,7 +257,8 @@ impl Target {
         .await;
     }
 
-    /// Follows a service's `UpdateStatus` until it reaches one of the states; adds each state to the transcript.
+    /// Polls a service's `UpdateStatus` until the state is one of `ends`, and adds each observed state to the
+    /// transcript.
     pub async fn follow(&self, id: &str, ends: &[&str]) {
         let mut last = String::new();
         for _ in 0..1200 {
@@ -278,7 +278,8 @@ impl Target {
             if ends.contains(&last.as_str()) {
                 return;
             }
-            // The first state can be over as soon as a node rejects a task. Later ones last for a monitor time.
+            // Poll quickly at first, because the first state can end as soon as a node rejects a task. Later states
+            // last for the monitor time.
             tokio::time::sleep(Duration::from_millis(if last.is_empty() { 20 } else { 150 })).await;
         }
         panic!("never {ends:?}\n{}{:#?}", self.seen(), ends_of(&self.tasks(id).await));
@@ -336,7 +337,7 @@ impl Target {
     }
 }
 
-/// Summarizes tasks: a count of the running ones, and each distinct way of ending once.
+/// Summarizes tasks as a count of the running tasks, and one line for each distinct way in which a task ended.
 pub fn ends_of(tasks: &[Value]) -> Vec<String> {
     let mut lines = std::collections::BTreeSet::new();
     let mut running: BTreeMap<String, usize> = BTreeMap::new();
@@ -363,7 +364,7 @@ pub fn image_of(task: &Value) -> String {
     task.pointer("/Spec/ContainerSpec/Image").and_then(Value::as_str).unwrap_or_default().to_owned()
 }
 
-/// Merges members into a JSON object.
+/// Merges `over` into `under`, recursively.
 pub fn lay(under: &mut Value, over: Value) {
     match (under, over) {
         (Value::Object(under), Value::Object(over)) => {

@@ -1,10 +1,13 @@
-//! Conformance of the simulator: a client observes the same as with a real engine.
+//! Checks that the simulator looks the same to a client as a real engine does.
 //!
-//! Each scenario is a script against an engine that writes a transcript: status codes and messages, update states,
-//! task states and errors, specs and events, by sequence and not by time. Each scenario has a committed expectation in
-//! `expected/28.5/`, and another one in the folder of each older engine that differs. The simulator (always, as each of
-//! the engines) and the lab's swarm must match it. The expectations come from the lab's engine:
-//! `PINNACE_BLESS=1` writes them again. `INDEX.md` lists which scenario covers which known engine behaviour.
+//! Each scenario is a script that calls an engine and writes a transcript of status codes, messages, update states,
+//! task states, errors, specs and events. A transcript records their order, but not their timing.
+//!
+//! The expected transcripts are in `expected/28.5/`. An older engine's folder holds only the transcripts that differ.
+//! Both the lab and the simulator must match them, and the simulator is tested as each engine version. To record the
+//! transcripts again from the lab, set `PINNACE_BLESS=1`.
+//!
+//! `INDEX.md` lists which scenario covers each known engine behaviour.
 
 mod captures;
 mod client;
@@ -27,7 +30,6 @@ pub use client::lay;
 
 type Script = fn(Target) -> Pin<Box<dyn Future<Output = ()> + Send>>;
 
-/// Returns all scenarios by name.
 fn scenarios() -> BTreeMap<&'static str, Script> {
     let mut all: BTreeMap<&'static str, Script> = BTreeMap::new();
     for part in [refusals::all(), rollouts::all(), rollbacks::all(), tasks::all(), objects::all()] {
@@ -48,7 +50,7 @@ macro_rules! scripts {
 }
 use scripts;
 
-/// The engines with expectations, the newest last.
+/// The engine versions that have expected transcripts, oldest first.
 const ENGINES: [&str; 3] = ["20.10", "26.1", NEWEST];
 const NEWEST: &str = "28.5";
 
@@ -56,13 +58,14 @@ fn folder(engine: &str) -> PathBuf {
     PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("tests/it/conformance/expected").join(engine)
 }
 
-/// Returns the path of an expectation: that of the engine if it differs from the newest one.
+/// Returns the path of a scenario's expected transcript. Falls back to the newest engine's file if `engine` has none.
 fn expected(engine: &str, name: &str) -> PathBuf {
     let own = folder(engine).join(format!("{name}.txt"));
     if own.exists() { own } else { folder(NEWEST).join(format!("{name}.txt")) }
 }
 
-/// Writes what an engine did as the expectation. An older engine keeps one only where it differs from the newest.
+/// Saves `seen` as the expected transcript. An older engine gets a file only if its transcript differs from the newest
+/// engine's.
 fn bless(engine: &str, name: &str, seen: &str) {
     let own = folder(engine).join(format!("{name}.txt"));
     if engine != NEWEST && std::fs::read_to_string(folder(NEWEST).join(format!("{name}.txt"))).unwrap() == seen {
@@ -73,7 +76,7 @@ fn bless(engine: &str, name: &str, seen: &str) {
     }
 }
 
-/// Compares a transcript with its expectation; returns the differences, or `None`.
+/// Returns the differences between `seen` and the expected transcript, or `None` if they match.
 fn compare(engine: &str, name: &str, seen: &str) -> Option<String> {
     let wanted = std::fs::read_to_string(expected(engine, name)).unwrap_or_default();
     if wanted == seen {
@@ -116,7 +119,7 @@ fn the_simulator_conforms() {
     assert!(wrong.is_empty(), "the simulator differs (+) from what is expected (-):\n{}", wrong.join("\n"));
 }
 
-/// Plays a scenario on the lab; returns the differences from its expectation, or `None`.
+/// Runs a scenario on the lab. Returns the differences from the expected transcript, or `None` if there are none.
 async fn play(lab: std::sync::Arc<setup::LabTarget>, name: &'static str, script: Script) -> Option<String> {
     let target = Target::real(&lab);
     let done = tokio::spawn(script(target.clone())).await;
@@ -132,8 +135,9 @@ async fn play(lab: std::sync::Arc<setup::LabTarget>, name: &'static str, script:
     compare(&lab.engine, name, &seen)
 }
 
-/// Other tests make the engine write its nodes, for example by using an overlay network. After each such write it rejects the tasks
-/// that miss their service's new constraints, and replaces those of a global service without regard to its rollout.
+/// This test needs the spare lab, because other tests make the engine write to its node objects, for example by using
+/// an overlay network. After each such write, the engine rejects tasks that violate their service's new constraints,
+/// and replaces a global service's tasks regardless of its rollout.
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "needs the spare lab"]
 async fn the_lab_conforms() {
@@ -147,7 +151,7 @@ async fn the_lab_conforms() {
     assert!(wrong.is_empty(), "the lab differs (+) from what is expected (-):\n{}", wrong.join("\n"));
 }
 
-/// Checks that the index names every scenario and no unknown one.
+/// Checks that `INDEX.md` lists every scenario, and none that does not exist.
 #[test]
 fn the_index_is_whole() {
     let text = include_str!("INDEX.md");

@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 
 use super::client::Target;
 
-/// Creates and changes configs: names are unique, data is immutable, labels change by compare-and-swap.
+/// A config's name is unique, its data is immutable, and its labels are updated by compare-and-swap.
 async fn config_claim(target: Target) {
     let name = target.name("c");
     let body = json!({ "Name": name, "Labels": { "a": "1" }, "Data": STANDARD.encode("{}") });
@@ -71,7 +71,7 @@ async fn distribution(target: Target) {
     }
 }
 
-/// Creates a service with every field set: the spec is stored unchanged, and shown with defaults on request.
+/// A spec with every field set is stored unchanged. The engine adds defaults only on request.
 async fn kitchen_sink(target: Target) {
     let text = include_str!("../../captures/kitchen-sink-service.json");
     let mut spec = serde_json::from_str::<Value>(text).unwrap()["Spec"].clone();
@@ -104,7 +104,7 @@ async fn kitchen_sink(target: Target) {
     }
 }
 
-/// Returns the spec as the engine wrote it.
+/// Extracts the spec from a service's JSON, byte for byte.
 fn part(raw: &str) -> String {
     let start = raw.find("\"Spec\":").unwrap();
     let end = raw.find(",\"PreviousSpec\"").or_else(|| raw.find(",\"Endpoint\":{")).unwrap();
@@ -117,7 +117,7 @@ async fn events(target: Target) {
     let policy = json!({ "UpdateConfig": { "Parallelism": 0, "Monitor": 500_000_000, "FailureAction": "pause" } });
     let id = target.create(&target.spec(&target.name("s"), "v1", 1, policy)).await;
     target.until_runs(&id, "v1", 1).await;
-    // The engine keeps its newest 256 events only, of whatever tests run beside this one.
+    // Collect events along the way, because the engine keeps only the newest 256, including those of other tests.
     let mut events = target.events(&id, &since).await;
     target.post_image(&id, "v2").await;
     target.follow(&id, &["completed"]).await;
@@ -135,7 +135,8 @@ async fn events(target: Target) {
     }
 }
 
-/// Waits for the version index, which moves without a client's write right after a service was created.
+/// Records whether the engine itself writes to a service just after creating it. Such a write changes the version
+/// index.
 async fn index_moves(target: Target) {
     let id = target.create(&target.spec(&target.name("s"), "v1", 0, json!({}))).await;
     tokio::time::sleep(std::time::Duration::from_secs(1)).await;
@@ -174,7 +175,7 @@ async fn up_to_date(target: Target) {
     target.note(format!("after: {}", count().await));
 }
 
-/// Updates with kept, new and previous credentials; without credentials the image cannot be pulled.
+/// Updates a service with its current, new and previous credentials. The image cannot be pulled without credentials.
 async fn credentials(target: Target) {
     let private = target.private.clone();
     let header = |password: &str| {

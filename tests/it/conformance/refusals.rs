@@ -1,4 +1,4 @@
-//! Requests that an engine refuses, with its error messages.
+//! Requests that an engine refuses, and the error messages.
 
 use serde_json::{Value, json};
 
@@ -122,7 +122,7 @@ async fn nodes_refused(target: Target) {
     let stale = format!("/nodes/{id}/update?version={}", version - 1);
     target.says("stale version", "POST", &stale, Some(&node["Spec"])).await;
     target.says("unknown node", "POST", "/nodes/nosuchnode/update?version=1", Some(&node["Spec"])).await;
-    // The index moves with every heartbeat that changes something.
+    // Retry on a version conflict, because any heartbeat that changes the node also changes its version index.
     let same = loop {
         let node = target.call("GET", &format!("/nodes/{id}"), None).await.body;
         let path = format!("/nodes/{id}/update?version={}", node["Version"]["Index"]);

@@ -19,7 +19,7 @@ async fn previous(target: &Target, id: &str, body: impl Fn(&mut Value)) {
     target.note(format!("rollback: {}", reply.line()));
 }
 
-/// Rolls back twice: the posted spec is ignored, and the second rollback goes forward again.
+/// A rollback ignores the posted spec, and a second rollback undoes the first.
 async fn toggles(target: Target) {
     let id = target.create(&target.spec(&target.name("s"), "v1", 1, policies("pause", 1))).await;
     target.until_runs(&id, "v1", 1).await;
@@ -34,7 +34,7 @@ async fn toggles(target: Target) {
     target.end(&id).await;
 }
 
-/// Makes changes that start no rollout and set no `UpdateStatus`: a label, the number of replicas, no change at all.
+/// Editing a label, scaling, or posting an unchanged spec starts no rollout and sets no `UpdateStatus`.
 async fn no_status(target: Target) {
     let id = target.create(&target.spec(&target.name("s"), "v1", 1, json!({}))).await;
     target.until_runs(&id, "v1", 1).await;
@@ -65,7 +65,7 @@ async fn no_status(target: Target) {
     target.note(format!("UpdateStatus: {}", target.service(&id).await["UpdateStatus"]));
 }
 
-/// Edits a label while a rollout is paused: the rollout resumes.
+/// Editing a label resumes a paused rollout.
 async fn label_on_paused(target: Target) {
     let id = target.create(&target.spec(&target.name("s"), "v1", 4, policies("pause", 5))).await;
     target.until_runs(&id, "v1", 4).await;
@@ -109,7 +109,7 @@ async fn label_mid_rollout(target: Target) {
     target.note(format!("labels: {}", service["Spec"]["Labels"]));
 }
 
-/// Updates from a paused rollout to a good image: the failed spec becomes the previous one.
+/// After an update from a paused rollout to a good image, `PreviousSpec` holds the failed spec.
 async fn fix_forward(target: Target) {
     let id = target.create(&target.spec(&target.name("s"), "v1", 2, policies("pause", 1))).await;
     target.until_runs(&id, "v1", 2).await;
@@ -125,7 +125,7 @@ async fn fix_forward(target: Target) {
     target.note(format!("previous: {}", image("PreviousSpec")));
 }
 
-/// Rolls back to an image that fails: the rollback is paused.
+/// A rollback to a failing image is paused.
 async fn rollback_paused(target: Target) {
     let id = target.create(&target.spec(&target.name("s"), "nosuch", 1, policies("pause", 2))).await;
     target.until("it fails", &id, |tasks| tasks.iter().any(|task| task["Status"]["State"] == "rejected")).await;
@@ -139,7 +139,7 @@ async fn rollback_paused(target: Target) {
     target.note(format!("spec: {}, previous: {}", image("Spec"), image("PreviousSpec")));
 }
 
-/// Posts the exact old spec again: tasks that still match it keep running.
+/// When the exact old spec is posted again, the tasks that still match that spec keep running.
 async fn back_to_the_letter(target: Target) {
     let id = target.create(&target.spec(&target.name("s"), "v1", 3, policies("pause", 5))).await;
     target.until_runs(&id, "v1", 3).await;
@@ -158,7 +158,7 @@ async fn back_to_the_letter(target: Target) {
     target.note(format!("at least one of three stayed: {}", kept >= 1));
 }
 
-/// Replaces the whole spec: members that are not posted are removed.
+/// An update replaces the whole spec, so omitted fields are removed.
 async fn whole_spec(target: Target) {
     let more = json!({ "Labels": { "a": "b" }, "TaskTemplate": { "ContainerSpec": { "Env": ["A=1"] }, "Resources": { "Limits": { "Pids": 10 } } },
         "UpdateConfig": { "Parallelism": 2 } });

@@ -5,10 +5,11 @@ use serde_json::{Value, json};
 use super::client::Target;
 
 const SECOND: u64 = 1_000_000_000;
-/// The monitor time, in seconds, of a rollout that has to fail: the engine ignores a crash that a busy node reports later.
+/// The monitor time in seconds for a rollout that must fail. It is long because a busy node reports crashes late, and
+/// the engine ignores a crash that is reported after the monitor time.
 const PATIENT: u64 = 60;
 
-/// Returns an update policy, `more` merged over it.
+/// Returns a spec fragment with update and rollback policies. The fields of `more` override the update policy.
 fn policy(action: &str, monitor: u64, more: Value) -> Value {
     let mut policy = json!({ "Parallelism": 1, "FailureAction": action, "Monitor": monitor * SECOND,
         "MaxFailureRatio": 0, "Order": "stop-first" });
@@ -41,21 +42,21 @@ async fn start_first(target: Target) {
     target.end(&id).await;
 }
 
-/// Updates all slots at once.
+/// A parallelism of 0 updates all slots at once.
 async fn parallelism_zero(target: Target) {
     let id = rollout(&target, "v2", 3, policy("pause", 1, json!({ "Parallelism": 0 })), &["completed"]).await;
     target.end(&id).await;
 }
 
-/// Updates with a delay, which also applies after the last slot.
+/// The update delay also applies after the last slot.
 async fn delay(target: Target) {
     let more = json!({ "Parallelism": 2, "Delay": SECOND });
     let id = rollout(&target, "v2", 4, policy("pause", 1, more), &["completed"]).await;
     target.end(&id).await;
 }
 
-/// Pauses a failed rollout: one slot failed after it ran, the next one was already
-/// stopped. Both slots keep restarting.
+/// The first slot's task crashes after starting, which pauses the rollout. By then the next slot's old task has been
+/// stopped, so both slots keep restarting.
 async fn fails_pause(target: Target) {
     let id = rollout(&target, "late", 3, policy("pause", PATIENT, json!({})), &["paused"]).await;
     target
@@ -66,14 +67,14 @@ async fn fails_pause(target: Target) {
     target.end(&id).await;
 }
 
-/// Updates to a failing image with `continue`: the rollout completes, but no task runs.
+/// With the failure action `continue`, a rollout of a failing image completes although no task is running.
 async fn fails_continue(target: Target) {
     let id = rollout(&target, "crash", 2, policy("continue", 1, json!({})), &["completed"]).await;
     target.end(&id).await;
 }
 
-/// Rolls back a failed update. The restart and the rollback race for the next task; if the rollback wins, no slot is
-/// left to be rolled back, and `rollback_started` cannot be observed.
+/// The engine rolls back a failed update. The restart and the rollback race to create the next task. If the rollback
+/// wins, no slot needs rolling back, and `rollback_started` is too brief to observe.
 async fn fails_rollback(target: Target) {
     let id = rollout(&target, "late", 1, policy("rollback", PATIENT, json!({})), &["rollback_completed"]).await;
     target.until_runs(&id, "v1", 1).await;
@@ -109,7 +110,7 @@ async fn unhealthy_rollback(target: Target) {
     target.forget("app:unhealthy shutdown");
 }
 
-/// Updates to an image with a health check: tasks are running only once they are healthy.
+/// A task with a health check is reported as running only once it is healthy.
 async fn healthy_later(target: Target) {
     let health = json!({ "TaskTemplate": { "ContainerSpec": { "Healthcheck": { "Test": ["CMD-SHELL", "curl -f http://localhost/"],
         "Interval": SECOND / 2, "Timeout": 60 * SECOND, "Retries": 120 } } } });
@@ -119,7 +120,7 @@ async fn healthy_later(target: Target) {
     target.end(&id).await;
 }
 
-/// Exceeds the failure ratio: the third failure of four slots is more than half.
+/// With a `MaxFailureRatio` of 0.5 and four slots, the third failure pauses the rollout.
 async fn failure_ratio(target: Target) {
     let more = json!({ "MaxFailureRatio": 0.5 });
     let id = rollout(&target, "crash", 4, policy("pause", PATIENT, more), &["paused"]).await;
@@ -135,7 +136,7 @@ async fn failure_ratio(target: Target) {
     target.note(format!("at least three of four slots begun: {}", begun.len() >= 3));
 }
 
-/// Updates with a monitor period shorter than the time to the crash: the rollout completes, and a crash loop follows.
+/// If a task crashes only after the monitor time, the rollout completes and a crash loop follows.
 async fn monitor_too_short(target: Target) {
     let mut over = policy("pause", 1, json!({}));
     over["UpdateConfig"]["Monitor"] = json!(SECOND / 5);
@@ -146,8 +147,7 @@ async fn monitor_too_short(target: Target) {
     target.end(&id).await;
 }
 
-/// Updates to a spec that no node can run. This is not a failure: the old task is stopped,
-/// and the state stays `updating`.
+/// A spec that no node can run does not count as a failure. The old task is stopped, and the state stays `updating`.
 async fn unschedulable(target: Target) {
     let id = target.create(&target.spec(&target.name("s"), "v1", 2, policy("rollback", 1, json!({})))).await;
     target.until_runs(&id, "v1", 2).await;
@@ -173,7 +173,7 @@ async fn unschedulable(target: Target) {
     target.end(&id).await;
 }
 
-/// Removes the constraint that no node meets: the pending task is replaced.
+/// Removing a constraint that no node meets replaces the pending task.
 async fn unschedulable_mended(target: Target) {
     let id = target.create(&target.spec(&target.name("s"), "v1", 1, policy("pause", 1, json!({})))).await;
     target.until_runs(&id, "v1", 1).await;
@@ -199,7 +199,7 @@ async fn unschedulable_mended(target: Target) {
     target.end(&id).await;
 }
 
-/// Sets an empty policy. The engine stores parallelism 0, so all tasks restart at once.
+/// An empty update policy is stored with parallelism 0, so all tasks restart at once.
 async fn empty_policy(target: Target) {
     let id = target.create(&target.spec(&target.name("s"), "v1", 3, json!({}))).await;
     target.until_runs(&id, "v1", 3).await;
@@ -239,7 +239,7 @@ async fn global_update(target: Target) {
     target.note(format!("tasks with a slot: {slots}"));
 }
 
-/// Runs a service that exits with 0, then updates it: the second exit counts as a failure.
+/// A one-off service exits with code 0. During an update, the same exit counts as a failure.
 async fn oneshot(target: Target) {
     let mut over = policy("pause", PATIENT, json!({}));
     super::client::lay(&mut over, json!({ "TaskTemplate": { "RestartPolicy": { "Condition": "none" } } }));
@@ -257,8 +257,8 @@ async fn oneshot(target: Target) {
 }
 
 impl Target {
-    /// Adds a shorter final state than `end` to the transcript, for rollouts whose later tasks vary:
-    /// the images and the rejected tasks.
+    /// Adds only the images and the rejected tasks to the transcript. Use this instead of `end` when a rollout's later
+    /// tasks vary between runs.
     async fn end_of_first_failure(&self, id: &str) {
         let service = self.service(id).await;
         let image = |pointer: &str| service.pointer(pointer).and_then(Value::as_str).unwrap_or("absent").to_owned();
@@ -291,7 +291,7 @@ super::scripts![
     oneshot,
 ];
 
-/// By swarmkit's `IsTaskDirty`.
+/// The expected results follow swarmkit's `IsTaskDirty`.
 #[tokio::test(start_paused = true)]
 async fn a_running_task_outlives_a_login_or_a_placement_but_not_both() {
     for (edits, stays) in [

@@ -1,4 +1,4 @@
-//! The swarms under test: the simulated one and the lab's.
+//! Sets up the simulated swarm and the lab's swarm for the scenarios.
 
 use std::sync::Arc;
 
@@ -6,10 +6,10 @@ use swarm_sim::{Scenario, Sim, parse_time};
 
 use crate::lab::{Lab, images};
 
-/// The simulated registry without a login.
+/// The simulated registry that requires no credentials.
 pub const REGISTRY: &str = "10.0.0.1:5000";
 
-/// The images of the scenarios, by tag.
+/// The tag and behaviour of each image that the scenarios use.
 const IMAGES: &[(&str, &str)] = &[
     ("v1", "sleep"),
     ("v2", "sleep"),
@@ -22,7 +22,7 @@ const IMAGES: &[(&str, &str)] = &[
     ("oneshot", "oneshot"),
 ];
 
-/// A registry that requires a login.
+/// A registry that requires credentials.
 #[derive(Clone)]
 pub struct Private {
     pub host: String,
@@ -32,7 +32,7 @@ pub struct Private {
 
 /// The lab's swarm and registries.
 pub struct LabTarget {
-    /// The version of its engines, such as `28.5`.
+    /// The engine version, such as `28.5`.
     pub engine: String,
     pub socket: String,
     pub registry: String,
@@ -45,7 +45,7 @@ pub fn push(options: &[&str]) {
 }
 
 impl LabTarget {
-    /// Returns the lab, after pushing the images.
+    /// Pushes the scenarios' images to the lab's registry.
     pub fn of(lab: Lab) -> Self {
         let (socket, registry) = (lab.socket(1).display().to_string(), lab.registry);
         for (tag, behaviour) in IMAGES {
@@ -61,7 +61,7 @@ impl LabTarget {
     }
 }
 
-/// Returns a simulated swarm of an engine version, with the same images.
+/// Returns a simulated swarm with the given engine version, and the same images as the lab.
 pub fn simulated(engine: &str) -> (Arc<Sim>, Private) {
     let private =
         Private { host: "10.0.0.1:5001".to_owned(), user: "pinnace".to_owned(), password: "s3cret?>~".to_owned() };

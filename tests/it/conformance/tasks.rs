@@ -6,7 +6,7 @@ use super::client::{Target, image_of};
 
 const SECOND: u64 = 1_000_000_000;
 
-/// Creates a service and adds the reason why its tasks are pending.
+/// Creates a service, and adds the reason why its tasks are pending to the transcript.
 async fn waits(target: &Target, what: &str, replicas: u64, over: Value) {
     let id = target.create(&target.spec(&target.name(what), "v1", replicas, over)).await;
     target.until("it says why", &id, |tasks| tasks.iter().any(|task| task["Status"]["Err"].is_string())).await;
@@ -42,7 +42,7 @@ async fn unplaceable(target: Target) {
     waits(&target, "host-port", 4, ports).await;
 }
 
-/// Creates a service and adds the way its first task ended.
+/// Creates a service, and adds how its first task ended to the transcript.
 async fn ends(target: &Target, what: &str, tag: &str, over: Value) {
     let id = target.create(&target.spec(&target.name(what), tag, 1, over)).await;
     let over = |task: &Value| ["complete", "failed", "rejected"].contains(&task["Status"]["State"].as_str().unwrap());
@@ -75,7 +75,7 @@ async fn ended(target: Target) {
     ends(&target, "unhealthy", "unhealthy", container(health)).await;
 }
 
-/// Runs a crash loop: five tasks of a slot are kept, the first failures are removed.
+/// In a crash loop, the engine keeps the five newest tasks of a slot and removes older tasks.
 async fn history(target: Target) {
     let over = json!({ "TaskTemplate": { "RestartPolicy": { "Condition": "any", "Delay": SECOND / 2 } } });
     let id = target.create(&target.spec(&target.name("s"), "crash", 1, over)).await;
@@ -108,7 +108,7 @@ async fn restarts(target: Target) {
             .await
             .iter()
             .map(|task| format!("{} desired {}", task["Status"]["State"], task["DesiredState"]).replace('"', ""))
-            // A loaded engine can refuse a start; both count as a failed attempt.
+            // A busy engine can reject a task instead of starting it. Both states count as a failed attempt.
             .map(|text| text.replace("rejected", "failed"))
             .collect();
         states.sort();
@@ -156,7 +156,8 @@ async fn job(target: Target) {
     look().await;
 }
 
-/// Returns the slots that stay by the known rule: the first task of each node, then the second ones; low numbers first.
+/// Predicts which slots survive scaling down to `to`. The engine keeps each node's first task, then each node's second
+/// task, and so on. Lower slot numbers win ties.
 fn kept(tasks: &[(u64, String)], to: usize) -> Vec<u64> {
     let rank = |(slot, node): &(u64, String)| tasks.iter().filter(|(other, on)| other < slot && on == node).count();
     let mut ranked: Vec<(usize, u64)> = tasks.iter().map(|task| (rank(task), task.0)).collect();
@@ -166,7 +167,7 @@ fn kept(tasks: &[(u64, String)], to: usize) -> Vec<u64> {
     kept
 }
 
-/// Scales services down: which slots stay, and that nothing else changes.
+/// Scaling down keeps the slots that `kept` predicts, and starts no rollout.
 async fn scale_down(target: Target) {
     for (from, to) in [(7, 3), (5, 2), (4, 0)] {
         let id = target.create(&target.spec(&target.name(&format!("s{from}")), "v1", from, json!({}))).await;

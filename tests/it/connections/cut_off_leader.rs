@@ -1,9 +1,10 @@
-//! A leader that loses the other managers, on a real swarm.
+//! A leader that is cut off from the other managers, on a real swarm.
 
 use crate::lab::{Group, SpareLab, limit, part, wait_for};
 use crate::support::terminal::Terminal;
 
-/// Lists are answered for some seconds more, but no write: the screen says so, and names the others. They go on without it.
+/// For a few seconds, the isolated leader still answers list requests but cannot write. The console must report this
+/// and name the other managers, which carry on without the leader.
 #[test]
 #[ignore = "needs the spare lab"]
 fn a_leader_that_is_cut_off_says_so() {
@@ -29,7 +30,7 @@ fn a_leader_that_is_cut_off_says_so() {
     });
     let statement = format!("node-{leader} cannot reach the managers {}", others.join(", "));
     wait_for("the state on the screen", 12, || {
-        // The engine notices it after 2 s, and no event says so.
+        // The engine notices the cut after 2 s but sends no event, so refresh with Ctrl-R.
         terminal.press("\u{12}");
         std::thread::sleep(std::time::Duration::from_secs(1));
         terminal.text().contains(&statement).then_some(())
@@ -38,7 +39,7 @@ fn a_leader_that_is_cut_off_says_so() {
     assert!(text.contains("connect to another manager") && text.contains(&format!("{} (10.", others[0])), "{text}");
     assert!(text.contains(&group.name), "the last picture stays:\n{text}");
     let status = lab.program(leader).run(&["status"]);
-    // On a slow machine the leader has given up its office by now.
+    // On a slow machine, the leader may already have stepped down.
     let is_said = status.err.contains(&statement) || status.err.contains("this manager sees no leader");
     let has_advice = ["connect to another manager", "try another manager"].iter().any(|hint| status.err.contains(hint));
     assert!(is_said && has_advice && status.err.contains("10."), "{status:?}");

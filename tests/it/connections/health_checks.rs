@@ -1,4 +1,4 @@
-//! Why a task is unhealthy, from real engines.
+//! Reading from real engines why a task is unhealthy.
 
 use serde_json::json;
 

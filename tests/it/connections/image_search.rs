@@ -1,10 +1,11 @@
-//! `pinnace where` on a real swarm that is reached by its second manager, beside a cluster that is down.
+//! `pinnace where` with two clusters: a real swarm that is reached through its second manager, and a cluster that is
+//! down.
 
 use serde_json::Value;
 
 use crate::lab::{Group, Lab, part};
 
-/// Returns state and service of what was found in the first cluster.
+/// Returns the state and service name of each match in the first cluster.
 fn found(answer: &Value) -> Vec<(String, String)> {
     let text = |value: &Value| value.as_str().unwrap().to_owned();
     let rows = answer["clusters"][0]["found"].as_array().unwrap().iter();

@@ -20,7 +20,7 @@ fn the_logs_of_a_stack_with_a_service_that_fails() {
         };
         ((1..=3).all(|slot| has("_web", slot)) && has("_job", 1)).then_some(lines)
     });
-    // Without the `Z`, texts of different precision are in the order of time.
+    // Without the trailing `Z`, timestamps of different precision sort chronologically as text.
     let times: Vec<&str> = lines.iter().map(|line| line["at"].as_str().unwrap().trim_end_matches('Z')).collect();
     assert!(times.is_sorted(), "{times:?}");
     assert!(lines.iter().all(|line| line["node"].as_str().unwrap().starts_with("node-")), "{lines:?}");
@@ -30,7 +30,8 @@ fn the_logs_of_a_stack_with_a_service_that_fails() {
     assert!(said.out.lines().filter(|line| line.contains("_web.")).count() <= 12, "{}", said.out);
 }
 
-/// Writes equal pieces, a line that the other stream interrupts, and one without an end.
+/// A script that logs long lines, which Docker splits into 16 KiB chunks. They include a line of identical chunks, a
+/// line that standard error interrupts, and a line with no newline.
 const LONG_LINES: &str = r#"n() { head -c $1 /dev/zero | tr '\0' $2; }
 echo "$(n 16380 x)order-4711"; echo "$(n 100000 Q)"; n 20000 O; echo between >&2; echo; n 16384 Z; sleep 999"#;
 

@@ -1,4 +1,4 @@
-//! Engines and what they answer, over each transport.
+//! Connecting to engines over each transport, and reading their responses.
 
 mod cut_off_leader;
 mod health_checks;

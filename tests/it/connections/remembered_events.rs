@@ -1,4 +1,4 @@
-//! What a real engine remembers of the time before pinnace was started.
+//! Reading a real engine's events from before pinnace started.
 
 use crate::lab::{Group, Lab, part, wait_for};
 

@@ -4,7 +4,7 @@ use serde_json::{Value, json};
 
 use crate::lab::{Group, Lab, SpareLab, part, wait_for};
 
-/// Returns the rows of a group: state, running, desired, error.
+/// Returns each service's state, running count, desired count and error from `pinnace status`.
 fn rows(lab: &Lab, group: &str, exit: i32) -> Vec<(String, u64, u64, String)> {
     let status = lab.program(2).run(&["status", group, "--json"]).exit(exit).json();
     let text = |value: &Value| value.as_str().unwrap_or_default().to_owned();
@@ -25,7 +25,7 @@ fn what_rests_is_no_trouble() {
     assert_eq!(oneshot[0].0, "finished", "{oneshot:?}");
 }
 
-/// Creates a single service with this restart policy.
+/// Creates a standalone service with the given restart policy.
 fn alone(lab: &Lab, behaviour: &str, path: &str, restart: &Value) -> Group {
     let image = lab.push(path, behaviour, &[]);
     Group::new(lab, "service", |name| {
@@ -63,7 +63,7 @@ fn one_that_runs_a_while_and_ends_again_is_looping() {
     wait_for("it to be called looping", 60, || (state(&lab, &group) == "crash-loop").then_some(()));
 }
 
-/// Runs a service that exits soon after each start: most polls find it running, but it must never be `ok`.
+/// Most polls find this service running, but it keeps exiting and must never be reported as `ok`.
 #[test]
 #[ignore = "belongs to `tests/run lab-more`"]
 fn one_that_ends_soon_after_each_start_is_never_ok() {
@@ -83,7 +83,7 @@ fn one_that_ends_soon_after_each_start_is_never_ok() {
     assert!(seen.iter().all(|state| ["failing", "crash-loop"].contains(&state.as_str())), "{seen:?}");
 }
 
-/// Checks that a service on a failed node is not `ok`, although the engine still counts its task as running.
+/// The engine still counts a task on a failed node as running, so pinnace cannot rely on that count.
 #[test]
 #[ignore = "needs the spare lab"]
 fn one_on_a_node_that_is_down_is_not_ok() {
@@ -99,7 +99,7 @@ fn one_on_a_node_that_is_down_is_not_ok() {
     assert_eq!(rows(lab, &group.name, 0)[0].0, "ok");
     spare.node(3, "kill");
     wait_for("the swarm to call the node down", 60, || {
-        // If that node led, the others answer with an error until they have elected a new leader.
+        // If the failed node was the leader, the other managers return errors until they have elected a new leader.
         let nodes: serde_json::Value = serde_json::from_str(&lab.engine(1).ask("GET", "/nodes", "").1).ok()?;
         nodes.as_array()?.iter().any(|node| node["Status"]["State"] == "down").then_some(())
     });

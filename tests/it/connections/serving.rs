@@ -1,4 +1,4 @@
-//! What running services log, from real engines.
+//! Reading the logs of running services from real engines.
 
 use std::sync::{Arc, Mutex};
 

@@ -1,4 +1,4 @@
-//! The product's Docker client against the simulator, under tokio's paused clock: failures and their messages.
+//! Failures and error messages of pinnace's Docker client, tested on the simulator with tokio's clock paused.
 
 use std::io;
 use std::sync::Arc;
@@ -186,7 +186,7 @@ async fn events_that_are_silent_or_cut() {
 
 #[tokio::test(start_paused = true)]
 async fn a_name_that_does_not_resolve_holds_up_the_others() {
-    // Newer engines look names up side by side.
+    // Simulate an old engine, because newer engines run lookups concurrently.
     let text = format!("engine = {{ version = \"20.10.24\" }}\n{SCENARIO}");
     let (world, _) = Scenario::read(&text).unwrap().world(parse_time("2026-11-20").unwrap()).unwrap();
     let sim = Sim::start(world, 1.0);

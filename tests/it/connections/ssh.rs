@@ -9,21 +9,21 @@ use crate::lab::{Group, Lab, Program, wait_for};
 use crate::support::terminal::Terminal;
 use crate::terminals::end_to_end::there_and_back;
 
-/// The name of the manager in the SSH configuration.
+/// The manager's address, which uses a host alias from the SSH configuration.
 const MANAGER: &str = "ssh://mgr";
-/// The port of the manager's `sshd`; the jump host's is the next one. Both are on loopback addresses of their own.
+/// The port of the manager's `sshd`. The jump host uses the next port. Each server listens on its own loopback address.
 const PORT: u16 = 22;
 
-/// A manager of the lab behind SSH, with the configuration of an operator who reaches it.
+/// A lab manager behind SSH, and the SSH configuration that an operator needs to reach the manager.
 struct SshHosts {
     folder: TempDir,
-    /// The last byte of the addresses, so that tests run beside each other.
+    /// The last byte of the loopback addresses, which lets tests run in parallel.
     place: u8,
     agent: i32,
 }
 
 impl SshHosts {
-    /// Starts the hosts and the agent. `place` is unique among the tests.
+    /// Starts both SSH servers and the agent. Each test must use a different `place`.
     fn start(lab: &Lab, place: u8) -> Self {
         let hosts = Self { folder: tempfile::tempdir().unwrap(), place, agent: 0 };
         std::fs::create_dir_all("/run/sshd").unwrap();
@@ -82,17 +82,18 @@ impl SshHosts {
         std::fs::read_to_string(self.path(&format!("{name}.pid"))).ok()?.trim().parse().ok()
     }
 
-    /// Ends the connections to the manager, as a restarted firewall does.
+    /// Drops all connections to the manager, as a firewall restart would.
     fn cut(&self) {
         let server = self.pid("mgr").unwrap().to_string();
         assert!(Command::new("pkill").args(["-KILL", "-P", &server]).status().unwrap().success(), "no connection");
     }
 
-    /// Kills the manager's `sshd` with its connections, and starts it again once it was missed.
+    /// Kills the manager's `sshd` and its connections, and restarts the server after one connection attempt has been
+    /// refused.
     fn kill_and_restart(&self) {
         let refusals = || std::fs::read_to_string(self.path("jump.log")).unwrap().matches("connect_to ").count();
         let (server, before) = (self.pid("mgr").unwrap().to_string(), refusals());
-        // Stopped first, it accepts no connection between the two kills.
+        // Stop the server first, so that it accepts no connection between the two kills.
         run(Command::new("kill").args(["-STOP", &server]));
         self.cut();
         run(Command::new("kill").args(["-KILL", &server]));
@@ -126,7 +127,8 @@ impl SshHosts {
         self.path(name).display().to_string()
     }
 
-    /// Makes `ssh` read this configuration: it looks for its own in the home folder of the system's user list.
+    /// Installs an `ssh` wrapper that selects the test's configuration. Setting `HOME` is not enough, because `ssh`
+    /// takes the home folder from the system's user database.
     fn shadow_ssh(&self, bin: &Path) {
         std::fs::create_dir_all(bin).unwrap();
         script(&bin.join("ssh"), &format!("exec /usr/bin/ssh -F {} \"$@\"", self.text("config")));
@@ -203,7 +205,7 @@ fn the_forwardings_of_the_users_configuration_are_left_out() {
     assert!(std::fs::read_to_string(&agents).unwrap().contains("agent=/") && port.exists(), "plain ssh forwards both");
 }
 
-/// Reads and follows more logs than there are channels, while other calls go on.
+/// Follows more logs than there are SSH channels. Other calls must still get through.
 #[test]
 #[ignore = "belongs to `tests/run lab-more`"]
 fn logs_and_calls_share_four_channels() {

@@ -1,4 +1,4 @@
-//! The Docker client on the lab's swarm; the tests run if `tests/lab` is up and its environment is set.
+//! Tests pinnace's Docker client on the lab's swarm.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
@@ -31,7 +31,7 @@ fn now() -> Time {
     Time(i64::try_from(std::time::UNIX_EPOCH.elapsed().unwrap().as_millis()).unwrap())
 }
 
-/// A service created with `curl`, outside of pinnace; removed when dropped.
+/// A service that was created with `curl` instead of pinnace. Dropping the value removes the service.
 struct Made {
     socket: PathBuf,
     id: String,
@@ -70,7 +70,7 @@ fn curl(socket: &Path, method: &str, path: &str, body: Option<&serde_json::Value
     serde_json::from_slice(&done.stdout).unwrap_or_default()
 }
 
-/// Returns the spec of a service with one task that stops at once.
+/// Returns the spec of a service with one replica. Its stop signal is `SIGKILL`, so tasks stop immediately.
 fn spec(name: &str, image: &str) -> serde_json::Value {
     json!({"Name": name, "Labels": {"it": "yes"}, "TaskTemplate": {
         "ContainerSpec": {"Image": image, "Env": ["SECRET=<&>"], "StopSignal": "SIGKILL"},
@@ -94,7 +94,7 @@ async fn until<T>(what: &str, mut look: impl AsyncFnMut() -> Option<T>) -> T {
     panic!("{what}: not within 60 s")
 }
 
-/// Returns the fields that determine what ran, without the update policy.
+/// Returns the fields without the update policy, which a task's spec does not have.
 fn ran(editable_fields: &EditableFields) -> EditableFields {
     EditableFields { update: None, ..editable_fields.clone() }
 }
@@ -121,7 +121,8 @@ async fn every_manager_tells_the_same_swarm() {
     assert!(names[0].contains("kitchen-sink"));
 }
 
-/// Checks that a task's spec equals its service's template, unless another tool edited the service.
+/// Only services that have never been updated are compared, because other services may have tasks from an older
+/// template.
 #[tokio::test]
 #[ignore = "needs the lab"]
 async fn tasks_match_the_templates_they_were_made_from() {
@@ -139,7 +140,8 @@ async fn tasks_match_the_templates_they_were_made_from() {
     assert!(compared.contains("kitchen-sink") && compared.len() > 5, "{compared:?}");
 }
 
-/// Changes a service and changes it back: the stored spec is what was posted, and finally the original.
+/// Updates a service and rolls it back. The engine must store exactly the posted spec, and end up with the original
+/// spec.
 #[tokio::test]
 #[ignore = "needs the lab"]
 async fn a_change_and_its_way_back() {
@@ -150,7 +152,8 @@ async fn a_change_and_its_way_back() {
     let made = Made::new(&lab.socket(1), &spec(&name, &image));
     let raw = || curl(&lab.socket(1), "GET", &format!("/v1.41/services/{}", made.id), None)["Spec"].clone();
     let before = raw();
-    // The engine moves the index when it allocates the service, which is before its task can run.
+    // Wait for a task first. The engine changes the version index when it allocates the service, which happens before
+    // any task runs.
     until("a task", async || lab.engine(1).running(&name).pop()).await;
     let revision = one.get_for_update(&name.as_str().into()).await.unwrap();
     let editable_fields = revision.service.editable_fields.clone();
@@ -190,7 +193,8 @@ async fn a_change_and_its_way_back() {
     assert_eq!(after["TaskTemplate"]["ContainerSpec"]["Env"][0], "SECRET=<&>");
 }
 
-/// Posts an unchanged spec as a fence: no task restarts, the index moves, and other updates at the old index fail.
+/// Posting an unchanged spec acts as a fence. No task restarts, but the version index changes, so any other update with
+/// the old index fails.
 #[tokio::test]
 #[ignore = "needs the lab"]
 async fn the_fence() {
@@ -238,8 +242,8 @@ async fn a_config_is_a_claim() {
     assert!(one.config(&name).await.unwrap_err().is_not_found());
 }
 
-/// Looks up images through the engine. The password's standard base64 differs from the URL-safe
-/// form, which older clients get wrong.
+/// Looks up images through the engine. The password encodes differently in standard and URL-safe base64, which older
+/// clients confuse.
 #[tokio::test]
 #[ignore = "needs the lab"]
 async fn a_registry_by_the_engine() {
@@ -278,7 +282,8 @@ fn cluster(socket: &Path) -> Cluster {
     Cluster::new(docker(socket, true), CredentialStore::default())
 }
 
-/// Follows the observer: the initial state, a change by another tool, a failure, and the end.
+/// The observer reports the initial state, a service that another tool creates, that service's task error, and its
+/// removal.
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "needs the lab"]
 async fn observing() {

@@ -1,5 +1,5 @@
-//! Engines behind TCP, with TLS and without: each node of the lab also listens on the loopback address of its own network
-//! namespace, where these tests start the program.
+//! Connecting to engines over TCP, with and without TLS. Each lab node listens on the loopback address of its own
+//! network namespace, so these tests start pinnace in that namespace.
 
 use std::process::Command;
 
@@ -9,12 +9,12 @@ use crate::terminals::end_to_end::there_and_back;
 
 /// The node whose engine demands a client certificate.
 const WITH_TLS: usize = 1;
-/// The node whose engine accepts everybody.
+/// The node whose engine accepts any client, without TLS.
 const PLAIN: usize = 2;
-/// The node whose engine has a certificate that has expired.
+/// The node whose engine has an expired certificate.
 const EXPIRED: usize = 3;
 
-/// What pinnace says if an engine refuses the client's certificate. Older engines do not tell the reason.
+/// The message for a refused client certificate when the engine gives no reason, as older engines do.
 const REFUSED: &str = "the client certificate is missing, or the daemon refuses it";
 const UNKNOWN_CA: [&str; 2] = ["the daemon does not trust the CA that signed the client certificate", REFUSED];
 
@@ -25,7 +25,7 @@ fn beside(lab: &Lab, node: usize) -> Vec<String> {
     vec!["nsenter".to_owned(), namespace, env!("CARGO_BIN_EXE_pinnace").to_owned()]
 }
 
-/// Returns the variables that name the engine of a node and, for TLS, the folder of the client's certificates.
+/// Returns the environment variables that select a node's engine and, for TLS, the client's certificate folder.
 fn engine(lab: &Lab, node: usize, client: &str) -> Vec<(String, String)> {
     let port = if node == PLAIN { 2375 } else { 2376 };
     let mut variables = vec![("DOCKER_HOST", format!("tcp://127.0.0.1:{port}"))];

@@ -1,4 +1,4 @@
-//! Usage from real engines, and the sampler on real nodes.
+//! Resource usage as real engines report it, and as the sampler measures it on real nodes.
 
 use std::process::Command;
 
@@ -9,7 +9,7 @@ use crate::lab::{Group, Lab, Program, SpareLab, agreed_leader, part, restart_eng
 
 const READINGS: u32 = 4;
 
-/// Starts a task on node-2 that holds 20 MB, and wants more than its quarter of a CPU.
+/// Starts a task on node-2 that holds 20 MB of memory, and is throttled at its limit of 0.25 CPUs.
 fn steady(lab: &Lab) -> (Group, Program) {
     let image = lab.push("usage/app:1", "sleep", &[]);
     let group = Group::new(lab, "stack", |stack| {
@@ -32,7 +32,7 @@ fn sampler_containers(lab: &Lab) -> usize {
     (1..=3).map(|node| lab.engine(node).list("containers/json", &[("name", "pinnace-usage")]).len()).sum()
 }
 
-/// Returns the mean CPUs and bytes of some readings: each one may have a scheduling period more or less.
+/// Averages CPU and memory usage over several readings, because a single reading can be off by one scheduling period.
 fn mean(read: impl Fn() -> [f64; 2]) -> [f64; 2] {
     let sum = (0..READINGS).map(|_| read()).fold([0.0; 2], |sum, next| [sum[0] + next[0], sum[1] + next[1]]);
     sum.map(|amount| amount / f64::from(READINGS))

@@ -1,8 +1,8 @@
-//! The `docker` command line, with the same output on the simulator as on a real swarm.
+//! Checks that the Docker CLI prints the same output on the simulator as on a real swarm.
 //!
-//! Each script is a list of `docker` commands whose outputs become one transcript (`text.rs` removes what varies
-//! between runs). Each script has one committed expectation in `expected/`, written by the lab's swarm with
-//! `PINNACE_BLESS=1`. The simulator and the lab must match it.
+//! Each script is a list of `docker` commands. Their output forms a transcript, from which `text.rs` removes whatever
+//! varies between runs. Both the simulator and the lab must match the script's transcript in `expected/`. To record the
+//! transcripts again from the lab, set `PINNACE_BLESS=1`.
 
 mod scripts;
 mod text;
@@ -20,19 +20,18 @@ use crate::lab::{Lab, docker_folder, limit, name};
 use crate::support::pull_errors::in_classic_words;
 use text::{Notes, Show};
 
-/// The images of the scripts, by tag.
+/// The tag and behaviour of each image that the scripts use.
 const IMAGES: &[(&str, &str)] = &[("v1", "sleep"), ("v2", "sleep"), ("crash", "exit:1")];
-/// The simulated registry's address.
 const REGISTRY: &str = "10.0.0.1:5000";
-/// The time that passes in the simulator with each request. The command line makes three for each look at a rollout.
+/// How far the simulator's clock advances with each request. The Docker CLI makes three requests each time it polls a
+/// rollout.
 const TICK: Duration = Duration::from_millis(100);
 
-/// A `docker` command line connected to one engine, with its transcript.
+/// The Docker CLI, connected to one engine, and the transcript of its output.
 pub struct Cli {
     binary: PathBuf,
     socket: PathBuf,
     config: tempfile::TempDir,
-    /// The script's stack.
     stack: String,
     /// The only service of the stack.
     service: String,
@@ -64,7 +63,7 @@ impl Cli {
         command
     }
 
-    /// Runs a command; returns exit code, standard output and standard error.
+    /// Runs a command, and returns its exit code, standard output and standard error.
     async fn ask(&self, args: &[&str]) -> (Option<i32>, String, String) {
         let mut command = tokio::process::Command::from(self.command(args));
         let done = tokio::time::timeout(limit(120), command.kill_on_drop(true).output()).await;
@@ -79,8 +78,8 @@ impl Cli {
         self.notes.command(show, &args.join(" "), &out, &err, code);
     }
 
-    /// Runs a command like [`Cli::run`], once no listed task is in a state that it only passes through: one that waits to start
-    /// pulls its image already, again and again if there is none.
+    /// Repeats a command until no listed task is in a transient state, and adds the final output to the transcript. A
+    /// task that is waiting to start already pulls its image, and keeps retrying if the image is missing.
     async fn run_steady(&mut self, show: Show, args: &[&str]) {
         let since = std::time::Instant::now();
         loop {
@@ -93,9 +92,11 @@ impl Cli {
         }
     }
 
-    /// Waits until a change is over and all tasks have reached their desired state, with `ready` tasks that are
-    /// still to start. The command line itself returns once the tasks have been up long enough, which may be
-    /// before the engine reports the end.
+    /// Waits until the rollout has ended and every task has reached its desired state. Exactly `ready` tasks must be
+    /// waiting to start.
+    ///
+    /// The Docker CLI returns once the tasks have been up for long enough, which can be before the engine reports the
+    /// end of the rollout.
     async fn settle(&self, ready: usize) {
         let format = "{{.DesiredState}} {{.CurrentState}}";
         let state = "{{if .UpdateStatus}}{{.UpdateStatus.State}}{{end}}";
@@ -107,7 +108,7 @@ impl Cli {
                 let mut words = line.split(' ');
                 match (words.next(), words.next()) {
                     (Some("Shutdown"), Some(state)) => ["Shutdown", "Failed", "Rejected"].contains(&state),
-                    // A task that waits to start pulls its image already.
+                    // A task that is waiting to start already pulls its image, and is rejected if the pull fails.
                     (Some("Ready"), Some("Rejected")) => true,
                     (wanted, is) => wanted == is,
                 }
@@ -132,9 +133,9 @@ impl Drop for Cli {
     }
 }
 
-/// Runs the script against the simulator and the lab at the same time and compares both with the expectation.
+/// Runs a script on the simulator and the lab concurrently, and compares both transcripts with the expected transcript.
 fn hold(script: &'static str, run: &impl AsyncFn(&mut Cli)) {
-    // Each version prints a little differently.
+    // Use a fixed version of the Docker CLI, because the output differs slightly between versions.
     let binary = Path::new(&docker_folder(20)).join("docker");
     let runtime = tokio::runtime::Builder::new_multi_thread().worker_threads(2).enable_all().build().unwrap();
     let expected = Path::new(env!("CARGO_MANIFEST_DIR")).join(format!("tests/it/docker_cli/expected/{script}.txt"));
@@ -158,7 +159,7 @@ fn hold(script: &'static str, run: &impl AsyncFn(&mut Cli)) {
             text::assert_same("the lab", &expected, &seen);
         };
         if std::env::var("PINNACE_BLESS").is_ok() {
-            // The simulator is held to the new expectation.
+            // Run the lab first, so that the simulator is compared with the newly recorded transcript.
             real.await;
             simulated.await;
         } else {
@@ -172,8 +173,10 @@ async fn transcript(run: &impl AsyncFn(&mut Cli), mut cli: Cli) -> String {
     cli.notes.text().to_owned()
 }
 
-/// Serves a simulated swarm until the result is dropped. Its clock moves only when it is asked something: the command line
-/// polls, and on a busy machine it would miss steps of a rollout that went on in real time.
+/// Serves a simulated swarm until the returned sender is dropped.
+///
+/// The simulator's clock advances only with requests. The Docker CLI polls, so on a busy machine it would miss steps of
+/// a rollout that ran in real time.
 fn simulator(socket: &Path) -> mpsc::Sender<()> {
     let mut text = format!("[[registry]]\nname = \"{REGISTRY}\"\ninsecure = true\n");
     text.extend((1..=3).map(|node| format!("[[node]]\nname = \"node-{node}\"\nmanager = true\n")));
@@ -200,7 +203,7 @@ fn simulator(socket: &Path) -> mpsc::Sender<()> {
     keep
 }
 
-/// Passes a connection on, and moves the clock before each `GET`.
+/// Forwards a connection to the simulator, and advances the clock before each `GET`.
 async fn relay(mut client: UnixStream, mut engine: DuplexStream) -> std::io::Result<()> {
     loop {
         let (mut request, mut answer) = (Vec::with_capacity(4096), Vec::with_capacity(4096));

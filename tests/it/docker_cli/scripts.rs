@@ -1,19 +1,19 @@
-//! The scripts: lists of commands.
+//! The sequences of `docker` commands that run on both the simulator and the lab.
 
 use super::Cli;
 use super::text::Show::{End, Nodes, Plain, Slots, Sorted, Stacks, Steps};
 
-/// A delay that no script outlasts. After it, the engine would replace the second task too, however late a busy node reports
-/// that the first one has failed.
+/// A delay that is longer than any script runs. With a shorter update delay, the engine could replace the second task
+/// before a busy node reported that the first task had failed.
 const NEVER: &str = "300s";
 
-/// Creates a service with two tasks, updated one after the other; a bad task fails in the delay between them.
+/// Creates a service with two tasks that are updated one at a time. A bad first task fails during the update delay.
 async fn create(cli: &mut Cli, more: &[&str]) {
     let (service, image, label) =
         (cli.service.clone(), cli.image("v1"), format!("com.docker.stack.namespace={}", cli.stack));
     let timing = ["--rollback-monitor", "2s", "--update-parallelism", "1"];
     let fixed = ["service", "create", "--detach=false", "--name", &service, "--replicas", "2", "--label", &label];
-    // The image store of node-3 breaks off a start now and then, which would be in the transcript.
+    // Avoid node-3. Its image store sometimes aborts a task's start, which would show in the transcript.
     let rest = ["--rollback-delay", "1s", "--constraint", "node.hostname!=node-3"];
     cli.run(End, &[&fixed[..], &timing, &rest, more, &[&image]].concat()).await;
 }
@@ -43,14 +43,15 @@ pub(super) async fn good(cli: &mut Cli) {
     cli.run(Plain, &["service", "rm", &service]).await;
 }
 
-/// Creates a service whose next task fails within the delay after it. A failed task stays
-/// down for the rest of the script.
+/// Creates a service whose rollout pauses when the first new task fails. The failed task is not restarted while the
+/// script runs.
 async fn create_pausing(cli: &mut Cli) {
     let failing = ["--update-delay", NEVER, "--update-monitor", "2s", "--update-failure-action", "pause"];
     create(cli, &[&failing[..], &["--restart-delay", NEVER]].concat()).await;
 }
 
-/// The engine ignores a crash that a busy node reports after the monitor time. It is set only here, because `create` waits as long.
+/// Updates to a crashing image with a long monitor time, because the engine ignores a crash that a busy node reports
+/// later. The monitor time cannot be set earlier, because `docker service create` would wait for it to pass.
 async fn update_to_crash(cli: &mut Cli) {
     let (service, crash) = (cli.service.clone(), cli.image("crash"));
     cli.run(End, &["service", "update", "--detach=false", "--update-monitor", NEVER, "--image", &crash, &service])

@@ -1,22 +1,22 @@
-//! Command output without the parts that vary between runs.
+//! Normalizes the Docker CLI's output by removing whatever varies between runs.
 
 use std::path::Path;
 
-/// The kind of an output, which determines what is removed.
+/// How a command's output is normalized.
 pub enum Show {
     /// The complete output.
     Plain,
-    /// Tasks by slot; the engine chooses which slot is updated first.
+    /// A task list, grouped by slot. The engine chooses which slot to update first, so slot numbers are removed.
     Slots,
-    /// Progress: each step once.
+    /// Progress output. Each step is kept once.
     Steps,
-    /// Progress whose steps may fall between two polls: the final message only.
+    /// Progress output whose steps can be missed between polls. Only the final message is kept.
     End,
-    /// Nodes; the leader varies.
+    /// A node list, in which the leader varies.
     Nodes,
-    /// Lines in any order, with varying text after a bar.
+    /// Lines in any order. The text after a `|` varies.
     Sorted,
-    /// The stack of this name, among those of other tests.
+    /// A stack list. Only the named stack is kept, because the other stacks belong to other tests.
     Stacks(String),
 }
 
@@ -125,17 +125,17 @@ fn without_times(line: &str) -> String {
     words.join(" ")
 }
 
-/// Removes the service name, which newer command lines print.
+/// Removes the service name that newer Docker CLIs print in `verify: Service NAME converged`.
 fn converged(line: String) -> String {
     let named = line.starts_with("verify: Service ") && line.ends_with(" converged");
     if named { "verify: Service converged".to_owned() } else { line }
 }
 
-/// Returns the histories of the slots, the shorter ones first.
+/// Returns each slot's task history, shortest first.
 ///
-/// The replacement of a failed task uses the spec of that moment: the one with the bad image, or already the previous
-/// one. A task of the first kind never runs, and is left out. If it is shut down while it is being prepared, Docker
-/// Engine 28.5 may report `context canceled` as its end.
+/// Depending on timing, a failed task's replacement is created either with the bad image or with the rolled-back spec.
+/// A replacement with the bad image never runs, and is left out. If such a task is shut down while being prepared,
+/// Docker Engine 28.5 may report the error `context canceled`.
 fn slots(lines: &[String]) -> Vec<String> {
     let mut all: Vec<Vec<String>> = Vec::new();
     let was_never = |line: &str| {
@@ -183,7 +183,8 @@ fn steps(lines: Vec<String>) -> Vec<String> {
     told
 }
 
-/// Returns the final message. An automatic rollback may fall between two polls; `inspect` shows it.
+/// Returns only the final message, because the Docker CLI can miss an automatic rollback between polls. The scripts
+/// check the rollback with `inspect` instead.
 fn end(lines: Vec<String>) -> Vec<String> {
     let passing = [
         "overall progress: ",
@@ -218,7 +219,7 @@ fn sorted(lines: &[String]) -> Vec<String> {
 }
 
 fn stacks(lines: Vec<String>, stack: &str) -> Vec<String> {
-    // Older command lines also print an orchestrator.
+    // Older Docker CLIs also print an `ORCHESTRATOR` column.
     let plain = |line: String| line.replace("  ORCHESTRATOR", "").replace("  Swarm", "");
     lines.into_iter().filter(|line| line.starts_with("NAME") || line.starts_with(stack)).map(plain).collect()
 }
@@ -228,7 +229,7 @@ pub(super) fn assert_same(who: &str, expected: &Path, seen: &str) {
     assert!(wanted == seen, "{who} differs (+) from {} (-):\n{}", expected.display(), difference(&wanted, seen));
 }
 
-/// Returns the differing commands of both texts.
+/// Returns the commands whose output differs between two transcripts.
 fn difference(wanted: &str, seen: &str) -> String {
     let parts = |text: &str| -> Vec<String> { text.split("$ docker ").skip(1).map(str::to_owned).collect() };
     let (wanted, seen) = (parts(wanted), parts(seen));

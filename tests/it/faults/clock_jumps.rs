@@ -1,4 +1,5 @@
-//! A wall clock that is set while pinnace runs: a library that is loaded first adds the seconds in a file to it.
+//! Jumps of the wall clock while pinnace runs. A preloaded library reads an offset in seconds from a file, and adds the
+//! offset to the time.
 
 use std::path::Path;
 use std::process::Command;
@@ -29,7 +30,7 @@ int clock_gettime(clockid_t clock, struct timespec *at) {
 }
 "#;
 
-/// Builds the library in a folder, and returns the variables for a program whose clock is to be set.
+/// Builds the library in `folder`, and returns the environment variables that make a program use the library.
 fn library(folder: &Path) -> [(String, String); 2] {
     let path = |name: &str| folder.join(name).display().to_string();
     std::fs::write(path("clock.c"), LIBRARY).unwrap();
@@ -40,14 +41,14 @@ fn library(folder: &Path) -> [(String, String); 2] {
     [("LD_PRELOAD".to_owned(), path("clock.so")), ("CLOCK_AHEAD".to_owned(), path("ahead"))]
 }
 
-/// Sets the clock this many seconds ahead of the machine's.
+/// Sets the program's clock `ahead` seconds ahead of the machine's clock.
 fn set(folder: &Path, ahead: i64) {
-    // A file that is being written would be read as 0.
+    // Replace the file atomically, because a partly written file would be read as 0.
     std::fs::write(folder.join("next"), ahead.to_string()).unwrap();
     std::fs::rename(folder.join("next"), folder.join("ahead")).unwrap();
 }
 
-/// Returns the ages on a screen that are longer than everything in this test: `59m`, `1h 2m`.
+/// Returns the ages on the screen that are too long to have passed during this test, such as `59m` or `1h 2m`.
 fn long_ages(text: &str) -> Vec<&str> {
     let is_long = |word: &&str| {
         let word = word.trim_matches(|c: char| !c.is_ascii_alphanumeric());
@@ -82,7 +83,7 @@ fn a_clock_that_is_set_during_a_change_loses_nothing_and_falsifies_no_age() {
     args.extend(pins.iter().map(String::as_str));
     let program = clock.iter().fold(lab.program(1), |program, (key, value)| program.with(key, value));
     let running = program.start(&args);
-    // The console reads the swarm again with each clock, and every frame in between is looked at.
+    // The console reads the swarm again after each clock jump, and the test checks every frame in between.
     for (units, ahead) in [("d", 3600), ("dd", -3600), ("ddd", 0)] {
         wait_for("a finished unit", 60, || {
             let text = console.text();

@@ -1,7 +1,7 @@
-//! Many verbs, kills and two consoles on the same groups at the same time, on a real swarm: nothing is lost, and nothing is
+//! Runs many commands, kills and two consoles concurrently on the same groups of a real swarm. No update may be lost or
 //! posted twice.
 //!
-//! `PINNACE_SEED=7` chooses other verbs.
+//! Set `PINNACE_SEED`, for example to 7, to run different commands.
 
 use std::collections::BTreeMap;
 use std::sync::Mutex;
@@ -14,13 +14,13 @@ use crate::lab::{Group, Image, Lab, Program, part};
 use crate::support::proxy::{Act, Call, Proxy, When};
 use crate::support::terminal::Terminal;
 
-/// Number of verbs that run at the same time.
+/// The number of commands that run concurrently.
 const AT_ONCE: usize = 6;
-/// Number of verbs for each group; the journal keeps 50 changes of a group.
+/// The number of commands per group. The journal keeps only 50 changes of a group.
 const OF_GROUP: usize = 24;
 const VERBS: usize = 1200;
 
-/// A generator of numbers that depend only on its seed (splitmix64).
+/// A seeded random number generator (splitmix64).
 struct Dice(u64);
 
 impl Dice {
@@ -46,7 +46,8 @@ fn open(changes: &[Value]) -> Option<String> {
     changes.iter().find(is_open).map(|change| change["id"].as_str().unwrap().to_owned())
 }
 
-/// Runs a random verb, and sometimes kills it at one of its writes; returns its service updates.
+/// Runs a random command, and sometimes kills pinnace at one of its writes. Returns a summary of the run, and the
+/// service updates that were sent.
 fn verb(lab: &Lab, group: &Group, images: &[Image; 2], dice: &mut Dice) -> (String, Vec<Post>) {
     let image = &images[dice.choice(2)].text;
     let pins = ["a", "b"].map(|member| format!("{member}={image}"));
@@ -76,7 +77,7 @@ fn verb(lab: &Lab, group: &Group, images: &[Image; 2], dice: &mut Dice) -> (Stri
     let said = running.end();
     let is_fine = match said.code {
         None => kills,
-        // 2 is a mistake in the command line, 101 a panic.
+        // Any other exit code is a bug. For example, 2 is a usage error and 101 is a panic.
         Some(code) => matches!(code, 0 | 1 | 3 | 4 | 5),
     };
     assert!(is_fine && !said.err.contains("panicked"), "{said:?}");
@@ -94,7 +95,8 @@ impl Post {
         self.call.path.split(['?', '&']).find_map(|pair| pair.strip_prefix("version=")).unwrap().parse().unwrap()
     }
 
-    /// Returns whether this continues a step that the other one rolled back. The journal has only the step's last state.
+    /// Returns whether this update reapplies a step that `other` rolled back. The journal holds only a step's last
+    /// state.
     fn redoes(&self, other: &Self) -> bool {
         self.verb.contains("--continue")
             && other.verb == self.verb.replace("--continue", "--roll-back")
@@ -109,14 +111,14 @@ fn updates(proxy: &Proxy, args: &[&str]) -> Vec<Post> {
     calls.map(|call| Post { verb: args.join(" "), call }).collect()
 }
 
-/// Runs a verb that must succeed; returns its service updates.
+/// Runs a command that must succeed, and returns its service updates.
 fn undisturbed(lab: &Lab, args: &[&str]) -> Vec<Post> {
     let proxy = Proxy::watching(&lab.socket(2));
     Program::new(&proxy.socket()).run(args).exit(0);
     updates(&proxy, args)
 }
 
-/// Lists service updates and the units of the journal, for the message of a failure.
+/// Lists the posted service updates and the journal's steps, for a failure message.
 fn both_sides(posted: &[Post], changes: &[Value]) -> String {
     let image = |spec: &str| {
         let spec: Value = serde_json::from_str(spec).unwrap_or_default();
@@ -131,12 +133,12 @@ fn both_sides(posted: &[Post], changes: &[Value]) -> String {
     format!("{}\n{}", posts.join("\n"), serde_json::to_string_pretty(changes).unwrap())
 }
 
-/// Finishes what is open, and compares the journal with what was posted. Returns the number of changes.
+/// Finishes any unfinished change, and compares the journal with the posted updates. Returns the number of changes.
 fn assert_sound(lab: &Lab, group: &Group, images: &[Image; 2], mut posted: Vec<Post>) -> usize {
     if let Some(change) = open(&changes(lab, group)) {
         posted.extend(undisturbed(lab, &["resume", &change, "--continue", "--settle", "0"]));
     }
-    // A change in both directions: one of them changes the images, whatever they are.
+    // Apply both images in turn, so that at least one change updates the services, whichever image they run.
     for image in images {
         let pins = ["a", "b"].map(|member| format!("{member}={}", image.text));
         let apply = ["apply", &group.name, "--pin", &pins[0], "--pin", &pins[1], "--ack", "--settle", "0"];

@@ -26,10 +26,10 @@ use serde_json::Value;
 use crate::lab::{Group, Image, Lab, Program};
 use crate::support::proxy::{Act, Call, Proxy, When};
 
-/// Number of groups tested in parallel.
+/// The number of groups that are tested in parallel.
 const AT_ONCE: usize = 5;
 
-/// The progress of the change when the program was killed.
+/// How far the change had got when pinnace was killed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Stage {
     NeverStarted,
@@ -37,7 +37,7 @@ enum Stage {
     Done,
 }
 
-/// A run: the write, and whether the program is killed before or after it.
+/// One test case: the number of a write, and whether pinnace is killed before or after that write.
 #[derive(Clone, Copy, Debug)]
 struct Kill {
     nth: usize,
@@ -151,7 +151,8 @@ fn disturbed(lab: &Lab, images: &Images, writes: &[String], kill: Kill) -> Strin
     format!("{:>2} {:?} {}: {stage:?} → {told}", kill.nth, kill.when, did.last().unwrap())
 }
 
-/// Sends the updates that the engine has not seen because of the kill, now that the change is over.
+/// Delivers the updates that the kill kept from reaching the engine. The change has ended, so the engine must refuse
+/// them.
 fn late(lab: &Lab, group: &Group, proxy: &Proxy) {
     let before = (group.specs(), group.tickets());
     for call in proxy.writes().iter().filter(|call| call.status == 0 && call.path.contains("/update?version=")) {
@@ -224,8 +225,7 @@ fn killed_at_every_write() {
     assert_eq!(told.len(), 2 * writes.len());
 }
 
-/// Checks that a change survives when every other request or answer is lost: the program
-/// reads the state and continues.
+/// Drops every other write, or its response. pinnace must read the current state and continue the change.
 #[test]
 #[ignore = "belongs to `tests/run lab-more`"]
 fn cut_off_at_every_other_write() {
@@ -243,7 +243,7 @@ fn cut_off_at_every_other_write() {
                 });
                 let code = apply(&proxy, &group, images);
                 let did = proxy.writes().iter().map(Call::what).collect::<Vec<_>>();
-                // The first write is the record, without which nothing begins.
+                // The first write is the record. If the record is lost, the change never starts.
                 if cut == When::Before && odd == 1 {
                     assert_eq!(code, Some(4), "{did:#?}");
                     assert!(landed(&proxy.calls()).is_empty() && group.specs() == specs, "{did:#?}");

@@ -1,4 +1,4 @@
-//! Kills, stops, races and clocks during a change on a real swarm.
+//! Changes on a real swarm while pinnace is killed or stopped, races another process, or sees the clock jump.
 
 mod clock_jumps;
 mod concurrency;

@@ -1,7 +1,7 @@
-//! Races between two programs at two managers of a real swarm that claim the same group's next number at the same
-//! time: one wins, the other reports the owner.
+//! Two pinnace processes, on different managers of a real swarm, race to claim a group's next change number. One
+//! process must win, and the other must report who owns the change.
 //!
-//! Each program is held at its claim until the other is ready too, so that each round is a race in the swarm's store.
+//! A proxy holds each claim until the other claim is ready, so that the claims really race in the swarm's store.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Condvar, Mutex};
@@ -10,15 +10,15 @@ use std::time::{Duration, Instant};
 use crate::lab::{Group, Image, Lab, Program, Said, part};
 use crate::support::proxy::{Act, Call, Proxy, When};
 
-/// Number of groups that race in parallel. Only rounds within [`GAP`] count, so busy machines need
-/// more than [`ROUNDS`], up to [`MOST`].
+/// The number of groups that race in parallel. Each group needs [`ROUNDS`] rounds whose claims are at most [`GAP`]
+/// apart. A busy machine may try up to [`MOST`] rounds to get them.
 const GROUPS: usize = 5;
 const ROUNDS: usize = 10;
 const MOST: usize = 40;
-/// The largest time between the two claims of a counted round.
+/// A round counts only if its two claims are at most this far apart.
 const GAP: Duration = Duration::from_millis(5);
 
-/// A barrier for the two claims, with the times at which they passed.
+/// A barrier that releases both claims together, and records when each claim passed.
 #[derive(Default)]
 struct Gate {
     there: Mutex<usize>,
@@ -27,7 +27,7 @@ struct Gate {
 }
 
 impl Gate {
-    /// Waits for the other program, at most 30 s: it may have ended already.
+    /// Waits for the other process's claim. Gives up after 30 s, because that process may have exited.
     fn pass(&self) {
         let mut there = self.there.lock().unwrap();
         *there += 1;
@@ -55,7 +55,8 @@ fn behind(lab: &Lab, node: usize, gate: &Arc<Gate>) -> Proxy {
     })
 }
 
-/// Returns the edit that both apply: mostly pins alone, which change no service; sometimes another image.
+/// Returns the arguments that both processes apply. Most rounds edit only the pins and update no service, but some
+/// switch the image.
 fn edit(round: usize, images: &[Image; 2]) -> [String; 2] {
     match round % 5 {
         1 | 3 => ["--unpin".into(), "a".into()],
@@ -63,7 +64,7 @@ fn edit(round: usize, images: &[Image; 2]) -> [String; 2] {
     }
 }
 
-/// Runs one round; returns the gap between the claims and the winner.
+/// Runs one round, and returns the gap between the claims and the winner's index.
 fn round(lab: &Lab, group: &Group, at: usize, images: &[Image; 2]) -> (Option<Duration>, usize) {
     let gate = Arc::default();
     let proxies = [1, 2].map(|node| behind(lab, node, &gate));

@@ -1,8 +1,8 @@
-//! A program that is killed, or stopped and continued later, at each write of a change of three services. The write
-//! is lost, its answer is lost, or it arrives later; another manager continues the change or rolls it back.
+//! Kills or stops pinnace at each write of a change to three services. The write is lost, arrives late, or loses its
+//! response. An operator on another manager then continues the change or rolls it back.
 //!
-//! A stopped program is not dead: the next operator waits 30 s for a heartbeat. Once continued, it must make no
-//! update, change nothing, and exit.
+//! A stopped process still exists, so the next operator waits 30 s for its heartbeat. After `SIGCONT`, the stopped
+//! process must exit without changing anything.
 
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -10,17 +10,18 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use crate::lab::{Group, Image, Lab, Program, part, wait_for};
 use crate::support::proxy::{Act, Call, Proxy, When};
 
-/// Number of groups tested in parallel; they mostly wait.
+/// The number of groups that are tested in parallel. It can be high, because the cases spend most of their time
+/// waiting.
 const AT_ONCE: usize = 12;
 
-/// The fault of the write.
+/// What happens to the interrupted write.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Fate {
     Cut,
     AnswerLost,
     /// The write arrives before the takeover.
     Late,
-    /// The write arrives after the end, while the program is still stopped.
+    /// The write arrives after the change has ended, while pinnace is still stopped.
     VeryLate,
 }
 
@@ -48,7 +49,7 @@ fn start(proxy: &Proxy, group: &Group, images: &Images) -> crate::lab::Running {
     running
 }
 
-/// Creates three services. Only `a` has a task to be replaced, so that a change takes seconds.
+/// Creates three services. Only `a` has a task, which keeps a change down to a few seconds.
 fn group(lab: &Lab, images: &Images) -> Group {
     let group = Group::new(lab, "stack", |name| {
         [("a", 1), ("b", 0), ("c", 0)].map(|(member, replicas)| part(name, member, &images.old.text, replicas)).into()
@@ -57,8 +58,8 @@ fn group(lab: &Lab, images: &Images) -> Group {
     group
 }
 
-/// Delivers a write that had not reached the engine; returns whether the engine accepted it. The version index does not
-/// show that: a rollout or an election moves it, too.
+/// Delivers a write that had not reached the engine, and returns whether the engine accepted the write. The version
+/// index cannot show this, because a rollout or an election also changes the index.
 fn arrives(lab: &Lab, write: &Call) -> bool {
     lab.engine(1).ask(&write.method, &write.path, &write.body).0 == 200
 }
@@ -67,12 +68,13 @@ fn images_of(lab: &Lab, group: &Group) -> Vec<String> {
     group.services.iter().map(|service| lab.engine(3).image(service)).collect()
 }
 
-/// Returns the number of accepted service updates through these proxies.
+/// Returns how many service updates the engine accepted through these proxies.
 fn landed(proxies: &[&Proxy]) -> usize {
     proxies.iter().flat_map(|proxy| proxy.calls()).filter(Call::landed).count()
 }
 
-/// The choices of the other manager: the flag of `resume`, the outcome it prints, and the state in the ticket.
+/// One way for the next operator to finish the change: the flag for `resume`, the expected output, and the ticket's
+/// final state.
 const CONTINUES: (&str, &str, &str) = ("--continue", "Done in ", "done");
 const ROLLS_BACK: (&str, &str, &str) = ("--roll-back", "Done: the update was ", "undone");
 
@@ -134,7 +136,7 @@ fn tried(lab: &Lab, images: &Images, case: Case) -> String {
             assert_eq!(group.specs(), specs, "{context}: to the letter");
             assert!(total.is_multiple_of(2), "{context}: {total}");
         }
-        // The claim arrived late, when no program was running any more.
+        // The claim arrived after every process had ended, so nothing carried out the change.
         Some("running") if case.fate == Fate::VeryLate && case.nth <= 2 => assert_eq!(total, 0, "{context}"),
         Some(other) => panic!("{context}: {other}"),
     }

@@ -1,6 +1,8 @@
-//! What earlier releases stored, took and printed still works. The files are in `tests/compatibility/`.
+//! Checks compatibility with the stored data, input and output of earlier versions. The files are in
+//! `tests/compatibility/`.
 //!
-//! The stored images name a registry at a fixed port. The swarm and its registry therefore run in this process, without one.
+//! The stored image references name a registry at a fixed port. To avoid binding that port, the swarm and its registry
+//! run inside the test process.
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -28,10 +30,10 @@ use crate::support::simulated::{START, process};
 const REGISTRY: &str = "127.0.0.1:6290";
 const SWARM: &str = "leh2ke2rqkb8dtw2ddktfqr09";
 
-/// The answers that a change of the protected cluster needs.
+/// The flags that a change on the protected cluster requires.
 const CONSENT: &str = "--ack --ack-cluster prod --reason test";
 
-/// The verbs that only read: the name of the expected fields, the exit code, and the command line.
+/// The read-only commands. Each row has the name of the file of expected fields, the exit code, and the command line.
 const READING: [(&str, i32, &str); 25] = [
     ("status", 1, "status"),
     ("status-all", 1, "status --context prod --context edge"),
@@ -68,7 +70,7 @@ fn read(file: &str) -> String {
     fs::read_to_string(data().join(file)).unwrap_or_else(|error| panic!("{file}: {error}"))
 }
 
-/// Returns a program with the stored configuration folder, and the Docker context that it names.
+/// Returns a program that has the stored configuration folder, and the Docker context that the configuration refers to.
 fn configured_program() -> Program {
     let program = Program::new(Path::new("/nosuch"));
     let folder = program.home().join("config/pinnace");
@@ -119,7 +121,8 @@ impl StoredSwarm {
         let crashing = swarm.ask(Method::GET, "/services/crashing", "").await["ID"].clone();
         for _ in 0..60 {
             sleep(Duration::from_secs(10)).await;
-            // While the crash loop has a task on the drained node, `why` counts it among what the drain has cost.
+            // Wait for the crash loop to leave the drained node. Until then, `why` counts its task among the effects of
+            // the drain.
             let tasks = swarm.ask(Method::GET, "/tasks", "").await;
             let has_left = !items(&tasks).any(|task| task["ServiceID"] == crashing && task["NodeID"] == drained);
             if has_left && items(&swarm.run("status --json").await.json()["services"]).all(is_settled) {
@@ -129,7 +132,8 @@ impl StoredSwarm {
         panic!("the services do not run their stored specs: {}", swarm.run("status").await.out);
     }
 
-    /// Keeps the crash loop on the node whose drain is planned: its tasks change nodes, and `was_failing` needs one there.
+    /// Constrains the crash loop to wrk-1. Otherwise its tasks move between nodes, and the drain plan for wrk-1 has the
+    /// field `was_failing` only while a failing task is there.
     async fn hold_crash_loop(&self) {
         let mut service = self.ask(Method::GET, "/services/crashing", "").await;
         service["Spec"]["TaskTemplate"]["Placement"] = json!({"Constraints": ["node.hostname==wrk-1"]});
@@ -161,7 +165,8 @@ impl StoredSwarm {
         serde_json::from_slice(&body).unwrap_or_default()
     }
 
-    /// Runs a command line, in which `APP` is the repository of the images and `DATA` the folder of the files.
+    /// Runs a command line, after replacing `APP` with the image repository and `DATA` with the folder of compatibility
+    /// files.
     async fn run(&self, line: &str) -> Said {
         if line.starts_with("keys") {
             return self.program.run(&line.split(' ').collect::<Vec<_>>());
@@ -179,7 +184,8 @@ impl StoredSwarm {
         Said { code: Some(exit as i32), out, err, args: line.to_owned(), took: began.elapsed() }
     }
 
-    /// Runs a command line with `--json`, and checks its exit code and that it prints every field that it did.
+    /// Runs a command line with `--json`. Checks the exit code, and that the output still has every field that earlier
+    /// versions printed.
     async fn check_output(&self, name: &str, code: i32, line: &str) {
         let said = self.run(&format!("{line} --json")).await.exit(code);
         let mut found = BTreeSet::new();
@@ -215,7 +221,7 @@ fn cluster(sim: &Arc<Sim>) -> Cluster {
     Cluster::over(docker, RegistryClient::over(dial, policy, CredentialStore::default()))
 }
 
-/// Adds `PATH present` for each field below a value, and `PATH TYPE` unless it is null.
+/// Adds `PATH present` to `found` for every nested field of `value`, and also `PATH TYPE` if the field is not null.
 fn add_fields(value: &Value, path: &str, found: &mut BTreeSet<String>) {
     let inner: Vec<(String, &Value)> = match value {
         Value::Array(items) => items.iter().map(|item| (format!("{path}[]"), item)).collect(),
@@ -236,7 +242,7 @@ fn add_fields(value: &Value, path: &str, found: &mut BTreeSet<String>) {
     }
 }
 
-/// Checks that every line of an expected file was found: a later program may add, and may not take away.
+/// Checks that `found` has every line of an expected file. Later versions may add lines, but never remove any.
 fn assert_kept(file: &str, found: &BTreeSet<String>) {
     let expected = read(&format!("expected/{file}"));
     let lost: Vec<&str> = expected.lines().filter(|line| !found.contains(*line)).collect();
@@ -251,7 +257,7 @@ fn items(list: &Value) -> impl Iterator<Item = &Value> {
 fn every_verb_and_flag_is_taken() {
     let program = Program::new(Path::new("/nosuch"));
     for line in read("command-lines.txt").lines() {
-        // A command line is parsed up to `--help`, and nothing is run.
+        // With `--help` at the end, the command line is parsed but not run.
         program.run(&line.split(' ').chain(["--help"]).collect::<Vec<_>>()).exit(0);
     }
 }

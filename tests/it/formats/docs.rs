@@ -10,7 +10,8 @@ use pinnace_tui::config::Keymap;
 
 use crate::sources::{project_files, read, root};
 
-/// Returns a table of keys for each section of the keymap, and one of those that several sections have.
+/// Returns a Markdown table of keys for each keymap section, and another table for the keys that several sections
+/// share.
 fn keys() -> String {
     const HEAD: &str = "| keys | action | what it does |\n|---|---|---|\n";
     let (keymap, warnings) = Keymap::load("default", &[]);
@@ -40,7 +41,8 @@ fn keys() -> String {
     format!("{text}## Shared keys\n\n{HEAD}{table}\n")
 }
 
-/// Checks the block between two markers of a document, or rewrites it.
+/// Checks that the block between a document's `name` markers equals `made`. With `UPDATE=1`, rewrites the block
+/// instead.
 pub fn block(file: &str, name: &str, made: &str) {
     let text = read(file).unwrap();
     let (open, close) = (format!("<!-- {name} -->\n"), format!("<!-- /{name} -->"));
@@ -61,7 +63,7 @@ fn the_key_reference_lists_every_key() {
     block("docs/reference/keys.md", "keys", &keys());
 }
 
-/// Returns the reference of all findings.
+/// Generates the reference page for findings.
 fn findings() -> String {
     let mut text = String::new();
     for code in Code::ALL {
@@ -85,7 +87,7 @@ fn example<'t>(text: &'t str, name: &str) -> &'t str {
     text[start..].split_once("```").unwrap().0
 }
 
-/// Parses an example and serializes it again: nothing may be missing, added or renamed.
+/// Checks that an example survives deserializing and serializing with no field lost, added or renamed.
 fn holds<T: serde::Serialize + serde::de::DeserializeOwned>(text: &str, name: &str) {
     let shown: serde_json::Value = serde_json::from_str(example(text, name)).unwrap();
     let read: T = serde_json::from_value(shown.clone()).unwrap_or_else(|error| panic!("{name}: {error}"));
@@ -159,7 +161,7 @@ fn the_reference_has_every_key_of_a_scenario() {
 
 #[test]
 fn the_architecture_names_existing_files() {
-    // `core/plan/goal.rs` is written for `crates/core/src/plan/goal.rs`, and `cli/args.rs` for `src/cli/args.rs`.
+    // Documents shorten `crates/core/src/plan/goal.rs` to `core/plan/goal.rs`, and `src/cli/args.rs` to `cli/args.rs`.
     let short = |file: String| match file.strip_prefix("crates/").and_then(|rest| rest.split_once("/src/")) {
         Some((name, inner)) if !name.contains('/') => format!("/{name}/{inner}"),
         _ => format!("/{file}"),

@@ -1,5 +1,5 @@
-//! The fuzz targets with their corpus and with some thousand mutations of it, the same in each run. `PINNACE_MUTATIONS` and
-//! `PINNACE_SEED` try others; `tests/fuzz/run` searches guided by coverage.
+//! Runs the fuzz targets on their corpus, and on a few thousand mutations that are the same in every run. Set
+//! `PINNACE_MUTATIONS` or `PINNACE_SEED` to try other mutations, or use `tests/fuzz/run` for a coverage-guided search.
 
 #[path = "../../fuzz/answers.rs"]
 mod answers;
@@ -10,11 +10,11 @@ use std::path::{Path, PathBuf};
 
 use targets::{FuzzTarget, TARGETS};
 
-/// The mutations of each target, unless `PINNACE_MUTATIONS` says otherwise.
+/// The number of mutations per target. `PINNACE_MUTATIONS` overrides it.
 const MUTATIONS: u64 = 200;
-/// The first state of the random numbers, unless `PINNACE_SEED` says otherwise.
+/// The random seed. `PINNACE_SEED` overrides it.
 const SEED: u64 = 0x9e37_79b9_7f4a_7c15;
-/// What breaks parsers more often than chance.
+/// Byte sequences that are more likely to break a parser than random bytes are.
 const TOKENS: &[&[u8]] = &[
     b"\"",
     b"'",
@@ -45,7 +45,7 @@ const TOKENS: &[&[u8]] = &[
     b" ",
 ];
 
-/// A source of numbers that are the same in each run (xorshift64).
+/// A seeded random number generator (xorshift64).
 struct Numbers(u64);
 
 impl Numbers {
@@ -57,7 +57,8 @@ impl Numbers {
     }
 }
 
-/// Returns an input with up to four changes: a byte, a removed part, a repeated part, a token, a part of another input.
+/// Returns `input` with up to four random edits. An edit changes a byte, removes or repeats a range, or inserts a token
+/// or a part of `other`.
 fn mutate(input: &[u8], other: &[u8], numbers: &mut Numbers) -> Vec<u8> {
     let mut data = input.to_vec();
     for _ in 0..=numbers.below(4) {
@@ -78,7 +79,7 @@ fn mutate(input: &[u8], other: &[u8], numbers: &mut Numbers) -> Vec<u8> {
     data
 }
 
-/// Returns the inputs that a target starts from, in order of their names.
+/// Returns a target's seed inputs, sorted by name.
 fn corpus((name, folders, _): &FuzzTarget) -> Vec<(PathBuf, Vec<u8>)> {
     let root = Path::new(env!("CARGO_MANIFEST_DIR"));
     let own = format!("tests/fuzz/corpus/{name}");
@@ -119,7 +120,8 @@ fn no_input_breaks_a_reader() {
     assert!(results.iter().all(|is_good| *is_good), "see above");
 }
 
-/// The sample was sealed with another library, by the description in docs/development/journal-format.md.
+/// The sample was encrypted with a different library, following the description in
+/// `docs/development/journal-format.md`.
 #[test]
 fn a_release_of_format_1_opens_whole() {
     let content = targets::open_release(include_bytes!("../../compatibility/releases/v1.sealed"), false).unwrap();

@@ -1,4 +1,4 @@
-//! The commands, flags and keys that the manual names, held against the program's help and its keymap.
+//! Checks the commands, flags and keys in the manual against pinnace's help and keymap.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write as _;
@@ -8,7 +8,7 @@ use pinnace_tui::config::{KeySequence, Keymap};
 use crate::sources::{project_files, read, root};
 use crate::support::listed_verbs;
 
-/// Returns the help of each command, by its words: `journal repair`.
+/// Returns the help text of each command, keyed by its full name, such as `journal repair`.
 fn commands(path: &str) -> BTreeMap<String, String> {
     let program =
         std::process::Command::new(env!("CARGO_BIN_EXE_pinnace")).arg("help").args(path.split_whitespace()).output();
@@ -24,7 +24,7 @@ fn flags(text: &str) -> impl Iterator<Item = &str> {
     words.filter(|word| word.strip_prefix("--").is_some_and(|name| name.starts_with(char::is_alphabetic)))
 }
 
-/// Returns the flags that a help lists.
+/// Returns the flags that a help text lists.
 fn options(help: &str) -> BTreeSet<&str> {
     help.lines()
         .filter(|line| line.trim_start().starts_with('-') && !line.trim_start().starts_with("- "))
@@ -32,7 +32,7 @@ fn options(help: &str) -> BTreeSet<&str> {
         .collect()
 }
 
-/// Returns each piece of code in the manual with its page: what stands in backquotes, and the lines of shell blocks.
+/// Returns each inline code span and shell block line in the manual, together with its page.
 fn code() -> Vec<(String, String)> {
     let mut all = Vec::new();
     let pages = project_files().into_iter().filter(|file| file == "README.md" || file.starts_with("docs/"));
@@ -51,7 +51,7 @@ fn code() -> Vec<(String, String)> {
     all
 }
 
-/// Returns the arguments and options of a help, each with its description.
+/// Returns the arguments and options in a help text, each with its description.
 fn described_options(help: &str) -> Vec<(&str, String)> {
     let mut all: Vec<(&str, String)> = Vec::new();
     let mut is_within = false;
@@ -82,7 +82,7 @@ fn option_table(rows: &[OptionRow<'_>]) -> String {
     if rows.is_empty() { text } else { text + "\n" }
 }
 
-/// Returns the options that several commands have, each with its most frequent meaning.
+/// Returns the options that several commands share, each with its most common description.
 fn shared_options<'a>(rows: impl Iterator<Item = OptionRow<'a>>) -> Vec<OptionRow<'a>> {
     let mut counts: BTreeMap<&str, BTreeMap<OptionRow<'a>, usize>> = BTreeMap::new();
     for row in rows.filter(|(name, _)| name.starts_with('-')) {
@@ -154,7 +154,7 @@ fn each_link_leads_to_a_file_and_a_heading() {
 
 #[test]
 fn each_command_and_flag_of_the_manual_exists() {
-    // Those of Docker, the benchmark and MySQL that the manual names on their own.
+    // Flags of Docker, the benchmark and MySQL, which the manual mentions without their command.
     const FOREIGN: [&str; 7] = [
         "--resolve-image",
         "--with-registry-auth",
@@ -195,7 +195,8 @@ fn each_key_of_the_manual_is_bound() {
             || (["ctrl-", "alt-", "shift-"].iter().any(|held| piece.starts_with(held))
                 && piece.parse::<KeySequence>().is_ok())
     };
-    // These two pages name letters of the journal, and keys of a keymap to write.
+    // Skip two pages, whose letters are not default keys: one lists the journal's state letters, and the other shows
+    // how to write a keymap.
     let has_keys = |page: &str| !["docs/development/journal-format.md", "docs/reference/keys.md"].contains(&page);
     let keys: Vec<_> = code().into_iter().filter(|(page, piece)| has_keys(page) && is_key(piece)).collect();
     let unbound: Vec<_> = keys.iter().filter(|(_, key)| !table.iter().any(|row| row.keys.contains(key))).collect();

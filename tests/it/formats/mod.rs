@@ -1,4 +1,5 @@
-//! What is stored, printed and read: compatibility, samples, documents and broken input.
+//! The formats that pinnace stores, prints and reads: compatibility with earlier versions, the manual, and invalid
+//! input.
 
 mod compatibility;
 pub(crate) mod docs;

@@ -1,4 +1,4 @@
-//! Leaders of the spare lab.
+//! Observing and forcing leader elections in the spare lab.
 
 use std::collections::BTreeSet;
 
@@ -6,7 +6,7 @@ use serde_json::Value;
 
 use super::{Lab, SpareLab, wait_for};
 
-/// Returns the nodes as a manager lists them; none while it has no leader.
+/// Returns the nodes that a manager lists, or an empty list while the manager sees no leader.
 fn nodes(lab: &Lab, manager: usize) -> Vec<Value> {
     serde_json::from_str(&lab.engine(manager).ask("GET", "/nodes", "").1).unwrap_or_default()
 }
@@ -16,7 +16,7 @@ fn leader(nodes: &[Value]) -> Option<usize> {
     leader["Description"]["Hostname"].as_str()?.strip_prefix("node-")?.parse().ok()
 }
 
-/// Waits until all nodes are ready and name the same leader, and returns it.
+/// Waits until all nodes are ready and agree on a leader, and returns the leader's number.
 pub fn agreed_leader(lab: &Lab) -> usize {
     let is_ready =
         |node: &Value| node["Status"]["State"] == "ready" && node["ManagerStatus"]["Reachability"] == "reachable";
@@ -27,7 +27,8 @@ pub fn agreed_leader(lab: &Lab) -> usize {
     })
 }
 
-/// A swarm whose leader has led before. Dropping it restarts each engine, which ends that state for the next test.
+/// A swarm whose leader is in its second term. Dropping the value restarts every engine, which resets that state for
+/// the next test.
 pub struct SecondTerm<'a>(&'a SpareLab);
 
 impl<'a> SecondTerm<'a> {
@@ -52,7 +53,8 @@ impl Drop for SecondTerm<'_> {
     }
 }
 
-/// Ends what a cut has left behind: a manager that comes back calls an election, some seconds later.
+/// Reconnects and restarts every engine. Without the restart, a manager that was cut off would call an election a few
+/// seconds after reconnecting.
 pub fn restart_engines(spare: &SpareLab) {
     for action in ["heal", "stop", "start"] {
         std::thread::scope(|scope| {

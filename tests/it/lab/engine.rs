@@ -1,4 +1,4 @@
-//! The Engine API over a unix socket: HTTP/1.0, so that a response ends with the connection.
+//! A minimal Engine API client for a Unix socket. It uses HTTP/1.0, so that a response ends when the connection closes.
 
 use std::io::{Read as _, Write as _};
 use std::os::unix::net::UnixStream;
@@ -8,7 +8,6 @@ use serde::Deserialize;
 use serde_json::Value;
 use serde_json::value::RawValue;
 
-/// A client of one engine.
 #[derive(Clone, Debug)]
 pub struct Engine {
     socket: PathBuf,
@@ -19,7 +18,7 @@ impl Engine {
         Self { socket: socket.to_owned() }
     }
 
-    /// Makes a request; returns status and body, or status 0 without a response.
+    /// Makes a request, and returns the status and body. The status is 0 if there was no response.
     pub fn ask(&self, method: &str, path: &str, body: &str) -> (u16, String) {
         self.try_ask(method, path, body).unwrap_or_else(|error| (0, error.to_string()))
     }
@@ -72,18 +71,16 @@ impl Engine {
         raw_spec(&body)
     }
 
-    /// Returns a service's image reference.
     pub fn image(&self, service: &str) -> String {
         let spec: Value = serde_json::from_str(&self.spec(service)).unwrap();
         spec["TaskTemplate"]["ContainerSpec"]["Image"].as_str().unwrap().to_owned()
     }
 
-    /// Returns a service's version index.
     pub fn index(&self, service: &str) -> u64 {
         self.get(&format!("/services/{service}"))["Version"]["Index"].as_u64().unwrap()
     }
 
-    /// Returns ids and images of the running tasks of a service.
+    /// Returns the id and image of each running task of a service.
     pub fn running(&self, service: &str) -> Vec<(String, String)> {
         let tasks = self.list("tasks", &[("service", service), ("desired-state", "running")]);
         let up = tasks.iter().filter(|task| task["Status"]["State"] == "running");
@@ -94,7 +91,8 @@ impl Engine {
         up
     }
 
-    /// Describes each task of a service in a line, for the message of a failed test: the lab is gone by then.
+    /// Describes each of a service's tasks on one line. Failure messages include this text, because the lab is gone by
+    /// the time anyone reads them.
     pub fn describe_tasks(&self, service: &str) -> String {
         let line = |task: &Value| {
             let paths = ["/CreatedAt", "/Slot", "/ID", "/NodeID", "/DesiredState", "/UpdatedAt", "/Status/State"];
@@ -108,7 +106,7 @@ impl Engine {
 
     /// Sets a service's image, as another operator would.
     pub fn set_image(&self, service: &str, image: &str) {
-        // The index moves with every step of a rollout, so the update is retried.
+        // Retry, because every step of a rollout changes the version index.
         super::wait_for(&format!("{service} to take {image}"), 10, || {
             let read = self.get(&format!("/services/{service}"));
             let mut spec = read["Spec"].clone();

@@ -11,22 +11,21 @@ const SECOND: u64 = 1_000_000_000;
 /// A database, stack or service of one test. Dropping it removes its services and its journal entries.
 #[derive(Debug)]
 pub struct Group {
-    /// The selector, `kind/name`.
+    /// The group's selector, `kind/name`.
     pub text: String,
     /// The name without the kind.
     pub name: String,
-    /// The names of its services, in creation order.
+    /// The names of the group's services, in creation order.
     pub services: Vec<String>,
     engine: Engine,
 }
 
 impl Group {
-    /// Creates a group with a unique name; `specs` returns its service specs.
+    /// Creates a group with a unique name. `specs` receives that name, and returns the service specs.
     pub fn new(lab: &Lab, kind: &str, specs: impl FnOnce(&str) -> Vec<Value>) -> Self {
         Self::named(lab, kind, name(kind), specs)
     }
 
-    /// Creates a group with the given name.
     pub fn named(lab: &Lab, kind: &str, name: String, specs: impl FnOnce(&str) -> Vec<Value>) -> Self {
         let engine = lab.engine(1);
         let mut group = Self { text: format!("{kind}/{name}"), name, services: Vec::new(), engine };
@@ -37,7 +36,7 @@ impl Group {
         group
     }
 
-    /// Returns a group whose services exist already.
+    /// Returns a group for services that already exist.
     pub fn known(lab: &Lab, kind: &str, name: &str, services: Vec<String>) -> Self {
         Self { text: format!("{kind}/{name}"), name: name.to_owned(), services, engine: lab.engine(1) }
     }
@@ -63,8 +62,8 @@ impl Group {
         group
     }
 
-    /// Keeps an overlay network on every node. An engine removes one with its last task there, which can kill a task that is
-    /// starting on it.
+    /// Keeps an overlay network present on every node by running a task there. An engine removes a network when the
+    /// network's last task on that node ends, which can kill a task that is just starting.
     pub fn keeping_network(lab: &Lab, network: &str) -> Self {
         let image = lab.push("it/keeper:1", "sleep", &[]).pinned();
         let group = Self::new(lab, "service", |name| {
@@ -92,7 +91,8 @@ impl Group {
         }
     }
 
-    /// Records what runs, as an operator does after a deploy: from then on it is known to have run.
+    /// Runs `pinnace record`, as an operator would after a deploy, so that pinnace knows that the current revisions
+    /// have worked.
     pub fn record(&self, lab: &Lab) {
         let program = lab.program(1);
         wait_for("what runs, recorded", 60, || {
@@ -102,17 +102,18 @@ impl Group {
         });
     }
 
-    /// Returns the specs of its services, byte for byte.
+    /// Returns each service's spec, byte for byte.
     pub fn specs(&self) -> Vec<String> {
         self.services.iter().map(|service| self.engine.spec(service)).collect()
     }
 
-    /// Returns ids and images of its running tasks, by service.
+    /// Returns the id and image of each running task, by service.
     pub fn tasks(&self) -> Vec<Vec<(String, String)>> {
         self.services.iter().map(|service| self.engine.running(service)).collect()
     }
 
-    /// Returns its journal tickets, ordered by number: state, unit letters, announced update.
+    /// Returns the group's journal tickets, oldest first. Each has its state, one letter per step, and the announced
+    /// update.
     pub fn tickets(&self) -> Vec<(String, String, String)> {
         let mut tickets: Vec<_> = self.engine.list("configs", &[("label", "pinnace.v")]);
         tickets.retain(|ticket| ticket["Spec"]["Labels"]["pinnace.text"] == self.text.as_str());
@@ -165,8 +166,8 @@ fn node_id(lab: &Lab, host: usize) -> String {
     nodes.as_array().unwrap().iter().find(here).unwrap()["ID"].as_str().unwrap().to_owned()
 }
 
-/// Returns a health check that passes, with generous limits for busy machines. Engines that know an interval for the
-/// start probe seldom afterwards: each probe is a process in the container.
+/// Returns a passing health check, with generous limits for busy machines. Each probe starts a process in the
+/// container, so engines that support `StartInterval` get a long regular interval.
 fn health() -> Value {
     let old = std::env::var("PINNACE_LAB_ENGINE").is_ok_and(|engine| engine == "20.10");
     let interval = if old { SECOND / 2 } else { 30 * SECOND };
@@ -236,7 +237,8 @@ pub fn part(stack: &str, service: &str, image: &str, replicas: u64) -> Value {
     })
 }
 
-/// Returns the spec without the start interval of its health check, which an update by a `docker` before 25 would remove.
+/// Replaces the health check's interval with its `StartInterval`, a field that an update by a Docker CLI before version
+/// 25 would remove.
 pub fn for_any_docker(mut spec: Value) -> Value {
     let check = spec["TaskTemplate"]["ContainerSpec"]["Healthcheck"].as_object_mut().unwrap();
     check["Interval"] = check.remove("StartInterval").unwrap();

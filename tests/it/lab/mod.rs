@@ -1,6 +1,7 @@
-//! The lab for tests of the whole program: sockets, groups and images.
+//! Helpers for testing the whole program on the lab, a real swarm of three nodes.
 //!
-//! A test that uses it is ignored with a reason that `tests/README.md` lists, and fails if it is run without one.
+//! A test that uses the lab must be marked `#[ignore]`, with one of the reasons in `tests/README.md`. The test fails if
+//! no lab is running.
 
 mod elections;
 mod engine;
@@ -25,20 +26,19 @@ pub use spare::SpareLab;
 #[derive(Clone, Debug)]
 pub struct Lab {
     pub sockets: Vec<PathBuf>,
-    /// The registry without a login, `host:port`.
+    /// The `host:port` of the registry that requires no credentials.
     pub registry: String,
-    /// The registry with a login, `host:port`.
+    /// The `host:port` of the registry that requires credentials.
     pub auth_registry: String,
     pub auth_user: String,
     pub auth_password: String,
-    /// The version of its engines, such as `28.5`.
+    /// The engine version, such as `28.5`.
     pub version: String,
-    /// The lab's folder on this machine.
     pub folder: PathBuf,
 }
 
 impl Lab {
-    /// Returns the lab that the environment names.
+    /// Returns the lab that the environment variables from `tests/lab/up` describe.
     pub fn get() -> Self {
         Self::named(|name| {
             std::env::var(name).unwrap_or_else(|_| panic!("{name} is not set; start the lab: eval \"$(tests/lab/up)\""))
@@ -67,21 +67,22 @@ impl Lab {
         self.sockets[node - 1].clone()
     }
 
-    /// Returns the setting that reaches each node's engine.
+    /// Returns a `node_host` setting that lets pinnace reach each node's engine.
     pub fn node_host(&self) -> String {
         format!("node_host = 'unix://{}/{{hostname}}/docker.sock'\n", self.folder.display())
     }
 
-    /// Returns the program, connected to the manager on node 1, 2 or 3, with its own folders.
+    /// Returns a program that connects to node 1, 2 or 3, and has its own home folder.
     pub fn program(&self, node: usize) -> Program {
         Program::new(&self.sockets[node - 1])
     }
 
-    /// Waits until the engine's orchestrator has handled everything that happened so far.
+    /// Waits until the engine's orchestrator has handled all earlier events.
     ///
-    /// It handles the events of all replicated services in one queue, each with the service as it was then. If it lags, it finds
-    /// the start of a rollout that has been paused since, and replaces one more task (seen on Docker Engine 28.5.2). The task of a
-    /// new service is made behind all that.
+    /// The orchestrator has one event queue for all replicated services, and each event holds the service as it was at
+    /// the time. A lagging orchestrator can therefore act on the start of a rollout that has since been paused, and
+    /// replace one more task (seen on Docker Engine 28.5.2). This function creates a marker service, whose task appears
+    /// only after the earlier events have been handled.
     pub fn wait_for_orchestrator(&self) {
         let template = json!({"ContainerSpec": {"Image": "unused:1"}, "Placement": {"Constraints": ["node.id==none"]}});
         let marker = Group::new(self, "service", |name| vec![json!({"Name": name, "TaskTemplate": template})]);
@@ -91,27 +92,28 @@ impl Lab {
         });
     }
 
-    /// Builds an image and pushes it to the registry without a login.
+    /// Builds an image, and pushes it to the registry that requires no credentials.
     pub fn push(&self, path: &str, behaviour: &str, more: &[&str]) -> Image {
         Image::push(&format!("{}/{path}", self.registry), behaviour, more)
     }
 }
 
-/// Returns a command that runs `tests/lab/images.py`. It needs nothing but Python's standard library, and starts sooner so.
+/// Returns a command that runs `tests/lab/images.py`. The script needs only Python's standard library, so `-S` is
+/// passed to make it start faster.
 pub fn images_command() -> Command {
     let mut command = Command::new("python3");
     command.arg("-S").arg(Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/lab/images.py"));
     command
 }
 
-/// Runs `tests/lab/images.py`, and returns its answer.
+/// Runs `tests/lab/images.py`, and returns its JSON output.
 pub fn images(args: &[&str]) -> Value {
     let done = images_command().args(args).output().unwrap();
     assert!(done.status.success(), "{args:?}: {}", String::from_utf8_lossy(&done.stderr));
     serde_json::from_slice(&done.stdout).unwrap()
 }
 
-/// Returns the folder of the `docker` program with this major version.
+/// Returns the folder that holds the given major version of the Docker CLI.
 pub fn docker_folder(version: u32) -> String {
     let script = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/lab/docker-cli");
     let done = Command::new(script).arg(version.to_string()).output().unwrap();
@@ -139,7 +141,7 @@ impl Image {
         images(&["delete", &self.text, "--config"]);
     }
 
-    /// Returns the reference with its digest, as it is applied.
+    /// Returns the reference with its digest, which is the form that pinnace applies.
     pub fn pinned(&self) -> String {
         format!("{}@{}", self.text, self.digest)
     }
@@ -151,24 +153,25 @@ pub fn name(kind: &str) -> String {
     format!("it-{kind}-{}-{}", std::process::id(), NEXT.fetch_add(1, Ordering::Relaxed))
 }
 
-/// Returns true for a service that the lab starts with. Any other belongs to a test, which may change or remove it at any time.
+/// Returns true for the services that the lab starts with. Every other service belongs to a test, which may change or
+/// remove the service at any time.
 pub fn is_seed(service: &str) -> bool {
     ["cron-box", "failing", "kitchen-sink", "oneshot-migrate", "parked"].contains(&service)
         || ["postgres-storefront-", "storefront-", "shop_"].iter().any(|group| service.starts_with(group))
 }
 
-/// Returns a timeout: five times the duration on an idle machine, in seconds. Busy machines need longer,
-/// and only failures reach the timeout.
+/// Returns the timeout for something that takes up to `seconds` on an idle machine. The factor of five allows for busy
+/// machines, and slows down only failing tests.
 pub fn limit(seconds: u64) -> Duration {
     Duration::from_secs(5 * seconds)
 }
 
-/// Waits until `check` returns a value; panics with the name after the timeout.
+/// Polls `check` until it returns a value. After `limit(seconds)`, panics with a message that includes `what`.
 pub fn wait_for<T>(what: &str, seconds: u64, check: impl FnMut() -> Option<T>) -> T {
     wait_or_describe(|| what.to_owned(), seconds, check)
 }
 
-/// Waits until `check` returns a value; after the timeout, panics with what `what` says then.
+/// Polls `check` until it returns a value. After `limit(seconds)`, calls `what` to build the panic message.
 pub fn wait_or_describe<T>(what: impl Fn() -> String, seconds: u64, mut check: impl FnMut() -> Option<T>) -> T {
     let since = Instant::now();
     loop {
@@ -177,7 +180,7 @@ pub fn wait_or_describe<T>(what: impl Fn() -> String, seconds: u64, mut check: i
             return found;
         }
         assert!(since.elapsed() < limit(seconds), "waited {:?} in vain for {}", limit(seconds), what());
-        // A costly check, or a busy machine, must leave the cores to what is waited for.
+        // Sleep longer after a slow check, so that polling leaves CPU time for the awaited work.
         std::thread::sleep((5 * asked.elapsed()).clamp(Duration::from_millis(100), Duration::from_secs(1)));
     }
 }

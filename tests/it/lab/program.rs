@@ -1,4 +1,4 @@
-//! The pinnace binary, with its own home folder.
+//! Runs the pinnace binary with a temporary home folder.
 
 use std::fs::File;
 use std::io::{Read as _, Seek as _};
@@ -11,16 +11,16 @@ use tempfile::TempDir;
 
 use super::limit;
 
-/// The longest run of a verb on an idle machine, in seconds; [`limit`] scales it.
+/// The longest that a command may run on an idle machine, in seconds. [`limit`] scales this value.
 const LONGEST: u64 = 120;
 
-/// The program of one operator.
+/// One operator's pinnace, with its own home folder and environment.
 #[derive(Debug)]
 pub struct Program {
     home: TempDir,
     host: String,
     more: Vec<(String, String)>,
-    /// The command line that starts the program; its last word is the program.
+    /// The command line that starts pinnace. Its last word is the binary.
     command: Vec<String>,
 }
 
@@ -31,7 +31,8 @@ impl Program {
         Self { home: tempfile::tempdir().unwrap(), host, more: Vec::new(), command }
     }
 
-    /// Sets the command line that starts the program; its last word is the program.
+    /// Sets the command line that starts pinnace, for example to wrap it in `nsenter`. The last word must be the
+    /// binary.
     pub fn started_by(mut self, command: Vec<String>) -> Self {
         self.command = command;
         self
@@ -43,17 +44,16 @@ impl Program {
         self
     }
 
-    /// Sets the user who calls the program through `sudo`.
+    /// Makes pinnace appear to be run by `user` through `sudo`.
     pub fn by(self, user: &str) -> Self {
         self.with("SUDO_USER", user)
     }
 
-    /// Returns the home folder.
     pub fn home(&self) -> &Path {
         self.home.path()
     }
 
-    /// Stores a registry login, as `docker login` does.
+    /// Stores registry credentials, as `docker login` does.
     pub fn login(&self, registry: &str, user: &str, password: &str) {
         self.docker_config(&serde_json::json!({"auths": {registry: {"username": user, "password": password}}}));
     }
@@ -65,7 +65,7 @@ impl Program {
         std::fs::write(folder.join("config.json"), config.to_string()).unwrap();
     }
 
-    /// Installs a credential helper: a shell script of this name on the `PATH`.
+    /// Installs a shell script on the `PATH` as the credential helper `docker-credential-NAME`.
     pub fn helper(&self, name: &str, script: &str) {
         let path = self.bin().join(format!("docker-credential-{name}"));
         std::fs::create_dir_all(self.bin()).unwrap();
@@ -77,26 +77,26 @@ impl Program {
         self.home.path().join("bin")
     }
 
-    /// Writes a file of the user's configuration, such as `config.toml`.
+    /// Writes a file, such as `config.toml`, to pinnace's configuration folder.
     pub fn configure(&self, file: &str, text: &str) {
         let folder = self.home.path().join("config/pinnace");
         std::fs::create_dir_all(&folder).unwrap();
         std::fs::write(folder.join(file), text).unwrap();
     }
 
-    /// Writes a temporary file and returns its path.
+    /// Writes `text` to a temporary file, and returns the path. Each call overwrites the same file.
     pub fn file(&self, text: &str) -> String {
         let file = self.home.path().join("given");
         std::fs::write(&file, text).unwrap();
         file.to_str().unwrap().to_owned()
     }
 
-    /// Runs a verb until it ends.
+    /// Runs a command, and waits for it to exit.
     pub fn run(&self, args: &[&str]) -> Said {
         self.start(args).end()
     }
 
-    /// Starts a verb without waiting for it.
+    /// Starts a command without waiting for it.
     pub fn start(&self, args: &[&str]) -> Running {
         let home = self.home.path();
         let known = std::env::var_os("PATH").unwrap_or_default();
@@ -122,7 +122,7 @@ impl Program {
     }
 }
 
-/// A running verb.
+/// A running command.
 #[derive(Debug)]
 pub struct Running {
     child: Child,
@@ -133,17 +133,16 @@ pub struct Running {
 }
 
 impl Running {
-    /// Returns the process id.
     pub fn pid(&self) -> i32 {
         i32::try_from(self.child.id()).unwrap()
     }
 
-    /// Waits for the end of a verb that was killed.
+    /// Reaps the process after it has been killed.
     pub fn reap(&mut self) {
         self.child.wait().unwrap();
     }
 
-    /// Waits until the verb ends.
+    /// Waits for the command to exit.
     pub fn end(mut self) -> Said {
         loop {
             if let Some(status) = self.child.try_wait().unwrap() {
@@ -175,18 +174,14 @@ fn text(file: &mut File) -> String {
     text
 }
 
-/// The result of a verb.
+/// The exit code and output of a finished command.
 #[derive(Debug)]
 pub struct Said {
-    /// Exit code; `None` if a signal ended it.
+    /// `None` if a signal ended the process.
     pub code: Option<i32>,
-    /// Standard output.
     pub out: String,
-    /// Standard error.
     pub err: String,
-    /// Command-line arguments.
     pub args: String,
-    /// Duration of the run.
     pub took: Duration,
 }
 
@@ -197,7 +192,7 @@ impl Said {
         self
     }
 
-    /// Returns whether standard output has these words, wherever its lines were broken.
+    /// Returns whether standard output contains `words`, ignoring line wrapping.
     pub fn has(&self, words: &str) -> bool {
         self.out.split_whitespace().collect::<Vec<_>>().join(" ").contains(words)
     }

@@ -1,6 +1,7 @@
-//! The spare lab, for tests that would disturb others. They take turns on it, and each finds it whole and without services.
+//! The spare lab, a second swarm for tests that would disturb other tests. Tests take turns, and each starts with
+//! healthy nodes and no services.
 //!
-//! The first of them starts it; `tests/lab/down` removes it with the lab.
+//! The first test that needs the spare lab starts it. `tests/lab/down` removes both labs.
 
 use std::collections::BTreeMap;
 use std::fs::File;
@@ -9,7 +10,7 @@ use std::process::{Command, Stdio};
 
 use super::{Lab, wait_for};
 
-/// The spare lab, which is this test's until it is dropped.
+/// Exclusive use of the spare lab, until the value is dropped.
 #[derive(Debug)]
 pub struct SpareLab {
     pub lab: Lab,
@@ -17,7 +18,7 @@ pub struct SpareLab {
 }
 
 impl SpareLab {
-    /// Waits for the test's turn, and repairs what the one before has broken.
+    /// Waits until the spare lab is free, and repairs whatever the previous test broke.
     pub fn take() -> Self {
         let shared = Lab::get();
         let turn = File::create(shared.folder.join("spare.lock")).unwrap();
@@ -44,7 +45,7 @@ impl SpareLab {
         wait_for("the end of all tasks", 60, || engine.list("tasks", &[]).is_empty().then_some(()));
     }
 
-    /// Does something to node 1, 2 or 3; see `tests/lab/node`.
+    /// Runs an action of `tests/lab/node`, such as `cut` or `stop`, on node 1, 2 or 3.
     #[expect(clippy::unused_self, reason = "only the test whose turn it is may do that")]
     pub fn node(&self, node: usize, what: &str) {
         script("node", &[&node.to_string(), what]);

@@ -3,7 +3,7 @@
 use std::io::Write as _;
 use std::process::{Command, Stdio};
 
-/// Runs a script in the demo's shell, and returns all that it printed.
+/// Runs a script in the demo's shell, and returns all of its output.
 fn in_shell(options: &[&str], script: &str) -> String {
     let folder = tempfile::tempdir().unwrap();
     let mut demo = Command::new(env!("CARGO_BIN_EXE_pinnace"));

@@ -1,4 +1,4 @@
-//! What people type out of habit from `docker`, and `docker pinnace`.
+//! Commands and flags that Docker users type out of habit, and running pinnace as the CLI plugin `docker pinnace`.
 
 use std::io::Write as _;
 

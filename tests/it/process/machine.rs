@@ -1,4 +1,4 @@
-//! The built program in a shell, on a simulated swarm whose registry listens on this machine.
+//! Runs the pinnace binary from a shell, against a simulated swarm whose registry listens on a local port.
 
 use std::path::PathBuf;
 use std::process::{Command, Stdio};
@@ -42,12 +42,12 @@ labels = { "pgedge.component" = "postgres", "pgedge.database.id" = "db", "pgedge
 pub struct Machine {
     pub sim: Arc<Sim>,
     pub home: TempDir,
-    /// The repository of the services.
+    /// The image repository that the services use.
     pub app: String,
     _runtime: Runtime,
 }
 
-/// What a line of the shell did.
+/// The exit code and output of a shell command.
 #[derive(Debug, PartialEq)]
 pub struct Ended {
     pub code: Option<i32>,
@@ -62,7 +62,8 @@ impl Machine {
 
     pub fn of(world: &str) -> Self {
         let (runtime, home) = (Runtime::new().unwrap(), tempfile::tempdir().unwrap());
-        // The registry's name is part of the world, so its port is taken first and passed on.
+        // The scenario contains the registry's address, so bind a port first and forward its connections to the
+        // simulator.
         let front = runtime.block_on(tokio::net::TcpListener::bind("127.0.0.1:0")).unwrap();
         let registry = front.local_addr().unwrap().to_string();
         let sim = runtime.block_on(async {
@@ -84,7 +85,7 @@ impl Machine {
         Self { sim, home, app: format!("{registry}/app"), _runtime: runtime }
     }
 
-    /// Returns the variables of its shell, in which `$A` is the repository.
+    /// Returns the shell's environment variables. `$A` is the image repository.
     pub fn environment(&self) -> [(String, String); 4] {
         let home = self.home.path().display();
         let host = format!("unix://{home}/engine");
@@ -105,7 +106,7 @@ impl Machine {
         Ended { code: ended.status.code(), out: text(&ended.stdout), err: text(&ended.stderr) }
     }
 
-    /// Runs a line of the shell, in which `$0` is the program; returns exit code and standard error.
+    /// Runs a shell command in which `$0` is pinnace. Returns the exit code and standard error.
     pub fn run(&self, line: &str, stdout: impl Into<Stdio>) -> (Option<i32>, String) {
         let Ended { code, err, .. } = self.ended(line, stdout);
         (code, err)
@@ -115,11 +116,11 @@ impl Machine {
         self.ended(line, Stdio::piped())
     }
 
-    /// Runs a line that must end with this exit code and print this text.
+    /// Runs a shell command, and checks that it exits with `code` and prints `text`.
     #[track_caller]
     pub fn says(&self, line: &str, code: i32, text: &str) -> Ended {
         let ended = self.shell(line);
-        // A long sentence goes on in an indented line.
+        // Rejoin long sentences, which wrap onto indented lines.
         let joined = ended.out.split("\n ").map(str::trim_start).collect::<Vec<_>>().join(" ");
         assert!(
             ended.code == Some(code) && [&ended.out, &joined, &ended.err].iter().any(|all| all.contains(text)),

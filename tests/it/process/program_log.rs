@@ -1,4 +1,5 @@
-//! The log of the program itself, for `--log FILE`. `secrets.rs` searches the log of complete changes.
+//! pinnace's own log, which `--log FILE` writes. `secrets.rs` checks that the log of a complete change contains no
+//! secrets.
 
 use std::os::unix::fs::PermissionsExt as _;
 use std::path::Path;

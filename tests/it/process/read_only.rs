@@ -1,5 +1,5 @@
-//! Each way to make a cluster read-only, with the program as its users start it, behind a proxy that sees all requests.
-//! `scripts/safety/read_only.rs` tries each verb and action on a cluster that is read-only.
+//! Tests each way to make a cluster read-only, by running the binary behind a proxy that records every request.
+//! `scripts/safety/read_only.rs` tries each command and console action on a read-only cluster.
 
 use std::process::Command;
 

@@ -1,11 +1,11 @@
-//! Each kind of file as people save it, in the place of another kind, and beyond its limit.
+//! Input files that have unusual encodings or line endings, are of the wrong kind, or exceed their size limit.
 
 use pinnace_core::text::saved_text::FileKind;
 use pinnace_core::text::size::size;
 
 use super::machine::Machine;
 
-/// Returns the text as Windows, PowerShell and old Macs save it.
+/// Returns `text` in the encodings and line endings that Windows, PowerShell and old Macs use.
 fn saved_forms(text: &str) -> Vec<Vec<u8>> {
     let marked = format!("\u{feff}{}", text.replace('\n', "\r\n"));
     let wide = |bytes: fn(u16) -> [u8; 2]| marked.encode_utf16().flat_map(bytes).collect();
@@ -137,7 +137,7 @@ fn what_is_beyond_its_limit_is_refused_within_two_gigabytes() {
     ] {
         machine.says(&format!("ulimit -v 2000000; {command}"), code, &kind.too_large());
     }
-    // The form that takes most memory for its size.
+    // A list of tiny objects is the JSON that needs the most memory per byte.
     let objects = usize::try_from(FileKind::Plan.limit()).unwrap() / 7 - 1;
     machine.write("full.plan", format!("[{}0]", "{\"\":0},".repeat(objects)));
     machine.says("ulimit -v 2000000; pinnace apply full.plan", 2, "the file is not a saved plan");

@@ -1,7 +1,9 @@
-//! Secrets: credentials and environment values are planted, complete changes run with failures, rollbacks and a
-//! console, and then everything written anywhere is searched for them.
+//! Checks that secrets never leak. The tests plant credentials and environment variable values, and run complete
+//! changes with failures, rollbacks and the console. They then search everything that pinnace wrote for the planted
+//! values.
 //!
-//! The binary runs on a simulated swarm at a socket, so that its log, child processes and arguments are searched too.
+//! The real binary runs against a simulated swarm on a socket, so that its log, child processes and arguments can be
+//! searched too.
 
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
@@ -18,8 +20,8 @@ use serde_json::{Value, json};
 use crate::lab::{Engine, Program, wait_for};
 use crate::support::terminal::Terminal;
 
-/// The planted secrets: in `config.json`, from a credential helper, typed in the console,
-/// and in an environment value.
+/// The planted secrets, by source: `config.json`, a credential helper, the console's login form, and an environment
+/// variable.
 const PLANTED: [(&str, &str); 4] = [
     ("config.json", "Pl4nted~File?>ister~One"),
     ("helper", "Pl4nted~Help?>er~Two"),
@@ -37,7 +39,7 @@ name = "node-2"
 manager = true
 "#;
 
-/// A simulated swarm in a child process; dropping it ends the process.
+/// A simulated swarm in a child process. Dropping the value ends the process.
 pub struct Simulated {
     child: Child,
     folder: tempfile::TempDir,
@@ -135,7 +137,7 @@ fn forms(secret: &str) -> Vec<String> {
     forms
 }
 
-/// Returns the name and form of a secret that the text contains.
+/// Returns the name and encoding of the first planted secret that `text` contains.
 fn found(text: &str) -> Option<String> {
     PLANTED.iter().find_map(|(name, secret)| {
         forms(secret).into_iter().find(|form| text.contains(form.as_str())).map(|form| format!("{name}, as {form}"))
@@ -163,7 +165,7 @@ impl Seen {
         }
     }
 
-    /// Adds every config of the swarm: name, labels and data. Returns their number.
+    /// Adds the name, labels and data of every config in the swarm. Returns the number of configs.
     fn store(&mut self, engine: &Engine) -> usize {
         let configs = engine.get("/configs");
         let configs = configs.as_array().unwrap();
@@ -178,7 +180,8 @@ impl Seen {
         configs.len()
     }
 
-    /// Adds the frames of a recording: each has only the cells that changed, so the whole screen after it is searched too.
+    /// Adds a recording, and the whole screen after each frame. A frame holds only the changed cells, so a secret could
+    /// be split across frames.
     fn recording(&mut self, path: &Path) {
         let text = fs::read_to_string(path).unwrap();
         self.add("the recording", &text);
@@ -205,7 +208,8 @@ impl Seen {
     }
 }
 
-/// Runs the verbs: a successful change, a failing one, one that is interrupted and rolled back, and a rollback.
+/// Runs commands for a successful change, a failing change, a change that is interrupted and rolled back, and a
+/// rollback.
 fn verbs(seen: &mut Seen, program: &Program, hosts: &[String; 3]) {
     let pin = |at: usize, tag: &str| format!("{}={}/app:{tag}", ["a", "b", "c"][at], hosts[at]);
     for args in
@@ -246,7 +250,8 @@ fn verbs(seen: &mut Seen, program: &Program, hosts: &[String; 3]) {
     }
 }
 
-/// Runs the console: a login with a typed password, a plan with it, and every screen in between.
+/// Logs in with a typed password in the console, makes a plan with those credentials, and captures every screen along
+/// the way.
 fn console(seen: &mut Seen, simulated: &Simulated, home: &Path) {
     let text = |sub: &str| home.join(sub).display().to_string();
     let environment = [
@@ -271,7 +276,8 @@ fn console(seen: &mut Seen, simulated: &Simulated, home: &Path) {
     at(seen, &mut terminal, "pt", "[service.c]");
     terminal.press(&("\u{1b}[B".repeat(12) + "\u{1b}[A"));
     terminal.press("\u{1b}[H\u{1b}[3~\u{1b}[3~\u{1b}[F\u{7f}\u{7f}2\"");
-    // Half a frame can still have the list's footer, which offers the login too; an `L` right behind the escape is alt-L.
+    // Wait for the editor's footer first. A partly drawn frame can still show the list's footer, which also offers `L`,
+    // and an `L` sent right after Escape is read as Alt-L.
     at(seen, &mut terminal, "", "esc leave editor");
     at(seen, &mut terminal, "", "app:2\"");
     at(seen, &mut terminal, "\u{1b}", "L log in");
@@ -330,7 +336,7 @@ fn the_values_of_a_hotfix_and_a_rollback_reach_the_terminal_and_nothing_else() {
     at(&mut terminal, "B", "rev-");
     at(&mut terminal, "j\r", "preview");
     at(&mut terminal, "v", now);
-    // The key that copies means nothing in the window, and the whole screen is drawn once more.
+    // The copy key `y` must do nothing in this window. Ctrl-L then redraws the whole screen.
     terminal.press("y\u{c}");
     terminal.wait("both values", Duration::from_secs(20), |text| text.contains(now) && text.contains(earlier));
     let mut seen = Seen::default();
@@ -379,7 +385,7 @@ fn no_secret_is_written_anywhere() {
     }
     seen.add("program.log", &log);
     let configs = seen.store(&Engine::new(&simulated.socket()));
-    // Checks that the search covered everything: all expected objects existed.
+    // The search proves nothing unless every expected object existed.
     assert!(configs >= 13, "records and slots of five changes, and the logs of three: {configs}");
     for place in ["program.log", ".jsonl", "what children got", "the screen with the form", "a recorded screen"] {
         let text = seen.0.iter().find(|(name, _)| name.contains(place)).map(|(_, text)| text.len());
@@ -409,7 +415,7 @@ fn an_error_does_not_repeat_the_secrets_of_an_address() {
         &["plan", "shop_a", "--json", "--pin", "ci:hidden@shop.example/app:1"],
     ] {
         let said = program.run(args);
-        // This word of the messages contains a part of the password.
+        // Remove the word "credentials", because it contains "den", a part of the password.
         let err = said.err.replace("credentials", "");
         assert!(err.contains("shop.example") && !err.contains("hid") && !err.contains("den"), "{said:?}");
     }

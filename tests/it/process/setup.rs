@@ -1,4 +1,4 @@
-//! The verbs that set pinnace up, run as processes.
+//! The commands that set up pinnace, run as real processes.
 
 use std::process::{Command, Output};
 
@@ -27,7 +27,7 @@ fn a_configuration_is_written_once_and_checked() {
     assert!(code == Some(2) && said.contains("already exists"), "{said}");
     assert!(std::fs::read_to_string(&file).unwrap().contains("nihgt"), "it is kept");
     assert!(pinnace(home.path(), &["config", "path"]).1.contains(".local/state/pinnace"));
-    // The keys are those of the configured keymap.
+    // By default, `pinnace keys` lists the configured keymap.
     assert!(pinnace(home.path(), &["keys"]).1.contains("g h "));
     assert!(!pinnace(home.path(), &["keys", "--keymap", "default"]).1.contains("g h "));
     assert!(pinnace(home.path(), &["keys", "--keymap", "vi"]).1.contains("choose one of: default, vim, emacs"));

@@ -1,4 +1,4 @@
-//! Signals to commands, and the cancel by which Docker's CLI replaces them.
+//! How commands handle signals, and the cancellation that the Docker CLI sends to a plugin instead of a signal.
 
 use std::os::unix::net::UnixListener;
 
@@ -25,7 +25,7 @@ fn a_signal_ends_the_events_of_all_clusters_at_once() {
     wait_for("the events", 20, || std::fs::read_to_string(&log).ok()?.contains("connected to unix://").then_some(()));
     kill_process(Pid::from_raw(running.pid()).unwrap(), Signal::INT).unwrap();
     let said = running.end().exit(4);
-    // Had it waited for that cluster, it would name the call that timed out.
+    // If pinnace had waited for the hanging cluster, the message would name the call that timed out.
     assert!(said.err.contains("cluster hangs: no answer yet"), "{said:?}");
 }
 

@@ -1,4 +1,4 @@
-//! Standard output that cannot be written, with the built program on a simulated swarm.
+//! How the binary behaves when it cannot write to standard output, on a simulated swarm.
 
 use std::fs::File;
 use std::process::Stdio;
@@ -25,7 +25,7 @@ fn closed_pipe() -> std::io::PipeWriter {
 #[test]
 fn a_failed_write_is_an_error_and_a_closed_pipe_is_none() {
     let machine = Machine::start();
-    // The timeline needs something to print.
+    // Make a change first, so that the timeline has something to print.
     assert_eq!(machine.run("$0 scale shop_a=2 --settle 0", Stdio::null()).0, Some(0));
     for verb in [
         "status",
@@ -64,7 +64,7 @@ fn a_change_runs_to_its_end_without_its_output() {
     assert_eq!(machine.replicas(), [Some(2); 2]);
     assert_eq!(machine.run(scale, closed_pipe()), (Some(0), String::new()));
     assert_eq!(machine.replicas(), [Some(1); 2]);
-    // The log is beyond the limit already, and the journal's files are far below it.
+    // Only the output file exceeds the size limit. The journal's files are far smaller.
     File::create(machine.home.path().join("log")).unwrap().set_len(1 << 22).unwrap();
     let (code, said) = machine.run(&format!("ulimit -f 2048; {scale} >>log"), Stdio::null());
     assert!(code == Some(6) && said.contains("File too large"), "{code:?}: {said}");

@@ -1,4 +1,4 @@
-//! What pinnace prints, it takes: names, images, times and hints.
+//! pinnace accepts as input the names, images, times and suggested commands that it prints.
 
 use std::path::Path;
 use std::time::Duration;
@@ -74,12 +74,12 @@ fn a_time_is_taken_as_it_is_printed() {
     ] {
         machine.says(&format!("TZ=JST-9 pinnace events shop --since '{since}'"), 0, "a: 2");
     }
-    // Nine hours later.
+    // Read as UTC, the same time is nine hours later, so the event is excluded.
     let later = machine.says(&format!("TZ=JST-9 pinnace events shop --since '{} UTC'", &history[at..at + 16]), 0, "");
     assert!(!later.out.contains("a: 2"), "{later:#?}");
 }
 
-/// Returns the commands that a verb's error stream suggests.
+/// Returns the pinnace commands that are suggested on standard error.
 fn hints(ended: &Ended) -> Vec<&str> {
     ended.err.split('`').skip(1).step_by(2).filter(|text| text.starts_with("pinnace ")).collect()
 }

@@ -1,7 +1,8 @@
-//! Registries as companies have them: behind a proxy, mirrored, and with certificates of their own. The servers are real, and
-//! `skopeo` judges what must work.
+//! Corporate registry setups: proxies, mirrors and private certificates. The servers are real, and pinnace must succeed
+//! wherever `skopeo` does.
 //!
-//! They listen on the lab's address: loopback is never proxied, and its certificates are not checked.
+//! The servers listen on the lab's address, because requests to a loopback address skip both the proxy and certificate
+//! checks.
 
 use std::net::{TcpListener, TcpStream};
 use std::path::PathBuf;
@@ -45,7 +46,7 @@ impl Company {
         shell
     }
 
-    /// Returns whether a line of the shell succeeds, and what it prints.
+    /// Runs a shell command, and returns whether it succeeded and what it printed.
     fn run(&self, line: &str) -> (bool, String) {
         let ended = self.command(line).output().unwrap();
         (ended.status.success(), String::from_utf8_lossy(&[ended.stdout, ended.stderr].concat()).into_owned())
@@ -62,7 +63,7 @@ impl Company {
         self.servers.push(self.command(&format!("exec {line} >{name}.log 2>&1")).spawn().unwrap());
     }
 
-    /// Starts a server with a configuration in which `HOST` and `PORT` are replaced; returns its address.
+    /// Starts a server, after filling in `HOST` and `PORT` in its configuration. Returns the server's address.
     fn serve(&mut self, name: &str, program: &str, configuration: &str) -> String {
         let port = TcpListener::bind((self.address.as_str(), 0)).unwrap().local_addr().unwrap().port();
         std::fs::write(
@@ -87,7 +88,8 @@ impl Company {
         self.serve(name, "docker-registry serve", &configuration)
     }
 
-    /// Makes a certificate as distribution's own recipe does: signed by itself, and marked as an authority.
+    /// Creates a self-signed certificate that is marked as a CA, as the Distribution registry's documentation
+    /// recommends.
     fn self_signed(&self, name: &str, address: &str) {
         let key = format!("-newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -keyout {name}.key");
         self.must(&format!(
@@ -95,7 +97,8 @@ impl Company {
         ));
     }
 
-    /// Asserts that both programs get the image, or that neither does and that pinnace names this cause.
+    /// Asserts that both skopeo and pinnace can inspect the image. If `cause` is given, asserts instead that both fail,
+    /// and that pinnace reports `cause`.
     #[track_caller]
     fn agree(&self, variables: &str, (reference, image): (&str, &Image), skopeo: &str, cause: Option<&str>) {
         let theirs = self.run(&format!("{variables} skopeo inspect --no-tags {skopeo} docker://{reference}"));
@@ -137,7 +140,7 @@ fn a_self_signed_certificate_and_a_client_certificate() {
     let misnamed = company.cache("misnamed", &lab, &TLS.replace("server", "elsewhere"));
     check(&company, &misnamed, "elsewhere.crt", Some("not valid for name"));
 
-    // Without extensions, OpenSSL 3.0 makes version 1 of X.509.
+    // Without extensions, OpenSSL 3.0 creates an X.509 version 1 certificate.
     company.must("openssl req -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -keyout client.key -subj /CN=jo -out client.csr");
     company.must("openssl x509 -req -in client.csr -CA clients.crt -CAkey clients.key -days 2 -out client.cert");
     let closed = company.cache("closed", &lab, &TLS.replace('}', ", clientcas: [clients.crt]}"));
@@ -187,11 +190,11 @@ fn the_engines_mirror_serves_docker_hub() {
     let configuration =
         format!("[[registry]]\nlocation = 'docker.io'\n[[registry.mirror]]\nlocation = '{mirror}'\ninsecure = true\n");
     std::fs::write(company.path("registries.conf"), configuration).unwrap();
-    // Docker Hub itself is behind a proxy that does not exist.
+    // A proxy that does not exist makes Docker Hub unreachable, so only the mirror can serve the image.
     let variables = format!("HTTPS_PROXY=127.0.0.1:1 NO_PROXY={mirror}");
     let reference = "docker.io/it/company/mirrored:1";
     company.agree(&variables, (reference, &image), "", Some("in HTTPS_PROXY cannot be reached"));
-    // An engine of its own, without a network: it only says which mirrors it has.
+    // Start a separate engine without a network. The engine is needed only to report its registry mirrors.
     company.must("echo {} >daemon.json");
     let places =
         "--config-file daemon.json --data-root $HOME/data --exec-root $HOME/run --pidfile $HOME/pid -H $DOCKER_HOST";

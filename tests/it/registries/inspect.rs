@@ -28,7 +28,8 @@ files = ["lib/x.so", "share/extension/x.control", "share/extension/x--1.sql"]
 "org.opencontainers.image.version" = "1"
 "#;
 
-/// Returns a scenario with a correct extension image, several that each break one rule, and a server built on a base.
+/// Returns a scenario with a valid extension image, several images that each break one rule, and a server image with a
+/// base image.
 fn scenario(large: bool) -> String {
     let mut text =
         "[[node]]\nname = \"node-1\"\nmanager = true\n[[registry]]\nname = \"r.example:5000\"\ninsecure = true\n\
@@ -47,7 +48,7 @@ fn scenario(large: bool) -> String {
     extension("no-library", "\"lib/x.so\", ", "");
     extension("more", "\"lib/x.so\"", "\"lib/x.so\", \"bin/sh\"");
     if large {
-        // This image takes long to build.
+        // This image is optional because it is slow to build.
         extension("large", "cmd = []", "cmd = []\nsize = 11_000_000");
     }
     text + r#"
@@ -209,7 +210,7 @@ async fn what_cannot_be_told_ends_with_its_reason() {
         let said = inspect(&sim, &args, true).await;
         assert_eq!(said.code, code, "{args:?}: {}", said.err);
         assert!(said.err.contains(err) && said.err.contains("\nhint: "), "{args:?}: {}", said.err);
-        // The digest is reported for each image that exists.
+        // If the image exists, its digest is printed even though the command fails.
         assert_eq!(said.out.is_empty(), !err.starts_with("is not built for"), "{args:?}: {}", said.out);
     }
     let said = inspect(&sim, &[&good, "--contract", &mine, "--platform", "linux/arm64"], true).await;
@@ -218,14 +219,14 @@ async fn what_cannot_be_told_ends_with_its_reason() {
     assert_eq!(said.err.lines().count(), 1, "one platform's layers are read: {}", said.err);
 }
 
-/// Runs the binary on a machine without an engine. Local registries are contacted by
-/// plain HTTP, as an engine would do.
+/// Runs the binary on a machine without an engine. pinnace must use plain HTTP for a loopback registry, as an engine
+/// would.
 #[tokio::test]
 async fn without_any_engine_the_program_asks_the_registry() {
     let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
     let port = listener.local_addr().unwrap().port();
     let host = format!("127.0.0.1:{port}");
-    // This reaches the same machine, but is no loopback address: without an engine, plain HTTP is not assumed for it.
+    // This address reaches the same machine but is not a loopback address, so pinnace must not assume plain HTTP.
     let other = format!("0.0.0.0:{port}");
     let of = |host: &str| format!("[[image]]\nref = \"{host}/x-ext:1.0.0\"\n{EXTENSION}");
     let text = format!("[[node]]\nname = \"node-1\"\nmanager = true\n{}{}", of(&host), of(&other));

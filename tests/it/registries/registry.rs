@@ -1,4 +1,4 @@
-//! The lab's real registries; the tests run if `tests/lab` is up and its environment is set.
+//! Tests pinnace's registry client on the lab's real registries.
 
 use std::io::{Read as _, Seek as _, Write as _};
 
@@ -89,7 +89,7 @@ async fn a_real_registry_with_a_password() {
     );
 }
 
-/// Two hundred lookups at once all get their answer, from the registry and again with a warm cache.
+/// Two hundred concurrent lookups all succeed, first from the registry and then with a warm cache.
 #[tokio::test]
 #[ignore = "belongs to `tests/run lab-more`"]
 async fn two_hundred_tags() {
@@ -107,7 +107,8 @@ async fn two_hundred_tags() {
     }
 }
 
-/// Checks that a real engine accepts `X-Registry-Auth`, made from a `config.json` written by `docker login`.
+/// Checks that a real engine accepts the `X-Registry-Auth` header that pinnace builds from a `config.json` written by
+/// `docker login`.
 #[tokio::test]
 #[ignore = "needs the lab"]
 async fn the_header_is_taken_by_a_real_engine() {
@@ -134,8 +135,7 @@ async fn the_header_is_taken_by_a_real_engine() {
     assert!(!ask("").starts_with("HTTP/1.1 200"));
 }
 
-/// Checks that an unresolvable name is recognized. No lab is needed: the reserved top-level
-/// domain never resolves (RFC 6761).
+/// This test needs no lab, because the top-level domain `.invalid` never resolves (RFC 6761).
 #[tokio::test]
 async fn a_name_that_does_not_resolve_is_known_as_such() {
     let registry = RegistryClient::new(ConnectionPolicy::default(), CredentialStore::default());
@@ -153,7 +153,7 @@ async fn a_real_registry_with_tls_is_asked_over_http2() {
     let host = std::net::TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap().to_string();
     let server = concat!(env!("CARGO_MANIFEST_DIR"), "/crates/engine/src/registry/testdata/server");
     let log = tempfile::NamedTempFile::new().unwrap();
-    // A second server for the images of the lab's registry.
+    // Start a second registry, which serves the lab registry's images over TLS.
     let _server = tokio::process::Command::new("docker-registry")
         .args(["serve", &format!("{}/registry-plain/config.yml", folder.display())])
         .env("REGISTRY_HTTP_ADDR", &host)

@@ -1,4 +1,5 @@
-//! A login that the console sends to a registry from then on, and that replaces the earlier refusal.
+//! Credentials that are entered in the console are used for all later requests to the registry, despite any earlier
+//! refusal.
 
 use std::convert::Infallible;
 use std::io;
@@ -17,8 +18,8 @@ use pinnace_engine::registry::{ConnectionPolicy, RegistryClient, RegistryTranspo
 
 const SECRET: &str = "Zx9~qwV#2p";
 
-/// Returns a cluster with a registry that requires a login and an engine that does not exist. `meanwhile` runs before
-/// the registry refuses a password.
+/// Returns a cluster that has no engine, and a registry that requires credentials. `meanwhile` runs just before the
+/// registry refuses a password.
 fn cluster(meanwhile: impl Fn(&RegistryClient) + Clone + Send + Sync + 'static) -> Cluster {
     let client = Arc::new(OnceLock::new());
     let shared = Arc::clone(&client);
@@ -26,7 +27,7 @@ fn cluster(meanwhile: impl Fn(&RegistryClient) + Clone + Send + Sync + 'static) 
         let (meanwhile, shared) = (meanwhile.clone(), shared.clone());
         let (ours, theirs) = tokio::io::duplex(64 * 1024);
         let service = hyper::service::service_fn(move |request: Request<Incoming>| {
-            // Basic authentication with user `ops` and the password above.
+            // This is basic authentication with the user `ops` and the password `SECRET`.
             let is_known = request.headers().get("authorization").is_some_and(|it| it == "Basic b3BzOlp4OX5xd1YjMnA=");
             if !is_known && request.headers().contains_key("authorization") {
                 meanwhile(shared.get().unwrap());

@@ -1,4 +1,5 @@
-//! Signatures by the real cosign with a key, and keyless ones by `tests/lab/keyless.py`, each in both forms.
+//! Verifying image signatures. The real cosign signs with a key, and `tests/lab/keyless.py` makes keyless signatures.
+//! Each kind is tested both as a bundle and as a `.sig` tag.
 
 use std::process::Command;
 
@@ -43,7 +44,8 @@ impl Signing {
         self.program.configure("config.toml", &text.replace("HOME", self.program.home().to_str().unwrap()));
     }
 
-    /// Asserts who signed a digest (`signer`), or why no signature counts (`why`).
+    /// Asserts that a `field` of the signature report contains `expected`. The field is either `signer`, or `why` when
+    /// no signature is accepted.
     #[track_caller]
     fn told(&self, digest: &str, field: &str, expected: &str) {
         let said = self.program.run(&["inspect", &self.at(digest), "--json"]).json();
@@ -65,7 +67,7 @@ impl Signing {
         self.tool(&format!("cosign {verb} -y --key {key}.key {offline} --new-bundle-format={as_bundle} {image}"));
     }
 
-    /// Pushes an index; returns its digest, and that of one of its images.
+    /// Pushes a multi-platform index. Returns the digests of the index and of one image in the index.
     fn index(&self, tag: &str) -> (String, String) {
         let index = self.image(tag, &["--index", "oci"]);
         let source = format!("docker://{}", index.text);
@@ -82,7 +84,7 @@ impl Signing {
         self.told(&good, "signer", "ours.pub");
         self.cosign("sign", "other", &other, as_bundle);
         self.told(&other, "why", "does not match the key");
-        // Another signer's signature hides no good one in the other form.
+        // A valid signature is found even if the other format holds someone else's signature.
         self.cosign("sign", "ours", &other, !as_bundle);
         self.told(&other, "signer", "ours.pub");
         let tag = |digest: &str| digest.replace(':', "-") + if as_bundle { "" } else { ".sig" };
@@ -102,7 +104,7 @@ impl Signing {
         let [old, new, unsigned] = ["1", "2", "3"].map(|tag| self.image(tag, &[]));
         self.cosign("sign", "ours", &new.digest, true);
         let group = Group::stack(&self.lab, &[("api", &old.pinned())]);
-        // It runs too briefly to count as an image that worked.
+        // Record the old image, because it runs too briefly to count as working otherwise.
         group.record(&self.lab);
         let run = |verb, more: &[&str]| {
             self.program.run(&[&[verb, group.services[0].as_str(), "--settle", "0", "--ack"], more].concat())

@@ -1,13 +1,14 @@
-//! Plans that would make things worse on a real swarm, and the ways out that their hints name.
+//! Plans that would do harm on a real swarm, and the safe alternatives that their hints suggest.
 
 use super::*;
 use crate::lab::part;
 
-/// Runs until it is stopped, and logs how many servers have a file in the data directory once it has added its own.
+/// A stand-in for a database server. The script creates a file in the data directory, logs how many servers have a file
+/// there, and runs until it is stopped.
 const SERVER: &str = r#"cd /var/lib/postgresql/data; trap "rm $(hostname); exit 0" TERM; touch $(hostname);
     echo servers=$(ls | wc -l); sleep 999 & wait"#;
 
-/// Returns the most servers that were on the data directory at once.
+/// Returns the log line with the highest number of servers that used the data directory at once, such as `servers=2`.
 fn most_servers(lab: &Lab, service: &str) -> String {
     docker(lab, &["service", "logs", "--raw", service]).lines().max().unwrap_or_default().to_owned()
 }
@@ -35,7 +36,8 @@ fn a_start_first_database_gets_one_server_at_a_time() {
     program.run(&[&apply[..], &["--stop-first"]].concat()).exit(0);
     program.run(&["rollback", &group.name, "--to", &old.text, "--settle", "1", "--ack"]).exit(0);
     assert_eq!(most_servers(&lab, service), "servers=1");
-    // What the error prevents: a task has the slot, and so the volume, of the one that it replaces.
+    // Show what the error prevents. With start-first, the new task has the same slot as the old task, and therefore the
+    // same volume.
     docker(&lab, &["service", "update", "--detach", "--force", "--update-order", "start-first", service]);
     wait_for("two servers", 60, || (most_servers(&lab, service) == "servers=2").then_some(()));
 }
@@ -49,7 +51,7 @@ fn docker_waits_only_a_minute_for_a_database_to_stop() {
         let mut spec = part(name, "db", &image.pinned(), 1);
         spec["TaskTemplate"]["Placement"] = json!({"Constraints": ["node.hostname==node-1"]});
         let container = &mut spec["TaskTemplate"]["ContainerSpec"];
-        // The first server stops only once it has seen a second one, and some seconds later.
+        // The first server does not stop until 20 s after a second server has started.
         let slow = "trap '[ -e seen ] && exit; until [ $(ls | wc -l) = 2 ]; do sleep 1; done; sleep 20; touch seen; exit' TERM";
         container["Command"] = json!(["sh", "-c", SERVER.replace(r#"trap "rm $(hostname); exit 0" TERM"#, slow)]);
         container["StopSignal"] = json!("SIGTERM");
@@ -87,7 +89,8 @@ fn a_wrong_variable_is_undone_as_the_warning_says() {
     let said = program.run(&["rollback", &group.name, "--to", &old.text]).exit(3);
     assert!(said.out.contains("environment (DB_URL) changed") && !said.out.contains("hunter2"), "{}", said.out);
     assert!(said.out.contains(&format!("`pinnace rollback {service}`")), "{}", said.out);
-    // Docker's own rollback and a post of the earlier spec are both right; which is quicker depends on how many tasks fail by now.
+    // pinnace may either use Docker's own rollback or post the earlier spec. Which is faster depends on how many tasks
+    // have failed by this point.
     let said = program.run(&["rollback", service, "--settle", "1", "--verbose"]).exit(0);
     group.wait_until_up();
     assert_eq!(group.specs(), good, "{}", said.out);

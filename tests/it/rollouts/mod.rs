@@ -1,4 +1,5 @@
-//! Rollouts in the lab: the shared rows, and services deployed by the `docker` command line without pinnace.
+//! Rollouts on the lab: the cases in `rows.rs`, and rollbacks of services that were deployed with the Docker CLI
+//! instead of pinnace.
 
 mod harm;
 pub mod rows;
@@ -15,10 +16,10 @@ use crate::support::proxy::{Act, Call, Proxy, When};
 use crate::support::terminal::Terminal;
 use rows::{ROWS, Row, errors, lay};
 
-/// The number of rows that run at the same time. With all of them, the engines lag for the tests beside this one.
+/// The number of rows that run concurrently. Running all rows at once would slow down the engines for other tests.
 const ROWS_AT_ONCE: usize = 6;
 
-/// Returns the task ids of the only service.
+/// Returns the ids of the running tasks of the group's only service.
 fn ids(group: &Group) -> BTreeSet<String> {
     group.tasks().remove(0).into_iter().map(|(id, _)| id).collect()
 }
@@ -32,12 +33,12 @@ fn service(lab: &Lab, image: &Image, over: &Value) -> Group {
     })
 }
 
-/// Pushes the image of a row; images that are deleted later get a unique name.
+/// Pushes a row's new image. An image that will be deleted gets a unique tag.
 fn push(lab: &Lab, row: &Row, at: usize) -> Image {
     let name = if row.gone { format!("gone-{at}") } else { row.image.replace(':', "-") };
     let text = format!("it/rollouts/app:{name}");
     match row.image {
-        // An image with this file alone does not contain its program.
+        // With only this file, the image lacks the program that it is supposed to run.
         "no-program" => lab.push(&text, "sleep", &["--file", "/nothing=here"]),
         behaviour => lab.push(&text, behaviour, &["--label", &format!("row={name}")]),
     }
@@ -66,14 +67,16 @@ fn hold(lab: &Lab, row: &Row, old: &Image, new: &Image) {
     println!("{}: {} {}", group.name, told["outcome"], told["failures"]);
     row.judge(&told, &errors(&lab.engine(1).list("tasks", &[("service", &group.name)])));
     let landed = proxy.calls().iter().filter(|call: &&Call| call.landed()).count();
-    // An update that only continues a rollout, which the engine pauses now and then, has the same spec: it does not count.
+    // The engine sometimes pauses a rollout, and pinnace continues it by posting the same spec. Such updates are not
+    // counted.
     assert_eq!(landed, row.updates, "{}: {told:#}", row.name);
     group.wait_until_up();
     if row.outcome == "done" {
         let tasks = group.tasks().remove(0);
         assert!(tasks.iter().all(|(_, image)| *image == new.pinned()), "{}: {tasks:?}", row.name);
     } else {
-        // The number of tasks that survive varies: the engine starts the next slot before it sees a failure.
+        // Only the specs are compared. The number of surviving tasks varies, because the engine can start on the next
+        // slot before it sees a failure.
         assert_eq!(group.specs(), before, "{}: to the letter", row.name);
     }
 }
@@ -102,7 +105,7 @@ fn every_row() {
     });
 }
 
-/// Runs the `docker` command line at node 1.
+/// Runs the Docker CLI against node 1.
 fn docker(lab: &Lab, args: &[&str]) -> String {
     let done = Command::new("docker")
         .args(args)
@@ -114,8 +117,8 @@ fn docker(lab: &Lab, args: &[&str]) -> String {
     text(&done.stdout)
 }
 
-/// Returns a compose file with one service of three tasks. Only a delay keeps the engine from taking the next one before it
-/// knows that the first has failed.
+/// Returns a stack file with one service of three tasks. Without the update delay, the engine would replace the next
+/// task before learning that the first had failed.
 fn compose(image: &str) -> tempfile::NamedTempFile {
     let text = json!({ "version": "3.8", "services": { "web": { "image": image, "stop_signal": "SIGKILL",
         "deploy": { "replicas": 3, "endpoint_mode": "dnsrr", "restart_policy": { "condition": "any", "delay": "1s" },
@@ -127,7 +130,7 @@ fn compose(image: &str) -> tempfile::NamedTempFile {
     file
 }
 
-/// Deploys a stack with `docker stack deploy`; pinnace has never changed it.
+/// Deploys a stack with `docker stack deploy`, so that pinnace has no record of the stack.
 fn deployed(lab: &Lab, image: &str) -> Group {
     let name = crate::lab::name("stack");
     let deploy = |text: &str| docker(lab, &["stack", "deploy", "-c", compose(text).path().to_str().unwrap(), &name]);
@@ -143,8 +146,8 @@ fn state(lab: &Lab, group: &Group) -> String {
     service["UpdateStatus"]["State"].as_str().unwrap_or_default().to_owned()
 }
 
-/// Deploys a bad tag, so that the rollout pauses; returns the image before, and the tasks that are left: two of three, or one
-/// if the engine lagged.
+/// Deploys a stack and then a missing tag, which pauses the rollout. Returns the group, the previous image and the
+/// surviving tasks. Two of the three tasks survive, or only one if the engine lagged.
 fn badly(lab: &Lab, old: &Image) -> (Group, String, BTreeSet<String>) {
     let group = deployed(lab, &old.text);
     let (before, tasks) = (lab.engine(1).image(&group.services[0]), ids(&group));
@@ -192,7 +195,7 @@ fn back_by_keys(lab: &Lab, old: &Image) {
     terminal.choose("apply");
     terminal.wait("the outcome", limit(60), |text| text.contains("Done."));
     is_back(lab, &group, &before, &tasks);
-    // The cursor of the list of images is on no row: the bad one is never the next step.
+    // The image list must open with the cursor on the running image, so that Enter cannot bring back the bad image.
     terminal.press("\x1b");
     terminal.wait("the fleet", soon, |text| text.contains("1 shown"));
     terminal.press("B");
@@ -205,7 +208,7 @@ fn back_by_keys(lab: &Lab, old: &Image) {
     terminal.end(soon);
 }
 
-/// Rolls back an update from 16 to 17 that a build server made.
+/// Updates a service with `docker service update`, as a CI server would, and rolls the update back with pinnace.
 fn back_from_an_update(lab: &Lab, old: &Image, new: &Image) {
     let group = deployed(lab, &old.text);
     let before = lab.engine(1).image(&group.services[0]);

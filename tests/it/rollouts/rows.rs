@@ -1,5 +1,5 @@
-//! A table of rollouts: combinations of update policy and new image, with the result in pinnace and the final state
-//! of the service. The simulator and the lab run the same rows.
+//! A table of rollout cases, which run on both the simulator and the lab. Each row combines an update policy with a new
+//! image, and gives the expected outcome and final state.
 
 use serde_json::{Value, json};
 
@@ -11,27 +11,27 @@ const SECOND: u64 = 1_000_000_000;
 /// A rollout to a new image, with its expected result.
 #[derive(Clone, Copy, Debug)]
 pub struct Row {
-    /// Name of the row.
     pub name: &'static str,
-    /// Behaviour of the new image.
+    /// The new image's behaviour, such as `exit:1`.
     pub image: &'static str,
     /// True if the new image is deleted from its registry before a node pulls it.
     pub gone: bool,
-    /// Number of tasks.
     pub replicas: u64,
-    /// Further members of the spec, as JSON, over the default policy: one at a time, pause, 1 s of monitor.
+    /// JSON that is merged into the spec. The default update policy replaces one task at a time, pauses on failure, and
+    /// monitors for 1 s.
     pub over: &'static str,
-    /// Seconds to settle.
+    /// The value of `--settle`, in seconds.
     pub settle: u64,
-    /// Expected outcome of the change.
+    /// The change's expected outcome.
     pub outcome: &'static str,
     /// Texts that the failure message must contain.
     pub says: &'static [&'static str],
-    /// Number of updates that pinnace makes: one to the new image, and one back unless the engine rolls back.
+    /// The expected number of service updates: one for the new image, and one for a rollback unless the engine rolls
+    /// back by itself.
     pub updates: usize,
-    /// Minimum number of tasks that survive, on an idle engine.
+    /// The minimum number of original tasks that survive, on an idle engine.
     pub stay: usize,
-    /// Time limit, in seconds of the simulator's clock.
+    /// The time limit, in simulated seconds.
     pub within: u64,
 }
 
@@ -56,8 +56,8 @@ const BAD: Row = Row { image: "exit:1", outcome: "failed", says: &["(exit 1)"], 
 /// A bad new image that the engine rolls back.
 const BACK: Row = Row { says: &["(exit 1)", ENGINE_WENT_BACK], updates: 1, ..BAD };
 
-/// Returns a health check with slow probes allowed, as on a busy machine; `retries` failed
-/// probes make a task unhealthy.
+/// Returns a health check with a long timeout, for busy machines. A task becomes unhealthy after `retries` failed
+/// probes.
 fn health(retries: u64) -> Value {
     let check = json!({ "Test": ["CMD-SHELL", "curl -f http://localhost/"], "Interval": SECOND / 2,
         "Timeout": 60 * SECOND, "Retries": retries });
@@ -67,7 +67,6 @@ fn health(retries: u64) -> Value {
 /// A policy with automatic rollback. Failures are reported late on busy machines, so the monitor period is long.
 const ROLLBACK: &str = r#"{"UpdateConfig":{"FailureAction":"rollback","Monitor":20000000000}}"#;
 
-/// The rows, from success to each kind of failure.
 pub const ROWS: &[Row] = &[
     Row { name: "stop-first", ..ROW },
     Row { name: "start-first", over: r#"{"UpdateConfig":{"Order":"start-first"}}"#, ..ROW },
@@ -100,7 +99,8 @@ pub const ROWS: &[Row] = &[
     },
     Row {
         name: "crash after the monitor time",
-        // If the engine breaks off a start and pauses, pinnace continues the rollout 10 s after the monitor time.
+        // The crash comes late enough to follow a continued rollout. If the engine aborts a task's start and pauses,
+        // pinnace continues the rollout 10 s after the monitor time.
         image: "exit-after:16:1",
         over: r#"{"UpdateConfig":{"Monitor":500000000}}"#,
         replicas: 1,
@@ -128,7 +128,7 @@ pub const ROWS: &[Row] = &[
 ];
 
 impl Row {
-    /// Returns the spec besides name, image and replicas.
+    /// Returns the service's spec without its name, image and replicas.
     pub fn spec(&self) -> Value {
         let mut spec = json!({
             "Labels": {},
@@ -139,7 +139,7 @@ impl Row {
                 "Order": "stop-first" },
         });
         match self.over {
-            // A minute of failed probes: on a busy machine the task becomes healthy late.
+            // Allow a minute of failed probes, because on a busy machine the task becomes healthy late.
             "health" => lay(&mut spec, &health(120)),
             "health-rollback" => {
                 lay(&mut spec, &health(2));
@@ -150,13 +150,15 @@ impl Row {
         spec
     }
 
-    /// Checks the JSON output against the row. `errors` are those of the service's tasks, as the engine has them.
+    /// Checks pinnace's JSON output against the row. `errors` holds the task errors that the engine reports for the
+    /// service.
     pub fn judge(&self, told: &Value, errors: &[String]) {
         assert_eq!(told["outcome"], self.outcome, "{}: {told:#}", self.name);
         let unit = if self.outcome == "done" { "done" } else { "rolled-back" };
         assert_eq!(told["units"], json!([unit]), "{}", self.name);
         let said = in_classic_words(told["failures"][0]["why"].as_str().unwrap_or_default());
-        // An engine that breaks off the start of a task rolls back by its policy, maybe before the image has shown its own fault.
+        // If the engine aborts a task's start, its automatic rollback can begin before the image has had a chance to
+        // fail.
         let is_broken_off = self.says.contains(&ENGINE_WENT_BACK)
             && errors.iter().any(|error| error.ends_with("context canceled"))
             && !said.contains(self.says[0]);
@@ -172,12 +174,11 @@ impl Row {
     }
 }
 
-/// Returns the errors of tasks.
 pub fn errors(tasks: &[Value]) -> Vec<String> {
     tasks.iter().filter_map(|task| task["Status"]["Err"].as_str()).map(str::to_owned).collect()
 }
 
-/// Merges members into a JSON object.
+/// Merges `over` into `under`, recursively.
 pub fn lay(under: &mut Value, over: &Value) {
     match (under, over) {
         (Value::Object(under), Value::Object(over)) => {

@@ -1,4 +1,4 @@
-//! Console messages can be recorded and replayed: they contain no handle and no secret.
+//! Checks that console messages contain no resource handles or secrets, so that they can be recorded and replayed.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -30,7 +30,7 @@ const NEVER: &[&str] = &[
     "fn",
 ];
 
-/// The types that each type of the product holds.
+/// Maps each of pinnace's types to the types that it contains directly.
 type Contents = BTreeMap<Name, BTreeSet<Name>>;
 
 /// Finds `dyn` and `fn`, which can hold anything.
@@ -68,7 +68,7 @@ fn contents(modules: &Modules) -> Contents {
     found
 }
 
-/// Returns the ways from a type to each type that it holds, however deep, such as `Msg > Seen > Redacted`.
+/// Returns a path from the type `from` to each type that it contains at any depth, such as `Msg > Seen > Redacted`.
 fn ways(all: &Contents, from: &str) -> Vec<String> {
     let starts = all.keys().filter(|name| name[name.len() - 1] == from);
     let mut open: Vec<_> = starts.map(|name| (name, from.to_owned())).collect();
@@ -99,7 +99,7 @@ fn forbidden(all: &Contents, from: &str) -> Vec<String> {
 fn messages_hold_no_handle_and_no_secret() {
     let all = contents(&Modules::of(&[("pinnace_core", "crates/core/src"), ("pinnace_tui", "crates/tui/src")], read));
     assert_eq!(forbidden(&all, "ArrivedMsg"), Vec::<String>::new());
-    // Effects hold one secret: the password of a login is sent out, and never comes back in a message.
+    // An effect may hold one secret, the password for a registry login. The password never comes back in a message.
     assert_eq!(forbidden(&all, "Effect").iter().filter(|way| way.starts_with("Effect > Redacted")).count(), 1);
     let ways = ways(&all, "ArrivedMsg");
     for name in ["Observation", "FactUpdate", "ChangeEvent", "Key"] {

@@ -1,4 +1,5 @@
-//! Checks of the sources that Cargo and clippy cannot make. The layers are in the manifests, `dist/deny.toml` and `clippy.toml`.
+//! Checks of the source code that Cargo and clippy cannot make. The crates' layering is enforced elsewhere, by the
+//! manifests, `dist/deny.toml` and `clippy.toml`.
 
 mod messages;
 mod module_cycles;
@@ -6,12 +7,11 @@ mod modules;
 
 use std::path::{Path, PathBuf};
 
-/// Returns the repository root.
 pub fn root() -> PathBuf {
     PathBuf::from(env!("CARGO_MANIFEST_DIR"))
 }
 
-/// Returns all files of the project: those tracked by git or, without git, all outside of build folders.
+/// Returns the files that git tracks. Without git, returns all files outside the build folders.
 pub fn project_files() -> Vec<String> {
     let listed = std::process::Command::new("git").args(["ls-files", "-z"]).current_dir(root()).output();
     match listed {
@@ -27,7 +27,7 @@ pub fn project_files() -> Vec<String> {
     }
 }
 
-/// Reads a file of the repository; `None` if it is not text or does not exist.
+/// Reads a file of the repository. Returns `None` if the file is missing or is not text.
 pub fn read(path: &str) -> Option<String> {
     std::fs::read_to_string(root().join(path)).ok()
 }
@@ -46,7 +46,7 @@ fn walk(folder: &Path, found: &mut Vec<String>) {
     }
 }
 
-/// Returns the text of all Rust files below a folder, without the lines of comments.
+/// Returns the text of all Rust files below a folder, without comment lines.
 fn code_below(folder: &Path) -> String {
     let mut files = Vec::new();
     walk(folder, &mut files);
@@ -55,7 +55,8 @@ fn code_below(folder: &Path) -> String {
     regex::Regex::new("(?m)^ *//.*").unwrap().replace_all(&text, "").into_owned()
 }
 
-/// The lint `unused_crate_dependencies` looks at one target at a time, and so reports what only another target uses.
+/// Replaces the lint `unused_crate_dependencies`, which checks one target at a time and so reports dependencies that
+/// only another target uses.
 #[test]
 fn every_dependency_is_used() {
     let members = std::fs::read_dir(root().join("crates")).unwrap().map(|entry| entry.unwrap().path());
@@ -76,7 +77,8 @@ fn every_dependency_is_used() {
     assert!(unused.is_empty(), "in Cargo.toml and in no source:\n{}", unused.join("\n"));
 }
 
-/// A keymap may have another key, and the reader of a verb has none. A hint names a `Control` instead.
+/// Keys depend on the keymap, and mean nothing on the command line. Hints must therefore name a `Control` instead of a
+/// key.
 #[test]
 fn core_and_engine_spell_no_key() {
     let key =
@@ -95,7 +97,8 @@ fn core_and_engine_spell_no_key() {
     }
 }
 
-/// A real engine cannot follow a paused clock. Such a test runs on the simulator, and the mark only takes it out of the default run.
+/// A real engine cannot follow a paused clock, so such a test must be using the simulator. Marking it for the lab would
+/// only drop the test from the default run.
 #[test]
 fn no_test_with_a_paused_clock_is_marked_for_the_lab() {
     let marked =

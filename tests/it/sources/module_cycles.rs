@@ -1,25 +1,27 @@
-//! No modules use each other in a circle, except parent and child, and the subjects of core stand in one order.
+//! Checks that only parent and child modules import each other, and that core's top-level modules import only in one
+//! direction.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use super::modules::{Modules, Name};
 use super::read;
 
-/// The modules that each one uses, with the places where it does.
+/// Maps each module to the modules that it uses, and to the source locations of those uses.
 type Graph = BTreeMap<Name, BTreeMap<Name, Vec<String>>>;
 
-/// Among its siblings, a module counts with all that is below it: if one screen uses a dialog, no dialog may use any screen.
+/// Builds the graph of imports between sibling modules, counting each module together with its descendants. For
+/// example, if any screen uses a dialog, then no dialog may use any screen.
 fn graph(modules: &Modules) -> Graph {
     let mut graph = Graph::new();
     for (name, module) in &modules.0 {
-        // A single name is local, or its import is a mention already.
+        // Skip single names, which are either local or already counted through their import.
         for mention in module.paths.mentions.iter().filter(|mention| !mention.is_export && mention.path.len() > 1) {
             let path = modules.resolve(name, &mention.path);
             let Some(owner) = (1..=path.len()).rev().map(|end| &path[..end]).find(|one| modules.0.contains_key(*one))
             else {
                 continue;
             };
-            // Parent and child have no segment in which they differ.
+            // Skip uses between a module and its ancestor, whose paths never diverge.
             let Some(fork) = name.iter().zip(owner).position(|(ours, theirs)| ours != theirs) else { continue };
             let place = format!("{}:{}: {}", module.file, mention.line, path[1..].join("::"));
             graph.entry(name[1..=fork].to_vec()).or_default().entry(owner[1..=fork].to_vec()).or_default().push(place);
@@ -28,7 +30,7 @@ fn graph(modules: &Modules) -> Graph {
     graph
 }
 
-/// Returns the shortest way from a module back to itself.
+/// Returns the shortest cycle from `start` back to itself.
 fn circle_from<'g>(start: &'g Name, graph: &'g Graph) -> Option<Vec<&'g Name>> {
     let (mut ways, mut seen) = (VecDeque::from([vec![start]]), BTreeSet::new());
     while let Some(way) = ways.pop_front() {
@@ -45,7 +47,8 @@ fn circle_from<'g>(start: &'g Name, graph: &'g Graph) -> Option<Vec<&'g Name>> {
     None
 }
 
-/// Describes circles, the shortest first, until none is left: each by its modules, and by the places of its weakest link.
+/// Describes the import cycles, shortest first. Each description lists the modules, and the source locations of the
+/// link with the fewest uses.
 fn circles(modules: &Modules) -> Vec<String> {
     let (mut graph, mut found) = (graph(modules), Vec::new());
     while let Some(circle) = graph.keys().filter_map(|start| circle_from(start, &graph)).min_by_key(Vec::len) {
@@ -80,7 +83,7 @@ fn the_simulator_has_no_circles_of_modules() {
     assert_no_circles("crates/swarm-sim/src");
 }
 
-/// The subjects of core, from the bottom.
+/// Core's top-level modules, lowest layer first. A module may import only the modules before it.
 const FLOORS: [&str; 23] = [
     "text",
     "time",
@@ -116,7 +119,7 @@ fn each_subject_of_core_imports_only_from_below() {
     assert!(found.is_empty(), "imports from above:\n{}", found.join("\n"));
 }
 
-/// Returns the places where a subject imports or re-exports from a later one.
+/// Returns the locations where a module imports or re-exports from a later module in `floors`.
 fn upward_imports(modules: &Modules, floors: &[&str]) -> Vec<String> {
     let floor = |name: &[String]| floors.iter().position(|floor| name.get(1).is_some_and(|subject| subject == floor));
     let mut found = Vec::new();

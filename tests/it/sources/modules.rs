@@ -1,4 +1,4 @@
-//! The product's modules as `syn` reads them, without their tests, and what the paths in them lead to.
+//! Parses pinnace's modules with `syn`, excluding their tests, and resolves the paths that they mention.
 
 use std::collections::BTreeMap;
 
@@ -7,14 +7,14 @@ use syn::parse::{ParseStream, Parser as _};
 use syn::visit::{self, Visit};
 use syn::{Item, UseTree};
 
-/// A path by its segments. A resolved one starts with the name of a crate.
+/// The segments of a path. A resolved path starts with a crate name.
 pub type Name = Vec<String>;
 
-/// A path as it is written. `use a::{b, c::d}` has two: `a::b` and `a::c::d`.
+/// A path as written in the source. For example, `use a::{b, c::d}` has two mentions: `a::b` and `a::c::d`.
 pub struct Mention {
     pub path: Name,
     pub line: usize,
-    /// True in a `pub use`, with any visibility.
+    /// True if the path is in a re-export, such as `pub use` or `pub(crate) use`.
     pub is_export: bool,
 }
 
@@ -37,7 +37,7 @@ impl Modules {
         all
     }
 
-    /// Reads a crate named `x` from texts, each given with its file below `src`.
+    /// Builds a crate named `x` from in-memory sources. Each pair has a path relative to `src`, and the file's text.
     pub fn planted(files: &[(&str, &str)]) -> Self {
         let read = |wanted: &str| files.iter().find(|(file, _)| wanted == format!("src/{file}"));
         Self::of(&[("x", "src")], |wanted| read(wanted).map(|(_, text)| (*text).to_owned()))
@@ -73,8 +73,8 @@ impl Modules {
         self.0.insert(name, Module { file: file.to_owned(), items, paths });
     }
 
-    /// Returns where a path that is written in a module is defined; imports and re-exports are followed. A path into a
-    /// crate that was not read stays as it is, and so does a single name that the module does not import.
+    /// Resolves a path written in `module` to its definition, following imports and re-exports. Paths into crates that
+    /// were not parsed are returned unchanged, as are single names that the module does not import.
     pub fn resolve(&self, module: &[String], path: &[String]) -> Name {
         let mut at = module.to_vec();
         for (index, segment) in path.iter().enumerate() {
@@ -125,7 +125,7 @@ impl Paths {
         self.mentions.push(Mention { path, line: last.span().start().line, is_export });
     }
 
-    /// The arguments of a macro have no grammar: whatever looks like a path is taken for one.
+    /// Macro arguments have no fixed grammar, so anything that looks like a path counts as a mention.
     fn add_tokens(&mut self, input: ParseStream<'_>) -> syn::Result<()> {
         while !input.is_empty() {
             if let Ok(path) = input.call(syn::Path::parse_mod_style) {
@@ -157,6 +157,6 @@ impl Visit<'_> for Paths {
         call.parse_body_with(|input: ParseStream<'_>| self.add_tokens(input)).unwrap();
     }
 
-    /// `pub(in crate::screens)` uses nothing.
+    /// A visibility such as `pub(in crate::screens)` does not count as a use of the module.
     fn visit_visibility(&mut self, _: &syn::Visibility) {}
 }

@@ -1,4 +1,4 @@
-//! Colours written by the console, at terminals with no, 16, 256 and 16 million colours.
+//! The colours that the console writes to monochrome, 16-colour, 256-colour and true-colour terminals.
 
 use std::time::Duration;
 
@@ -50,7 +50,7 @@ impl Colors {
     }
 }
 
-/// Opens the demo and chooses two themes; returns the colours of each.
+/// Starts the demo, and returns the colours written for the `night` theme and for the `day` theme.
 fn colors(variables: &[(&str, &str)]) -> (Terminal, Colors, Colors) {
     let (mut terminal, _folder) = demo_in((120, 40), variables);
     terminal.wait("the first screen", SOON, |text| text.contains("ENOTFOUND redsi"));
@@ -58,7 +58,7 @@ fn colors(variables: &[(&str, &str)]) -> (Terminal, Colors, Colors) {
     (terminal, dark, light)
 }
 
-/// Chooses a theme; returns the colours that are written for it.
+/// Switches to a theme, and returns the colours that the console then writes.
 fn in_theme(terminal: &mut Terminal, theme: &str) -> Colors {
     let prompt = format!("> {theme}");
     terminal.press("T");
@@ -76,7 +76,7 @@ fn the_first_screen_has_the_terminals_own_colours() {
     let (mut terminal, _folder) = demo_in((120, 40), &[("TERM", "xterm-256color"), ("COLORTERM", "truecolor")]);
     terminal.wait("the first screen", SOON, |text| text.contains("ENOTFOUND redsi"));
     let found = Colors::count(&terminal.written());
-    // Its own red is written as the ninth of 256 colours.
+    // The terminal's own red is written in the 256-colour notation, so it counts as indexed.
     assert!(found.rgb == 0 && found.indexed > 0, "{found:?}");
 }
 
@@ -88,7 +88,7 @@ fn without_colours_none_are_written_and_the_cursors_row_is_reversed() {
             let all = found.default + found.named + found.indexed + found.rgb;
             assert_eq!(all, 0, "{variables:?}: {found:?}");
         }
-        // Each key is waited for: a frame that is late would show the cursor where the key before it left it.
+        // Wait for the cursor to move after each key. Otherwise a late frame could show the previous key's result.
         let first = cursor_row(&mut terminal, None);
         terminal.press("G");
         let bottom = cursor_row(&mut terminal, Some(first));
@@ -105,7 +105,7 @@ fn a_terminal_that_cannot_move_its_cursor_gets_the_commands_to_use_instead() {
     terminal.wait("the commands", SOON, |text| text.contains("`pinnace status`") && text.contains("print plain lines"));
 }
 
-/// Waits until a row other than `before` is reversed, and returns it.
+/// Waits until a row other than `before` is in reverse video, and returns that row.
 fn cursor_row(terminal: &mut Terminal, before: Option<u16>) -> u16 {
     let began = std::time::Instant::now();
     loop {

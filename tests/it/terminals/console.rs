@@ -45,8 +45,8 @@ fn without_a_terminal_it_says_so() {
     assert!(said.err.contains("needs a terminal") && said.err.contains("hint:"), "{}", said.err);
 }
 
-/// Checks that a failing service is on the first page with its error at any size, and
-/// that all services can be reached. The failing services of other tests could fill that page.
+/// At any terminal size, a failing service and its error must be on the first page, and every service must be
+/// reachable. The test uses the spare lab, because other tests' failing services could fill the first page.
 #[test]
 #[ignore = "needs the spare lab"]
 fn forty_services_at_any_size() {
@@ -66,7 +66,7 @@ fn forty_services_at_any_size() {
         terminal.wait("the failing service with its error on the first page", Duration::from_secs(30), |text| {
             text.contains("s33") && text.contains("exit 3")
         });
-        // With the filter on this group, each name appears while the cursor moves down from the top.
+        // Filter by this group, and check that every service appears as the cursor moves down from the top.
         terminal.filter(&group.name, |text| text.contains("40 shown"));
         let mut missing: Vec<String> = (0..40).map(|at| format!("s{at:02}")).collect();
         terminal.press("gg");
@@ -104,8 +104,7 @@ fn changes_made_elsewhere_show() {
     terminal.end(Duration::from_secs(10));
 }
 
-/// Checks that a killed container process appears: tasks send no events, so the console
-/// finds it in the next task list.
+/// Docker sends no events for tasks, so the console must notice the killed process when it next lists the tasks.
 #[test]
 #[ignore = "belongs to `tests/run lab-more`"]
 fn a_killed_process_shows() {

@@ -8,9 +8,9 @@ use rustix::process::Signal;
 use crate::support::terminal::{Reader, SMUDGE, Terminal};
 
 const SOON: Duration = Duration::from_secs(20);
-/// The services that need attention: the API of `shop`, and the clients of the Redis of `support`.
+/// How many services need attention when the demo starts: the API of `shop`, and the Redis clients of `support`.
 pub const ON_ARRIVAL: &str = "3 of 18";
-/// Returns whether the header or the list of clusters says that so many services of the first cluster need attention.
+/// Returns whether the header or the cluster list shows that `count` services of the first cluster need attention.
 fn has_issues(text: &str, count: usize) -> bool {
     let is_listed = |line: &str| line.contains("prod ") && line.contains(&format!("✖ {count} issues"));
     text.contains(&format!("[prod] ✖{count}")) || text.lines().any(is_listed)
@@ -61,7 +61,7 @@ fn the_terminal_reports_the_mouse_only_while_it_is_on() {
     assert!(!terminal.written().contains("\u{1b}[?1000h"));
     terminal.press("M");
     terminal.wait("that it is on", SOON, |text| text.contains("mouse on"));
-    // A click on a heading, as a terminal reports it.
+    // Send the escape sequence for a mouse click on a column heading.
     let text = terminal.text();
     let column = text.lines().nth(2).unwrap().split("IMAGE").next().unwrap().chars().count() + 1;
     terminal.press(&format!("\x1b[<0;{column};3M"));
@@ -71,7 +71,7 @@ fn the_terminal_reports_the_mouse_only_while_it_is_on() {
     terminal.assert_given_back();
 }
 
-/// A window manager resizes a terminal at any moment, also in that of a key.
+/// A window manager can resize the terminal at any time, including at the same moment as a key press.
 #[test]
 fn no_key_waits_for_the_next_one_because_of_a_resize() {
     let (mut terminal, _folder) = demo((120, 40));
@@ -87,17 +87,18 @@ fn no_key_waits_for_the_next_one_because_of_a_resize() {
     }
 }
 
-/// Returns true if a history line is about a completed change of the shop.
+/// Returns true if a history line shows a completed change of the `shop` stack.
 fn is_over(line: &str) -> bool {
     line.contains("shop") && line.contains("done")
 }
 
-/// Undoes the change that has just ended, from its line in the history.
+/// Opens the history, and rolls back the change that has just ended.
 fn undo_from_the_history(reader: &mut Reader) {
     reader.choose("history");
     // The journal is written a moment after the change has ended.
     reader.terminal.wait("the change, over", SOON, |text| text.lines().any(is_over));
-    // A slow machine may find the drained node only after the change: its event is above the change then.
+    // A slow machine may notice the drained node only after the change. The node's event is then listed above the
+    // change.
     let rows = reader.terminal.text();
     for _ in rows.lines().skip_while(|line| !line.contains("OUTCOME")).skip(1).take_while(|line| !is_over(line)) {
         reader.terminal.press("j");
@@ -150,17 +151,18 @@ fn storm(terminal: &mut Terminal, keys: &[&str]) {
     for (at, size) in DRAGGED.iter().cycle().take(120).enumerate() {
         terminal.resize(*size);
         terminal.press(keys[at % keys.len()]);
-        // From time to time the program gets a chance to draw a frame.
+        // Pause occasionally, so that the console can draw a frame.
         if at % 4 == 0 {
             let _ = terminal.changed_within(Duration::from_millis(30));
         }
     }
 }
 
-/// The escape key in the form that cannot be read as one key with what follows it.
+/// The Escape key in an unambiguous encoding. A plain escape byte could be read together with the next key as an Alt
+/// combination.
 const ESCAPE: &str = "\x1b[27u";
 
-/// Returns whether the console fills a screen of this size from its header to its footer, with nothing else left on it.
+/// Returns whether the console fills a screen of the given size, with no stale content left over.
 fn is_whole(text: &str, (width, height): (u16, u16)) -> bool {
     let lines: Vec<&str> = text.lines().collect();
     !text.contains(SMUDGE) && lines.len() == usize::from(height) && lines[0].chars().count() == usize::from(width) - 1
@@ -175,12 +177,13 @@ fn a_window_that_is_dragged_while_keys_are_pressed_ends_with_the_right_screen() 
     for last in [(120, 40), (80, 24), (200, 60)] {
         let (mut terminal, _folder) = demo((120, 40));
         terminal.wait("the first screen", SOON, |text| text.contains("ENOTFOUND redsi"));
-        // These keys are harmless on every screen: an escape and the next key may arrive as one.
+        // An Escape and the next key may be read as one key, so the current screen is unpredictable. These keys are
+        // harmless on every screen.
         storm(&mut terminal, &["j", "h", "k", "\x1b", "?", "j", "\x1b", "G", "D", "\x1b", "T", "\x1b", "gg"]);
         terminal.resize_and_smudge(last);
-        // A console that takes its window for too small ignores keys.
+        // Wait for the resize first, because the console ignores keys while it considers its window too small.
         terminal.wait("a screen of this size", SOON, |text| is_whole(text, last));
-        // Closes everything and moves to the first row.
+        // Close all screens and dialogs, and move to the first row.
         terminal.press(&ESCAPE.repeat(10));
         terminal.press("\x1b[H");
         terminal.wait("the whole list", SOON, |text| is_whole_list(text, last));
@@ -196,7 +199,7 @@ fn a_key_counts_that_overtakes_the_news_of_a_larger_window() {
     for (key, shown) in [("h", "╭ History"), (ESCAPE, "╭ Services ")].repeat(5) {
         terminal.resize((59, 15));
         terminal.wait("the note on the size", SOON, |text| text.contains("this one is 59x15"));
-        // It finds the signal and the key at the same moment.
+        // Stop the console, so that it receives the resize signal and the key at the same moment.
         terminal.signal(Signal::STOP);
         terminal.resize((120, 40));
         terminal.press(key);
@@ -205,7 +208,7 @@ fn a_key_counts_that_overtakes_the_news_of_a_larger_window() {
     }
 }
 
-/// A window that is dragged away and back between two frames has the old size, but not the old content.
+/// If a window is resized and restored between two frames, its size is unchanged but its content is damaged.
 #[test]
 fn a_resize_to_the_same_size_and_ctrl_l_draw_every_cell_again() {
     let size = (120, 40);
@@ -226,7 +229,8 @@ fn a_window_that_is_dragged_does_not_end_a_change() {
     terminal.press("R");
     terminal.wait("the plan back", SOON, |text| text.contains("preview"));
     terminal.choose("apply");
-    // A window that is too small ignores keys, and a resize can overtake the key.
+    // Wait for the change to start before resizing. A resize can overtake a key press, and the console ignores keys
+    // while its window is too small.
     terminal.wait("the change", SOON, |text| text.contains("▌      ◐  api"));
     storm(&mut terminal, &["j", "k"]);
     terminal.resize((100, 30));

@@ -1,26 +1,26 @@
-//! The whole workflow in a terminal on a real swarm: check, pin, plan, apply, a failure with a question; then a good
-//! image, and a rollback with one key.
+//! The whole workflow in a terminal, on a real swarm. The tests check, pin, plan and apply an image, answer the
+//! question after a failure, apply a good image, and roll back with one key.
 
 use std::time::Duration;
 
 use crate::lab::{Group, Lab, instance, wait_for};
 use crate::support::terminal::Terminal;
 
-/// Opens a console in the lab whose units complete as soon as they have converged.
+/// Opens a console on the lab with no settle time, so that each step ends as soon as its tasks have converged.
 fn console(lab: &Lab, size: (u16, u16)) -> (Terminal, tempfile::TempDir) {
     Terminal::console(lab, size, "settle_seconds = 0\n")
 }
 
 const SOON: Duration = Duration::from_secs(10);
 
-/// Opens the group's pins at `n1` and turns the comment into a pin of another tag.
+/// Opens the pin editor at db node `n1`, uncomments its pin, and replaces the tag `old` with `new`.
 fn pin(terminal: &mut Terminal, group: &Group, old: &str, new: &str) {
     terminal.filter(&group.name, |text| text.contains("n1") && !text.contains("kitchen-sink"));
     terminal.press("gg");
     terminal.press("j");
     terminal.press("pt");
     terminal.wait("the pins", SOON, |text| text.contains("[node.n1]"));
-    // Removes the comment sign and a space, then replaces the tag and the closing quote.
+    // Delete the leading `# `, then replace the tag and the closing quote.
     terminal.press("\x1b[3~\x1b[3~\x1b[F");
     terminal.press(&"\x7f".repeat(old.len() + 1));
     terminal.press(&format!("{new}\""));
@@ -65,7 +65,8 @@ fn there_and_back_by_keys() {
     there_and_back(&lab, "keys", |size, config| Terminal::console(&lab, size, config));
 }
 
-/// Pins another image, applies it and rolls it back in a console, which `open` starts with a size and a configuration.
+/// Pins a new image in a console, applies the pin, and rolls the change back. `open` starts the console with a given
+/// size and configuration.
 pub fn there_and_back(lab: &Lab, kind: &str, open: impl FnOnce((u16, u16), &str) -> (Terminal, tempfile::TempDir)) {
     let push = |tag: u8| lab.push(&format!("it/{kind}/pg:{tag}"), "sleep", &[]);
     let (old, new) = (push(1), push(2));
@@ -77,17 +78,18 @@ pub fn there_and_back(lab: &Lab, kind: &str, open: impl FnOnce((u16, u16), &str)
     let (mut terminal, _folder) = open((80, 24), "settle_seconds = 0\n");
     terminal.wait("first screen", SOON, |text| text.contains("╭ Services"));
     pin(&mut terminal, &group, "1", "2");
-    // A database uses step mode: the first unit, a question, then the next unit.
+    // A database is changed in step mode, so the console asks before going on to the second step.
     terminal.choose("apply");
     terminal.wait("the question after the first unit", Duration::from_secs(60), |text| text.contains("C  set"));
     terminal.press("C");
-    // The outcome is written after the last unit; until then leaving asks, and a note reports the end.
+    // Wait for the outcome, which is written after the last step. Leaving earlier would ask for confirmation, and a
+    // notice would report the end.
     terminal.wait("the outcome", Duration::from_secs(60), |text| text.contains("Done."));
     for service in &group.services {
         assert_eq!(lab.engine(2).image(service), new.pinned());
     }
     terminal.press("\x1b");
-    // The final journal entry arrives with its own event.
+    // The final journal entry arrives later, through a separate Docker event.
     terminal.wait("the fleet, with nothing unfinished", SOON, |text| {
         text.contains("2 shown")
             && text.contains("R roll back to 1")
@@ -106,7 +108,8 @@ pub fn there_and_back(lab: &Lab, kind: &str, open: impl FnOnce((u16, u16), &str)
     terminal.assert_given_back();
 }
 
-/// Checks that a change continues when the terminal accepts no output: a dead connection, or a closed laptop.
+/// A change must continue when the terminal stops accepting output, for example after a connection dies or a laptop is
+/// closed.
 #[test]
 #[ignore = "belongs to `tests/run lab-more`"]
 fn a_terminal_that_nobody_reads_holds_no_change_up() {
@@ -163,7 +166,7 @@ fn a_terminal_that_hangs_up_ends_the_console_after_the_running_unit() {
     assert_eq!(terminal.end(Duration::from_secs(90)), 0);
     terminal.assert_given_back();
     assert_eq!(group.tickets(), [("detached".to_owned(), "d-".to_owned(), String::new())]);
-    // The claim was given up: another operator need not wait for it to expire.
+    // The console released its claim, so another operator need not wait for the claim to expire.
     let other = lab.program(2);
     let history = other.run(&["history", &group.text, "--json"]).exit(0).json();
     assert_eq!(history["changes"][0]["owner"], "none");

@@ -1,5 +1,5 @@
-//! Incidents on a real swarm through the console alone: a change whose operator is gone, a drained node, a registry that is
-//! stopped.
+//! Handling incidents on a real swarm with only the console: an abandoned change, a drained node, and a stopped
+//! registry.
 
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
@@ -18,7 +18,8 @@ fn filter(terminal: &mut Terminal, text: &str, shown: &str) {
     terminal.wait("the services alone", limit(10), |text| text.contains(shown));
 }
 
-/// Kills the program in the middle of a change. On another manager, the keys in the footer lead to its end.
+/// Kills pinnace in the middle of a change. On another manager, the keys shown in the footer must be enough to finish
+/// the change.
 #[test]
 #[ignore = "belongs to `tests/run lab-more`"]
 fn the_footer_alone_finishes_the_change_of_another_manager() {
@@ -27,7 +28,7 @@ fn the_footer_alone_finishes_the_change_of_another_manager() {
     let group = Group::new(&lab, "stack", |name| ["a", "b"].map(|member| part(name, member, &old.text, 1)).into());
     group.wait_until_up();
     let pins = ["a", "b"].map(|member| format!("{member}={}", new.text));
-    // The first unit settles for longer than the test lasts.
+    // The long settle time keeps the change at its first step until pinnace is killed.
     let running =
         lab.program(2).start(&["apply", &group.name, "--pin", &pins[0], "--pin", &pins[1], "--settle", "3000"]);
     wait_for("the first update", 30, || (lab.engine(1).image(&group.services[0]) == new.pinned()).then_some(()));
@@ -49,7 +50,8 @@ fn the_footer_alone_finishes_the_change_of_another_manager() {
     reader.terminal.end(limit(10));
 }
 
-/// Drains a node while a good image is rolled out. The night before, another image failed: that explains nothing now.
+/// Drains a node during the rollout of a good image. A different image failed earlier, and the console must not blame
+/// that failure.
 #[test]
 #[ignore = "belongs to `tests/run incidents`"]
 fn a_drain_during_a_healthy_deploy_is_told_as_a_drain() {
@@ -75,7 +77,7 @@ fn a_drain_during_a_healthy_deploy_is_told_as_a_drain() {
 
     let (mut terminal, _folder) = Terminal::console(lab, (100, 24), "");
     filter(&mut terminal, &group.name, "1 shown");
-    // The pane lists the earlier deploys, each with its own image.
+    // Hide the pane, because its list of earlier deploys would mention the bad image.
     terminal.press("|");
     terminal.wait("the list alone", limit(10), |text| !text.contains("┤\n"));
     engine.set_image(service, &new.text);
@@ -85,7 +87,8 @@ fn a_drain_during_a_healthy_deploy_is_told_as_a_drain() {
     let node = node["ID"].as_str().unwrap();
     engine.set_availability(node, "drain");
     let (began, mut is_named) = (Instant::now(), false);
-    // The engine pauses the rollout if the drain falls into its monitor time, so only the tasks say when it is over.
+    // The engine pauses the rollout if the drain happens within the monitor time, so only the tasks show when the
+    // rollout has finished.
     loop {
         let text = terminal.text();
         assert!(!text.contains("non-zero exit") && !text.contains("bad"), "last night's image is blamed:\n{text}");
@@ -98,8 +101,8 @@ fn a_drain_during_a_healthy_deploy_is_told_as_a_drain() {
         assert!(began.elapsed() < limit(60), "{up} of 3 tasks run, node named: {is_named}:\n{text}");
         std::thread::sleep(Duration::from_millis(50));
     }
-    // The filter leaves the cursor on the stack or on its service, depending on whether the list was there before it. Only
-    // the service has details once all is well.
+    // After filtering, the cursor is on either the stack or its service, depending on when the list arrived. Move to
+    // the service, because a healthy stack has no details.
     terminal.press("ggjD");
     let names_image = |line: &str| line.contains(" image ") && line.contains("it/drain/app:2");
     terminal.wait("the details of the service", limit(10), |text| text.lines().any(names_image));
@@ -107,8 +110,8 @@ fn a_drain_during_a_healthy_deploy_is_told_as_a_drain() {
     engine.set_availability(node, "active");
 }
 
-/// Kills the engine of a node that just got a new task, and starts it again. The engine ends the task, which says nothing about
-/// the image.
+/// Kills and restarts the engine of a node that has just received a new task. The restart ends the task, which must not
+/// count as a failure of the image.
 #[test]
 #[ignore = "belongs to `tests/run incidents`"]
 fn an_engine_that_restarts_during_a_change_does_not_fail_it() {
@@ -137,8 +140,8 @@ fn an_engine_that_restarts_during_a_change_does_not_fail_it() {
     spare.node(node, "start");
     let said = running.end().exit(0);
     assert_eq!(group.tickets()[0].1, "d", "{}", said.out);
-    // A change does not wait for the update delay after the last task. Until the engine has, `status` lists the tasks that
-    // ended during the rollout, whatever ended them.
+    // A change does not wait for the update delay after the last task, but the engine does. Until the engine's rollout
+    // completes, `status` lists every task that ended during the rollout, whatever the cause.
     wait_for("the end of the engine's rollout", 30, || {
         (engine.get(&format!("/services/{service}"))["UpdateStatus"]["State"] == "completed").then_some(())
     });
@@ -146,7 +149,8 @@ fn an_engine_that_restarts_during_a_change_does_not_fail_it() {
     assert!(!status.out.contains("crash"), "{}", status.out);
 }
 
-/// Stops the registry that services run from for two minutes. No key is pressed.
+/// Stops the services' registry for two minutes. The console must report both the outage and the recovery without a key
+/// press.
 #[test]
 #[ignore = "belongs to `tests/run incidents`"]
 fn a_registry_that_stops_is_told_without_a_key() {
@@ -159,7 +163,7 @@ fn a_registry_that_stops_is_told_without_a_key() {
     let pid = Pid::from_raw(pid.trim().parse().unwrap()).unwrap();
     kill_process(pid, Signal::STOP).unwrap();
     let alarm = "unreachable from here since";
-    // It is asked once a minute, and two failures in a row count.
+    // The console checks the registry once a minute, and reports an outage after two consecutive failures.
     terminal.wait("the alarm", Duration::from_secs(200), |text| text.contains(alarm));
     kill_process(pid, Signal::CONT).unwrap();
     terminal.wait("its end", Duration::from_secs(100), |text| !text.contains("unreachable"));

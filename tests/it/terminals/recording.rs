@@ -28,7 +28,7 @@ fn a_recorded_console_is_played_in_a_smaller_terminal() {
     console.resize((110, 35));
     console.press("R");
     console.wait("the plan", SOON, |text| text.contains("preview"));
-    // Each frame is in the file as soon as it was drawn.
+    // Each frame is written to the file as soon as it is drawn.
     console.wait("the last frame in the file", SOON, |_| std::fs::read_to_string(&path).unwrap().contains("[x]"));
     console.press("\u{3}");
     assert_eq!(console.end(SOON), 0);
@@ -36,7 +36,8 @@ fn a_recorded_console_is_played_in_a_smaller_terminal() {
     assert!(console.text().contains("pinnace replay"), "{}", console.text());
     assert_eq!(path.metadata().unwrap().permissions().mode() & 0o777, 0o600);
 
-    // The header changes until the console ends: the clock goes on, and other clusters answer.
+    // Take the header from the very last frame. Until the console exits, the header changes as the clock advances and
+    // other clusters respond.
     let mut shown = vt100::Parser::new(35, 110, 0);
     shown.process(console.written().split("\x1b[?1049l").next().unwrap().as_bytes());
     let last = shown.screen().rows(0, 110).next().unwrap();
@@ -44,7 +45,7 @@ fn a_recorded_console_is_played_in_a_smaller_terminal() {
 
     let mut player = start(folder.path(), &["replay", file], (80, 24));
     player.wait("the player", SOON, |text| text.contains("cropped to 80x23"));
-    // The recording is so short that its start can be over before anybody looks.
+    // Search all of the output, because the recording is so short that the test could miss its start on the screen.
     let mut screen = vt100::Parser::new(24, 80, 0);
     let has_shown_the_start = player.written().split_inclusive('\x1b').any(|piece| {
         screen.process(piece.as_bytes());
@@ -93,14 +94,14 @@ fn a_recording_that_was_cut_off_is_played_as_far_as_it_can_be_read() {
 #[test]
 fn a_full_disk_ends_recording_and_log_and_the_console_goes_on() {
     let folder = tempfile::tempdir().unwrap();
-    // Writing behind the limit fails like writing to a full disk, if the signal is ignored.
+    // With `SIGXFSZ` ignored, a write past the file size limit fails like a write to a full disk.
     let script = format!(
         "trap '' XFSZ; ulimit -f 8; exec {} demo --record {1}/console.cast --log {1}/program.log",
         env!("CARGO_BIN_EXE_pinnace"),
         folder.path().display()
     );
     let mut console = start_program("/bin/sh", folder.path(), &["-c", &script], (160, 40));
-    // The later notice takes the place of the other one.
+    // Accept either notice, because the later notice replaces the earlier.
     console
         .wait("a notice", SOON, |text| text.contains("recording stopped: ") || text.contains("cannot write the log"));
     // Until the first key, the cursor moves to the worst service as the lists arrive.

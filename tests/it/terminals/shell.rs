@@ -1,4 +1,4 @@
-//! A shell in a task of the lab, on the connected node and on another one.
+//! Opening a shell in a task on the lab, both on the current node and on another node.
 
 use std::time::Duration;
 

@@ -1,4 +1,5 @@
-//! Signals and the terminal: stopped and continued, suspended from a shell, ended from outside, and without a size.
+//! How the console treats its terminal when it is stopped and continued, suspended from a shell, or terminated, and
+//! when the terminal has no size.
 
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
@@ -39,7 +40,8 @@ fn ctrl_z_gives_the_terminal_to_the_shell_until_fg() {
     terminal.wait("the first screen", SOON, is_shown);
     for round in 1..=5 {
         terminal.press("\u{1a}");
-        // What the shell said in earlier rounds is still there: keys typed before it has the terminal would be lost.
+        // Count the shell's messages, because those from earlier rounds are still on the screen. Keys typed before the
+        // shell regains the terminal would be lost.
         terminal.wait("the shell's word", SOON, |text| text.matches("Stopped").count() == round);
         assert!(!terminal.text().contains("live"), "a frame on the shell's screen:\n{}", terminal.text());
         terminal.press(&format!("echo wo''rks {round}\n"));
@@ -79,14 +81,14 @@ fn a_terminal_without_a_size_is_taken_as_80x24() {
     let (mut terminal, _folder) = demo_in((0, 0), &[]);
     terminal.wait("the first screen", SOON, is_shown);
     terminal.resize((120, 40));
-    // Only the larger one has room for the list of clusters.
+    // Only the larger terminal has room for the cluster list.
     terminal.wait("the larger one", SOON, |text| text.contains("╭ Clusters"));
     terminal.press("q");
     assert_eq!(terminal.end(SOON), 0);
 }
 
-/// Starts a demo in a session without a controlling terminal, where nobody is sent SIGHUP; returns it with the folder of its
-/// process in `/proc`.
+/// Starts the demo in a session with no controlling terminal, so that closing the terminal sends no `SIGHUP`. Returns
+/// the terminal, and the process's folder in `/proc`.
 fn demo_without_signals(folder: &Path, size: (u16, u16)) -> (Terminal, PathBuf) {
     let home = ["HOME", "XDG_CONFIG_HOME", "XDG_STATE_HOME", "TMPDIR"]
         .map(|name| (name.to_owned(), folder.display().to_string()));
@@ -120,8 +122,9 @@ fn a_change_that_outlives_the_terminal_reads_no_keys() {
     terminal.choose("apply");
     terminal.wait("the change", SOON, |text| text.contains("starting"));
     drop(terminal);
-    // The unit in work still ends. Reading a closed terminal in a loop would take a processor of a manager. Until the console
-    // notices that it was closed, which takes a busy machine a moment, it does.
+    // The console stays alive to finish the current step, and must not waste a manager's CPU by reading the closed
+    // terminal in a loop. A busy machine takes a moment to notice that the terminal has closed, so only the second half
+    // of the samples counts.
     let (began, mut reads) = (Instant::now(), Vec::new());
     while let Ok(counters) = std::fs::read_to_string(process.join("io")) {
         let count = counters.lines().find_map(|line| line.strip_prefix("syscr: ")?.parse::<u64>().ok());

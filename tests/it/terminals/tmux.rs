@@ -1,14 +1,14 @@
-//! The demo in a real tmux, started from a shell with job control: what a person does to a window.
+//! The demo in a real tmux, started from a shell with job control. The tests manipulate the window as a user would.
 
 use std::process::Command;
 use std::time::{Duration, Instant};
 
 use tempfile::TempDir;
 
-/// The longest wait for a named thing on the screen.
+/// How long to wait for expected text to appear on the screen.
 const LIMIT: Duration = Duration::from_secs(60);
 
-/// A tmux server of its own, with one window that runs a shell.
+/// A private tmux server, with one window that runs a shell.
 struct Tmux(TempDir);
 
 impl Tmux {

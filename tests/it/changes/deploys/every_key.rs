@@ -1,4 +1,5 @@
-//! pinnace's deploy beside Docker's. Docker replaces whole specs, so the two are equal if its deploy then finds nothing to change.
+//! Compares `pinnace deploy` with `docker stack deploy`. Docker replaces whole specs, so the two are equivalent if
+//! Docker finds nothing to change after pinnace's deploy.
 
 use std::collections::BTreeMap;
 
@@ -7,7 +8,8 @@ use serde_json::{Value, json};
 use super::Stack;
 use crate::lab::{Lab, SpareLab};
 
-/// Returns a file with a service for each key, and one with all. It has the first or the second values, or else none.
+/// Returns a stack file with one service for each key in `keys.txt`, and one service that combines the keys. Round 0
+/// uses each key's first value, round 1 uses its second value, and later rounds omit the keys.
 fn file(cli: u32, round: usize) -> Value {
     let service = |runs: bool| json!({ "image": "$IMAGE:1", "deploy": { "replicas": u8::from(runs) } });
     let mut services = json!({

@@ -1,4 +1,4 @@
-//! Migrations and scheduled services, as a real engine runs them.
+//! Deploys of migrations and scheduled services on a real engine.
 
 use super::*;
 use crate::lab::{SecondTerm, SpareLab, agreed_leader, wait_for};
@@ -17,13 +17,13 @@ fn a_job_mode_repeats_and_the_label_runs_once() {
     let lab = &spare.lab;
     let term = SecondTerm::begin(&spare);
 
-    // The two orchestrators race for each job, so there are several.
+    // A repeated run is a race between two orchestrators, so deploy several jobs to make a repeat likely.
     let with_mode = Stack::new(lab);
     let racing = job(&json!({ "mode": "replicated-job" }), "sleep 2");
     let said = with_mode.deploy(&json!({ "services": { "a": racing, "b": racing, "c": racing, "d": racing } }), &[]);
     assert!(said.has("times instead of 1"), "{said:?}");
     assert_eq!(said.code, Some(if said.has("keeps starting it") { 5 } else { 0 }), "{said:?}");
-    // Its network stays until the end: a node may hold the subnet for longer than the manager does.
+    // Remove only the services. A node can hold a removed network's subnet after the manager has reused it.
     spare.remove_services();
 
     let label = json!({ "labels": { "pinnace.workload": "job" } });
@@ -60,7 +60,7 @@ fn a_login_reaches_a_scheduled_service_and_starts_no_run() {
     send("first");
     assert!(runs().is_empty());
 
-    // What swarm-cronjob does.
+    // Start a run the way swarm-cronjob does.
     let mut service = engine.get(&path);
     service["Spec"]["Mode"]["Replicated"]["Replicas"] = json!(1);
     engine.post(&format!("{path}/update?version={}", service["Version"]["Index"]), &service["Spec"].to_string());

@@ -1,4 +1,5 @@
-//! Stack files on a real swarm, with the real `docker`. `scripts/deploys/` has more cases on the simulator.
+//! Deploys of stack files on a real swarm, with the real Docker CLI. `scripts/deploys/` has more cases on the
+//! simulator.
 
 mod every_key;
 mod jobs;
@@ -13,7 +14,7 @@ use serde_json::{Value, json};
 use crate::lab::{Group, Image, Lab, Program, Running, Said, docker_folder, name};
 use crate::support::proxy::{Act, Proxy, When};
 
-/// A stack whose files name the repository of their images `$IMAGE`.
+/// A test's stack. In its stack files, `$IMAGE` stands for the image repository.
 struct Stack {
     name: String,
     lab: Lab,
@@ -49,7 +50,7 @@ impl Stack {
     }
 
     fn start(&self, program: &Program, file: &Value, options: &[&str]) -> Running {
-        // The stacks of other tests have nearly the same name.
+        // Other tests' stacks have similar names, so allow `similar-stack`.
         program.start(
             &[&["deploy", &self.name, "-f", &self.write(file), "--settle=2", "--allow=similar-stack"], options]
                 .concat(),
@@ -80,7 +81,7 @@ impl Stack {
         self.lab.engine(1).list(what, &[("label", &format!("com.docker.stack.namespace={}", self.name))])
     }
 
-    /// Returns the specs of its services by name, and those of its other objects by kind and name.
+    /// Returns the specs of the stack's objects. Services are keyed by name, and other objects by kind and name.
     fn specs(&self) -> BTreeMap<String, Value> {
         let named = |kind: &str, one: Value| {
             (format!("{}{}", kind.replace("services", ""), one["Spec"]["Name"].as_str().unwrap()), one["Spec"].clone())
@@ -91,7 +92,7 @@ impl Stack {
             .collect()
     }
 
-    /// Returns the tasks that each service wants to run.
+    /// Returns each service's tasks that have the desired state `running`.
     fn tasks(&self) -> BTreeMap<String, BTreeSet<String>> {
         let tasks = self.list("tasks");
         let of = |service: &Value| {
@@ -110,7 +111,8 @@ impl Drop for Stack {
     }
 }
 
-/// A file whose `api` ends if it has the variable `BAD`. `keeper` holds the network on their node.
+/// Returns a stack file whose `api` service exits if the environment variable `BAD` is set. The `keeper` service keeps
+/// the engine from removing the network from the node.
 fn shop() -> Value {
     let service =
         json!({ "image": "$IMAGE:1", "deploy": { "placement": { "constraints": ["node.hostname == node-1"] } } });
@@ -120,13 +122,14 @@ fn shop() -> Value {
     file
 }
 
-/// Edits `api` so that it fails, beside a good edit of `web`.
+/// Deploys a breaking `edit` of `api` together with a good edit of `web`. Checks that the output names `cause`, and
+/// that both services are rolled back.
 fn goes_back(edit: impl Fn(&mut Value), cause: &str) {
     let stack = Stack::new(&Lab::get());
     stack.deploy(&shop(), &[]).exit(0);
     let (before, mut file) = (stack.specs(), shop());
     file["services"]["web"]["image"] = json!("$IMAGE:2");
-    // A busy node reports a crash late.
+    // A busy node reports a crash late, so the monitor time must be long.
     file["services"]["api"]["deploy"]["update_config"]["monitor"] = json!("60s");
     edit(&mut file["services"]["api"]);
     let said = stack.deploy(&file, &[]).exit(1);
@@ -205,7 +208,7 @@ fn the_login_reaches_new_and_unchanged_services() {
     file["services"]["new"] = private("new", 1);
     let said = stack.deploy(&file, &["--resolve-image=never", "--with-registry-auth", "--verbose"]).exit(0);
     assert!(said.has("1 new, 1 unchanged") && said.has("overwrites the previous spec"), "{said:?}");
-    // No node has its image, and scaling sends no login.
+    // No node has the image and scaling sends no credentials, so this succeeds only if the deploy stored them.
     stack.program.run(&["scale", &format!("{}_unchanged=1", stack.name), "--settle=0"]).exit(0);
 }
 

@@ -1,9 +1,9 @@
-//! A dry run refuses a stack file exactly if the real engine does.
+//! A dry run refuses a stack file if and only if the real engine does.
 
 use super::*;
 use crate::lab::SpareLab;
 
-/// Rows of a key of a service, the values that the engine refuses, and neighbours that it accepts.
+/// Each row has a service key, values that the engine refuses, and similar values that the engine accepts.
 fn service_rows() -> Vec<(&'static str, Value, Value)> {
     let mut rows = vec![
         (
@@ -114,7 +114,8 @@ fn service_rows() -> Vec<(&'static str, Value, Value)> {
     rows
 }
 
-/// The same for the network and the volume of the service. The swarm has a network `refusals-taken`.
+/// Each row has a network or volume key, values that the engine refuses, and similar values that the engine accepts.
+/// The rows assume that a network named `refusals-taken` exists.
 fn resource_rows() -> Vec<(&'static str, Value, Value)> {
     let external = |name: &str| json!({ "name": name, "external": true });
     vec![
@@ -140,7 +141,7 @@ fn resource_rows() -> Vec<(&'static str, Value, Value)> {
     ]
 }
 
-/// A file with one service that starts no task, and a value at a path.
+/// Returns a stack file that has `value` at `path`, and one service with no replicas.
 fn file_with(service: &str, path: &str, value: &Value) -> Value {
     let own =
         json!({ "image": "$IMAGE:1", "deploy": { "replicas": 0 }, "networks": ["net"], "volumes": ["data:/data"] });
@@ -151,11 +152,12 @@ fn file_with(service: &str, path: &str, value: &Value) -> Value {
     file
 }
 
-/// Runs the dry run and then Docker, and returns whether each refuses the file.
+/// Returns whether pinnace's dry run refuses the file, and whether `docker stack deploy` does.
 fn verdicts(stack: &Stack, file: &Value) -> [bool; 2] {
     let dry_run = stack.deploy(file, &["--dry-run"]);
     let docker = stack.docker(&["deploy", "-c", &stack.write(file)]);
-    // An old Docker CLI refuses some of the files by itself, for both.
+    // An old Docker CLI refuses some files without asking the engine. pinnace uses the same CLI, so its dry run fails
+    // too.
     let asked_engine = String::from_utf8_lossy(&docker.stderr).contains("Error response from daemon");
     let is_refused = dry_run.code != Some(0) && (!asked_engine || dry_run.has("error engine-refuses"));
     [is_refused, !docker.status.success()]
@@ -177,7 +179,7 @@ fn a_dry_run_refuses_exactly_what_the_engine_refuses() {
                 .extend(values.as_array().unwrap().iter().map(|value| (path.clone(), value.clone(), Some(is_refused))));
         }
     }
-    // The answer to these depends on the version of the engine.
+    // Whether the engine refuses these values depends on its version.
     for (path, value) in [
         ("networks/net/ipam/config", json!([{ "subnet": "10.252.0.1/24" }])),
         ("services/web/healthcheck", json!({ "start_period": "1s", "start_interval": "999us" })),

@@ -1,4 +1,4 @@
-//! Releases on a real swarm. They are enabled for all of it, so these tests have one to themselves.
+//! Releases on a real swarm. Enabling releases affects the whole swarm, so these tests use the spare lab.
 
 use super::*;
 use crate::lab::{SpareLab, wait_for};
@@ -129,7 +129,7 @@ fn a_removed_stack_comes_back_with_its_networks_and_a_key_that_was_saved_by_the_
         "sealed": { "driver_opts": { "encrypted": "" } },
     });
     file["services"]["api"]["networks"] = json!(["back"]);
-    // Not every kernel can run a task in an encrypted network.
+    // This service has no replicas, because not every kernel can run a task on an encrypted network.
     file["services"]["parked"] = json!({ "image": "$IMAGE:1", "networks": ["sealed"], "deploy": { "replicas": 0 } });
     stack.deploy(&file, &[]).exit(0);
     let networks = || -> BTreeMap<String, Value> {

@@ -9,7 +9,7 @@ fn inspect(program: &Program, image: &str, more: &[&str]) -> Said {
     program.run(&[&["inspect", image, "--json"], more].concat())
 }
 
-/// The options of an extension image, as `CloudNativePG` mounts it.
+/// The `images.py` options for an extension image of the kind that `CloudNativePG` mounts.
 const EXTENSION: &[(&str, &str)] = &[
     ("platform", "linux/amd64"),
     ("platform", "linux/arm64"),
@@ -24,7 +24,8 @@ const EXTENSION: &[(&str, &str)] = &[
     ("no-cmd", ""),
 ];
 
-/// Pushes the extension image without some of its options, and with others.
+/// Pushes a variant of the extension image. Options that contain `without` are dropped, and the options in `with` are
+/// added.
 fn extension(lab: &Lab, tag: &str, without: &str, with: &[&str]) -> Image {
     let mut options: Vec<String> = vec!["--index".to_owned(), "oci".to_owned()];
     for (key, value) in
@@ -82,7 +83,7 @@ fn an_extension_image_that_breaks_its_contract_says_where() {
     }
 }
 
-/// The options of an image with everything that `inspect` shows.
+/// The `images.py` options for an image that has every property that `inspect` shows.
 const TOLD: [&str; 25] = [
     "--platform",
     "linux/amd64",

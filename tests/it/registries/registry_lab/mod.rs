@@ -11,7 +11,7 @@ fn stack(lab: &Lab, image: &str) -> Group {
     Group::stack(lab, &[("app", image)])
 }
 
-/// Returns the findings about a group with these pins: severity, code, message, hint.
+/// Runs `pinnace check` with `pins`, and returns each finding's severity, code, message and hint.
 fn checked(program: &Program, group: &Group, pins: &str, exit: i32) -> Vec<[String; 4]> {
     let folder = tempfile::tempdir().unwrap();
     let file = folder.path().join("pins.toml");
@@ -31,7 +31,8 @@ fn told(json: &Value) -> Vec<[String; 4]> {
     json["findings"].as_array().unwrap().iter().map(|finding| keys.map(|key| text(finding, key))).collect()
 }
 
-/// Asserts that exactly one finding has the code and severity; returns its message.
+/// Asserts that exactly one finding has `code`, and that the finding has `severity` and a hint. Returns the finding's
+/// message.
 fn one<'a>(found: &'a [[String; 4]], severity: &str, code: &str) -> &'a str {
     let of_it: Vec<_> = found.iter().filter(|finding| finding[1] == code).collect();
     assert_eq!((of_it.len(), of_it[0][0].as_str()), (1, severity), "{code}: {found:?}");
@@ -48,7 +49,7 @@ fn pin(image: &str) -> String {
     format!("[service.app]\nimage = \"{image}\"\n")
 }
 
-/// Returns user and password of the lab's second registry.
+/// Returns the user name and password for the lab's private registry.
 fn login() -> (String, String) {
     let var = |name: &str| std::env::var(name).unwrap();
     (var("PINNACE_LAB_AUTH_USER"), var("PINNACE_LAB_AUTH_PASSWORD"))
@@ -105,7 +106,7 @@ fn a_credential_helper_that_hangs_is_given_up_and_named() {
     assert!(text.contains("docker-credential-it-hangs") && text.contains("30 s"), "{text}");
     let pid = std::fs::read_to_string(pid).unwrap();
     assert!(!std::path::Path::new("/proc").join(pid.trim()).exists(), "it was killed");
-    // Answers of another registry are not delayed.
+    // The hanging helper does not delay lookups in other registries.
     let other = lab.push("it/reg/helped:2.0.0", "sleep", &[]);
     assert_eq!(grave(&checked(&program, &group, &pin(&other.text), 0)), Vec::<&str>::new());
 

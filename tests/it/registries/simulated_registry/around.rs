@@ -61,7 +61,7 @@ fn sim() -> Arc<Sim> {
     Sim::start(world, 1.0)
 }
 
-/// Returns the digest of a tag in the world.
+/// Returns the digest that a tag points to in the simulated registry.
 fn held(sim: &Sim, reference: &str) -> String {
     let named = swarm_sim::reference(reference).unwrap();
     sim.with(|world| world.registries[&named.host].find(&named).unwrap().digest.to_string())

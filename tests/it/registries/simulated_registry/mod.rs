@@ -1,4 +1,4 @@
-//! The simulated registry checked against the OCI distribution spec, with plain requests and the product's client.
+//! Checks the simulated registry against the OCI distribution spec, using both plain requests and pinnace's client.
 
 mod around;
 
@@ -42,7 +42,7 @@ fn misbehave(sim: &Sim, how: &str, seconds: f64) {
     sim.with_faults(|world, faults| plan_fault(world, faults, planned)).unwrap();
 }
 
-/// A response; `body` is `None` if it broke off.
+/// An HTTP response. `body` is `None` if the body was cut off.
 struct Reply {
     status: u16,
     headers: HeaderMap,
@@ -79,7 +79,7 @@ async fn get(sim: &Arc<Sim>, path: &str) -> Reply {
     ask(sim, OPEN, &format!("GET {path}"), &[("accept", OCI_MANIFEST)], "").await
 }
 
-/// Returns the product's registry client.
+/// Returns pinnace's registry client, connected to the simulator.
 fn client(sim: &Arc<Sim>) -> RegistryClient {
     let sim = Arc::clone(sim);
     let dial = move |uri: &http::Uri| {
@@ -149,7 +149,7 @@ async fn a_refresh_token_takes_the_password_s_place() {
         let client = client(&sim);
         client.login(TOKENS, RegistryCredential::Identity(Redacted::new(secret)));
         assert_eq!(client.look(&wanted).await.is_ok(), good, "{secret}");
-        // The client's token has expired in the meantime.
+        // Let the client's token expire.
         sleep(Duration::from_secs(3600)).await;
         assert_eq!(client.look(&wanted).await.err(), (!good).then_some(LookupError::Denied));
     }
@@ -319,7 +319,7 @@ async fn slow_and_cut_off() {
     assert!(matches!(self::client(&sim).look(&wanted).await, Err(LookupError::Unreachable(_))));
     assert!(began.elapsed() > Duration::from_secs(1), "it took the request, and said nothing");
     misbehave(&sim, "broken", 0.0);
-    // The client does not contact an unreachable registry again for a while.
+    // Wait out the period in which the client does not retry an unreachable registry.
     sleep(Duration::from_secs(6)).await;
     assert!(matches!(other.look(&wanted).await, Err(LookupError::Status { code: 500, .. })));
     misbehave(&sim, "denied", 0.0);
