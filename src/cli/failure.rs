@@ -3,6 +3,7 @@
 use std::process::ExitCode;
 
 use pinnace_core::report::outcome::Verdict;
+use pinnace_core::text::problem::not_started;
 use pinnace_core::world::selector::NameMatchError;
 use pinnace_engine::docker::DockerError;
 use pinnace_engine::execute::StartRefusal;
@@ -55,9 +56,30 @@ pub struct Failure {
     /// What the operator can do about the error. Empty if there is no advice.
     pub hint: String,
     pub exit: Exit,
+    /// What kept a change from starting, for a report that already says that the change did not start. Set by
+    /// [`Self::not_started`].
+    obstacle: Option<String>,
 }
 
 impl Failure {
+    pub fn new(exit: Exit, message: impl Into<String>, hint: impl Into<String>) -> Self {
+        Self { message: message.into(), hint: hint.into(), exit, obstacle: None }
+    }
+
+    pub fn with_hint(self, hint: impl Into<String>) -> Self {
+        Self { hint: hint.into(), ..self }
+    }
+
+    /// Reports that this failure kept a change from starting.
+    pub fn not_started(self) -> Self {
+        Self { message: not_started(&self.message), obstacle: Some(self.message), ..self }
+    }
+
+    /// Returns what went wrong, without the words that [`Self::not_started`] adds.
+    pub fn cause(&self) -> &str {
+        self.obstacle.as_ref().unwrap_or(&self.message)
+    }
+
     /// Prints the message and the hint to stderr, and returns the exit code.
     pub(super) fn report(self, out: &Printer) -> Exit {
         out.failure(&self.message, &self.hint);
@@ -67,33 +89,38 @@ impl Failure {
 
 impl From<DockerError> for Failure {
     fn from(fault: DockerError) -> Self {
-        Self { message: fault.why(), hint: fault.hint(), exit: Exit::Unusable }
+        Self::new(Exit::Unusable, fault.why(), fault.hint())
     }
 }
 
 impl From<NameMatchError> for Failure {
     fn from(error: NameMatchError) -> Self {
         let exit = if matches!(error, NameMatchError::Ambiguous { .. }) { Exit::Choice } else { Exit::Usage };
-        Self { message: error.to_string(), hint: error.hint(), exit }
+        Self::new(exit, error.to_string(), error.hint())
     }
 }
 
 impl From<StartRefusal> for Failure {
     fn from(refusal: StartRefusal) -> Self {
-        let exit = match &refusal {
-            StartRefusal::CutOff(_) | StartRefusal::Fault(_) | StartRefusal::JournalRefused(_) => Exit::Unusable,
-            _ => Exit::Choice,
+        use StartRefusal::{
+            CutOff, Fault, GroupBusy, JournalRefused, Lost, Misplaced, Newer, NotJournaled, NumberBlocked, Stale,
+            Unknown,
         };
-        Self { message: refusal.to_string(), hint: refusal.hint(), exit }
+        let failure = |exit| Self::new(exit, refusal.to_string(), refusal.hint());
+        match refusal {
+            CutOff(_) | Fault(_) | JournalRefused(_) => failure(Exit::Unusable).not_started(),
+            NotJournaled { .. } | NumberBlocked { .. } | Unknown { .. } => failure(Exit::Choice).not_started(),
+            Stale { .. } | GroupBusy { .. } | Lost { .. } | Newer { .. } | Misplaced { .. } => failure(Exit::Choice),
+        }
     }
 }
 
 /// Creates a failure with exit code 2, for an invalid command line.
 pub fn usage(message: impl Into<String>, hint: impl Into<String>) -> Failure {
-    Failure { message: message.into(), hint: hint.into(), exit: Exit::Usage }
+    Failure::new(Exit::Usage, message, hint)
 }
 
 /// Creates a failure with exit code 1.
 pub fn trouble(message: impl Into<String>, hint: impl Into<String>) -> Failure {
-    Failure { exit: Exit::Trouble, ..usage(message, hint) }
+    Failure::new(Exit::Trouble, message, hint)
 }

@@ -170,7 +170,10 @@ pub async fn run_on_one(
     let invocation = Invocation { foreign_flags, sudo, ..cli.common.invocation(Some(&choice.name)) };
     let own = CliContext { choice: Some(choice), out: Printer { out, invocation: invocation.into() }, ..cli.clone() };
     let done = verb(&own, one.clone()).await;
-    let done = done.map_err(|failure| Failure { hint: own.out.invocation.sentence(&failure.hint), ..failure });
+    let done = done.map_err(|failure| {
+        let hint = own.out.invocation.sentence(&failure.hint);
+        failure.with_hint(hint)
+    });
     let is_left_out = is_unnamed && done.is_err() && is_outside_swarms(&own).await;
     (!is_left_out).then_some(done)
 }

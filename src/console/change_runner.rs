@@ -25,7 +25,7 @@ pub(super) async fn carry_out(
     inbox: MsgSender,
 ) {
     let (remote, plan) = (task.watch.cluster.clone(), admitted.plan().id.clone());
-    let refuse = |Problem { why, hint }| {
+    let refuse = |Problem { why, hint, .. }| {
         inbox.send(Msg::ChangeRefused { cluster, plan: plan.clone(), why, hint: hint.into() });
     };
     let start =

@@ -10,6 +10,7 @@
 
 pub(crate) mod charset;
 mod document;
+mod json;
 mod medium;
 mod printer;
 pub(crate) mod standard_output;

@@ -10,7 +10,6 @@ use pinnace_core::text::passwords::without_logins;
 use pinnace_core::text::sanitize;
 use pinnace_core::time::Time;
 use serde::Serialize;
-use serde_json::Value;
 
 use super::{Document, Fit, Out, Stream, Table, Text, Tone, standard_output};
 
@@ -108,8 +107,8 @@ impl Printer {
 
     /// Prints a value as JSON, with all control and format characters escaped.
     pub fn json(&self, value: &impl Serialize) {
-        match serde_json::to_string_pretty(value) {
-            Ok(text) => self.line(&sanitize::json(&self.completed(&text))),
+        match super::json::format(value, &self.invocation) {
+            Ok(text) => self.line(&sanitize::json(&text)),
             Err(error) => self.failure(&format!("cannot write JSON: {error}"), ""),
         }
     }
@@ -140,29 +139,5 @@ impl Printer {
     /// Prints sections, each with a title and two columns.
     pub fn sections(&self, sections: &[Section]) {
         self.compose(Stream::Output, |document| sections.iter().for_each(|section| document.section(section)));
-    }
-
-    /// Adds the user's cluster options to the `hint` and `command` fields of pretty-printed JSON. The text is edited
-    /// line by line, so that the keys keep their order.
-    fn completed(&self, json: &str) -> String {
-        // Omit `sudo`, because a program that reads the JSON already has the necessary rights.
-        let invocation = Invocation { sudo: None, ..Invocation::clone(&self.invocation) };
-        let mut lines = Vec::new();
-
-        for line in json.lines() {
-            let (key, value) = line.split_once(": ").unwrap_or_default();
-            let value = value.trim_end_matches(',');
-            let text = || serde_json::from_str::<String>(value).ok();
-            let completed = match key.trim_start() {
-                "\"hint\"" => text().map(|hint| invocation.sentence(&hint)),
-                "\"command\"" => text().map(|command| invocation.complete(&command)),
-                _ => None,
-            };
-            lines.push(match completed {
-                Some(text) => format!("{key}: {}{}", Value::from(text), if line.ends_with(',') { "," } else { "" }),
-                None => line.to_owned(),
-            });
-        }
-        lines.join("\n")
     }
 }

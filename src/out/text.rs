@@ -6,6 +6,7 @@ use std::ops::Add;
 use anstyle::{AnsiColor, Style};
 use pinnace_core::report::inspect::LineTone;
 use pinnace_core::text::invocation::Invocation;
+use pinnace_core::text::markup;
 use pinnace_core::text::sanitize::clean;
 use pinnace_tui::wrap::{end, middle, width};
 use textwrap::core::Fragment;
@@ -29,6 +30,8 @@ pub enum Tone {
     Bad,
     /// Cyan, for a command that the user can type. It wraps only where a shell allows, so that it can be copied.
     Command,
+    /// Like `Command`, for a command or an option in backquotes within a sentence.
+    Code,
 }
 
 impl Tone {
@@ -40,7 +43,7 @@ impl Tone {
             Self::Good => AnsiColor::Green.on_default(),
             Self::Warning => AnsiColor::Yellow.on_default(),
             Self::Bad => AnsiColor::Red.on_default().bold(),
-            Self::Command => AnsiColor::Cyan.on_default(),
+            Self::Command | Self::Code => AnsiColor::Cyan.on_default(),
         }
     }
 
@@ -51,14 +54,18 @@ impl Tone {
     /// Gives one of pinnace's own sentences this tone, and styles the parts in backquotes as commands.
     pub fn prose(self, text: impl AsRef<str>) -> Text {
         let mut prose = Text::default();
-        let mut rest = text.as_ref();
-        while let Some((before, after)) = rest.split_once('`')
-            && let Some((command, after)) = after.split_once('`')
-        {
-            prose = prose + self.of(before) + Self::Command.of(format!("`{command}`"));
-            rest = after;
+        for fragment in markup::fragments(text.as_ref()) {
+            prose = prose
+                + match fragment {
+                    markup::Fragment::Words(words) => self.of(words),
+                    markup::Fragment::Code(code) => Self::Code.of(format!("`{code}`")),
+                };
         }
-        prose + self.of(rest)
+        prose
+    }
+
+    fn is_typed(self) -> bool {
+        matches!(self, Self::Command | Self::Code)
     }
 }
 
@@ -120,10 +127,12 @@ impl Text {
 
     /// Adds the user's cluster options to each command in the text.
     pub(super) fn complete(&mut self, invocation: &Invocation) {
-        for span in self.0.iter_mut().filter(|span| span.tone == Tone::Command) {
-            let is_quoted = span.text.starts_with('`');
-            span.text =
-                clean(&if is_quoted { invocation.sentence(&span.text) } else { invocation.complete(&span.text) });
+        for span in &mut self.0 {
+            match span.tone {
+                Tone::Command => span.text = clean(&invocation.complete(&span.text)),
+                Tone::Code => span.text = clean(&invocation.sentence(&span.text)),
+                _ => {}
+            }
         }
     }
 
@@ -177,7 +186,7 @@ impl Text {
         let mut word = Word::default();
         for span in &self.0 {
             for letter in span.text.chars() {
-                if letter == ' ' && span.tone != Tone::Command {
+                if letter == ' ' && !span.tone.is_typed() {
                     word.blanks += 1;
                     continue;
                 }
@@ -235,15 +244,16 @@ impl Word {
             }
         }
 
+        let tone = self.text.0.iter().map(|span| span.tone).find(|tone| tone.is_typed()).unwrap_or(Tone::Command);
         let mut parts = Vec::new();
         let mut part = Text::default();
         for argument in arguments {
             if part.is_empty() {
                 part = argument;
             } else if part.width() + 1 + argument.width() + MARK.len() <= cells {
-                part = part + Tone::Command.of(" ") + argument;
+                part = part + tone.of(" ") + argument;
             } else {
-                parts.push(Self { text: part + Tone::Command.of(MARK), blanks: 1 });
+                parts.push(Self { text: part + tone.of(MARK), blanks: 1 });
                 part = argument;
             }
         }

@@ -7,6 +7,10 @@
 //! A failure stops the queue, except in a refresh or the undo of a refresh. The queue exists only in the memory of one
 //! command or console. If that process exits, the remaining plans are not applied.
 
+use std::collections::BTreeMap;
+
+use serde::Serialize;
+
 use crate::admission::Freshness;
 use crate::change::{ChangeState, Progress};
 use crate::finding::{Code, Finding, Severity};
@@ -14,6 +18,7 @@ use crate::plan::{Goal, Plan, Step, StepState, identity};
 use crate::planner::PlanDraft;
 use crate::report::outcome::{EndedChange, Verdict};
 use crate::swarm::Naming;
+use crate::text::problem::not_started;
 use crate::text::{clean, join_names};
 use crate::world::World;
 
@@ -46,6 +51,25 @@ pub enum Fate {
     NotStarted(String),
 }
 
+/// What became of a queued plan, as reports count it. Summaries list the outcomes in this order.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, derive_more::Display)]
+#[serde(rename_all = "kebab-case")]
+#[display(rename_all = "lowercase")]
+pub enum EntryOutcome {
+    Planned,
+    Updated,
+    /// A rollback succeeded.
+    Undone,
+    /// An update failed, and was rolled back.
+    #[display("rolled back")]
+    RolledBack,
+    /// A rollback failed.
+    Failed,
+    #[display("not started")]
+    NotStarted,
+    Unfinished,
+}
+
 impl Entry {
     /// Returns the names of the updated services for a refresh or its undo, and the group's name otherwise.
     pub fn name(&self) -> String {
@@ -61,17 +85,16 @@ impl Entry {
         self.plan.image_updates().map(|placed| placed.step)
     }
 
-    /// Returns a short status, such as `planned`, `updated` or `rolled back`.
-    pub fn label(&self) -> &'static str {
+    pub fn outcome(&self) -> EntryOutcome {
         let is_rollback = self.plan.is_rollback();
         match self.fate {
-            Fate::Waits => "planned",
-            Fate::Ended(Verdict::Done, _) if is_rollback => "undone",
-            Fate::Ended(Verdict::Done, _) => "updated",
-            Fate::Ended(Verdict::Failed | Verdict::Undone, _) if is_rollback => "failed",
-            Fate::Ended(Verdict::Failed | Verdict::Undone, _) => "rolled back",
-            Fate::NotStarted(_) => "not started",
-            Fate::Ended(..) | Fate::Runs => "unfinished",
+            Fate::Waits => EntryOutcome::Planned,
+            Fate::Ended(Verdict::Done, _) if is_rollback => EntryOutcome::Undone,
+            Fate::Ended(Verdict::Done, _) => EntryOutcome::Updated,
+            Fate::Ended(Verdict::Failed | Verdict::Undone, _) if is_rollback => EntryOutcome::Failed,
+            Fate::Ended(Verdict::Failed | Verdict::Undone, _) => EntryOutcome::RolledBack,
+            Fate::NotStarted(_) => EntryOutcome::NotStarted,
+            Fate::Ended(..) | Fate::Runs => EntryOutcome::Unfinished,
         }
     }
 
@@ -81,7 +104,7 @@ impl Entry {
         match &self.fate {
             Fate::Waits | Fate::Runs => String::new(),
             Fate::Ended(_, text) => text.clone(),
-            Fate::NotStarted(why) => format!("not started: {why}"),
+            Fate::NotStarted(why) => not_started(why),
         }
     }
 }
@@ -166,7 +189,7 @@ impl Queue {
                 Fate::NotStarted("the change was cancelled".to_owned())
             }
             (Verdict::Failed, Some((_, own, failure))) if own.is_refused => {
-                Fate::NotStarted(failure.why.trim_start_matches("not started: ").to_owned())
+                Fate::NotStarted(failure.obstacle.as_ref().unwrap_or(&failure.why).clone())
             }
             (Verdict::Failed, Some((step, _, failure))) if let Some(change) = step.difference() => {
                 Fate::Ended(Verdict::Failed, format!("rolled back to {}: {}", change.from, failure.why))
@@ -229,9 +252,11 @@ impl Queue {
     pub fn summary(&self) -> String {
         // An undo makes one change per group, so count its services instead of its changes.
         let weight = |entry: &Entry| if entry.undoes_refresh { entry.updates().count() } else { 1 };
-        let count = |word: &str| self.entries.iter().filter(|entry| entry.label() == word).map(weight).sum::<usize>();
-        let words = ["updated", "undone", "rolled back", "failed", "not started", "unfinished"];
-        let parts = words.into_iter().filter(|word| count(word) > 0).map(|word| format!("{} {word}", count(word)));
+        let mut counts = BTreeMap::new();
+        for entry in self.entries.iter().filter(|entry| entry.fate != Fate::Waits) {
+            *counts.entry(entry.outcome()).or_insert(0) += weight(entry);
+        }
+        let parts = counts.iter().filter(|(_, count)| **count > 0).map(|(outcome, count)| format!("{count} {outcome}"));
         parts.collect::<Vec<_>>().join(", ")
     }
 }

@@ -45,8 +45,6 @@ const AT_ONCE: usize = 8;
 const LOGS_AT_ONCE: usize = 20;
 /// The timeout for one round of reading the logs of all running services in a report.
 const LOGS_TIMEOUT: Duration = Duration::from_secs(8);
-/// Logs are read in two rounds: first those of the running tasks, then earlier logs that show when the errors began.
-const LOG_ROUNDS: usize = 2;
 /// The timeout for one service's logs when they are queried alone, so that no other result waits for them.
 const SLOW_LOGS: Duration = Duration::from_secs(60);
 /// The timeout for asking the Docker Engine about an image, so that a slow lookup does not hold up a plan.
@@ -184,10 +182,10 @@ impl Cluster {
     /// Reads the logs of the running services among `services`, and then any earlier logs needed to date their errors.
     /// `limit` is the timeout for each of the two rounds.
     pub(crate) async fn learn_running_logs(&self, services: &[ServiceId], world: &mut World, limit: Duration) {
-        for _ in 0..LOG_ROUNDS {
-            let wants = running_logs::queries(world, &named(world, services));
-            self.learn_logs(wants, world, limit).await;
-        }
+        let current = running_logs::queries(world, &named(world, services));
+        self.learn_logs(current, world, limit).await;
+        let earlier = running_logs::queries(world, &named(world, services));
+        self.learn_logs(earlier, world, limit).await;
     }
 
     /// Answers the log queries in `wants`. A query that has not started within `limit` stays unanswered.
@@ -227,13 +225,9 @@ impl Cluster {
 
     /// Answers queries about images and versions, and calls `wants` again until the answers lead to no further queries.
     pub async fn learn_all(&self, facts: &mut Facts, wants: impl Fn(&Facts) -> BTreeSet<FactQuery>) {
-        for _ in 0..ROUNDS {
-            let wants = wants(facts);
-            if wants.is_empty() {
-                break;
-            }
-            self.learn_facts(wants, facts).await;
-        }
+        let wants = |_: &World, facts: &Facts| wants(facts).into_iter().filter(|want| !want.is_for_cluster()).collect();
+        // Only queries to the swarm can fail, or change the world.
+        let _ = self.learn_rounds(&mut World::default(), facts, wants).await;
     }
 
     /// Lists the files of an image by downloading its layers. Calls `progress` during the download.

@@ -7,6 +7,7 @@ use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};
 
+use pinnace_core::journal::operator_with_sudo;
 use pinnace_core::swarm::id::ChangeId;
 use pinnace_core::text::sanitize::{clean, quoted};
 use sha2::{Digest as _, Sha256};
@@ -158,7 +159,7 @@ fn operator() -> String {
     let users = std::fs::read_to_string("/etc/passwd").unwrap_or_default();
     let mut text = user(&users, uid).or_else(|| var("USER")).unwrap_or_else(|| uid.to_string());
     if let Some(sudo) = var("SUDO_USER") {
-        text = format!("{text} (sudo by {sudo})");
+        text = operator_with_sudo(&text, &sudo);
     }
     // `sudo` removes `SSH_CONNECTION`, but the shell that started `sudo` still has it.
     let ssh = var("SSH_CONNECTION").or_else(|| inherited(Path::new("/proc"), "SSH_CONNECTION"));

@@ -22,11 +22,21 @@ pub struct TextDialog {
     pub top: usize,
     /// The text that the copy key copies, or `None` if the window offers nothing to copy.
     pub copy: Option<Copyable>,
+    /// What the window shows, if the console replaces the text while the window is open.
+    pub live_content: Option<LiveContent>,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum LiveContent {
+    /// The report, whose data is still being read.
+    Report,
+    /// The details of the step at this index in the change on screen.
+    Step(usize),
 }
 
 impl TextDialog {
     pub fn new(title: String, lines: Vec<String>) -> Self {
-        Self { title, lines, top: 0, copy: None }
+        Self { title, lines, top: 0, copy: None, live_content: None }
     }
 }
 

@@ -53,7 +53,7 @@ pub async fn apply(
         let needs = drawn.request().needs(session.own_guard(), &consent(how));
         if let Some(Need::Stale(what)) = needs.iter().find(|need| matches!(need, Need::Stale(_))) {
             let hint = "run the command that saved the plan again".to_owned();
-            return Err(Failure { message: format!("{group} is stale: {what}"), hint, exit: Exit::Choice });
+            return Err(Failure::new(Exit::Choice, format!("{group} is stale: {what}"), hint));
         }
         drawn
     } else {
@@ -155,10 +155,9 @@ pub async fn show_or_apply(
 pub(super) async fn compare_secrets(session: &Session, names: &[String]) -> Result<(), Failure> {
     for name in names {
         if !session.cluster.docker.is_same_secret(name).await? {
-            let message = format!(
-                "not started: the secret {name} already exists with different content, which Docker cannot change"
-            );
-            return Err(trouble(message, Rotate::HINT));
+            let message =
+                format!("the secret {name} already exists with different content, which Docker cannot change");
+            return Err(trouble(message, Rotate::HINT).not_started());
         }
     }
     Ok(())
@@ -168,8 +167,8 @@ pub fn not_taken_over(change: &str, refusal: TakeoverRefusal) -> Failure {
     if let TakeoverRefusal::Fault(fault) = refusal {
         return fault.into();
     }
-    let Problem { why, hint } = refusal.problem(change);
-    Failure { message: why, hint: hint.into(), exit: Exit::Choice }
+    let Problem { why, hint, .. } = refusal.problem(change);
+    Failure::new(Exit::Choice, why, hint)
 }
 
 /// Marks a run that takes over an unfinished change without `resume`, as the next deploy or refresh does.
@@ -255,13 +254,15 @@ pub(super) async fn carry_out(
         progress_text::print(session, plan, planning::settle(session, how.settle), &mut events, &mut progress).await;
     }
     signals.abort();
-    let outcome = running.await.map_err(|error| Failure {
-        message: format!("an internal error in pinnace stopped the change: {error}"),
-        hint: format!(
-            "{} shows how far the change got, and lets you take over",
-            Command::Resume(plan.change_name(), Vec::new())
-        ),
-        exit: Exit::Partial,
+    let outcome = running.await.map_err(|error| {
+        Failure::new(
+            Exit::Partial,
+            format!("an internal error in pinnace stopped the change: {error}"),
+            format!(
+                "{} shows how far the change got, and lets you take over",
+                Command::Resume(plan.change_name(), Vec::new())
+            ),
+        )
     })??;
     Ok((progress, outcome))
 }

@@ -181,7 +181,7 @@ pub fn explain(out: &Printer, code: &str, json: bool) -> Result<Exit, Failure> {
         ("all", _) => Code::ALL.to_vec(),
         (_, Some(code)) => vec![code],
         (_, None) => {
-            return Err(usage(format!("unknown finding `{code}`"), Command::ExplainFindings + " lists all findings"));
+            return Err(usage(format!("unknown finding `{code}`"), Command::ExplainFindings.lists("all findings")));
         }
     };
     if json {

@@ -1,7 +1,7 @@
 //! Prints the end of a change: the result for each service, the verdict, what is running, and the suggested next
 //! commands.
 
-use pinnace_core::change::{NewsKind, READ_THE_LOGS, ServiceEffect, StepProgress};
+use pinnace_core::change::{NewsKind, ServiceEffect, StepProgress};
 use pinnace_core::diagnosis::Diagnosis;
 use pinnace_core::finding::Code;
 use pinnace_core::plan::{Step, StepState};
@@ -70,8 +70,9 @@ fn undone_by_control_plane(result: &ChangeResult<'_>) -> Option<Hint> {
 
 fn hints_after_failure(session: &Session, result: &ChangeResult<'_>, json: bool) -> Vec<Hint> {
     // Drop the generic advice for a failure if the diagnosis quotes the service's own error, which is more useful.
-    let is_needless = |step: &Step, hint: &str| {
-        let says_more = |found: &Diagnosis| found.quotes_error || (hint == READ_THE_LOGS && !found.excerpt.is_empty());
+    let is_needless = |step: &Step, hint: &Hint| {
+        let says_more =
+            |found: &Diagnosis| found.quotes_error || (hint.only_points_to_logs() && !found.excerpt.is_empty());
         hint.is_empty() || result.diagnosis(&step.name).is_some_and(says_more)
     };
     let mut steps = result.plan.steps.iter().zip(&result.progress.steps);

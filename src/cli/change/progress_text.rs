@@ -254,7 +254,7 @@ impl ProgressPrinter<'_> {
             ChangeEventKind::Ordered { order: OperatorCommand::KeepAsIs } => {
                 "keeping the services as they are".to_owned()
             }
-            ChangeEventKind::Ordered { order } => format!("decision: {}", order.label()),
+            ChangeEventKind::Ordered { order } => format!("decision: {}", order.code()),
             ChangeEventKind::Lost { why } => format!("lost control of the change: {why}"),
             _ => return None,
         })

@@ -123,8 +123,8 @@ pub async fn run(
     // Report the risk to the data first, because it may change the operator's mind about everything else.
     let needs = request.needs(session.own_guard(), &consent(how));
     if let Some(need) = needs.iter().find(|need| matches!(need, Need::DataChanged { .. })) {
-        let hint = "add `--ack` to roll back anyway, or use `--keep`".into();
-        return Err(Failure { message: format!("not rolled back: {need}"), hint, exit: Exit::Choice });
+        let hint = "add `--ack` to roll back anyway, or use `--keep`";
+        return Err(Failure::new(Exit::Choice, format!("not rolled back: {need}"), hint));
     }
     let admitted = admit_takeover(&session, &ticket, request, how).await?;
     apply::follow(&session, admitted, how, None, json).await

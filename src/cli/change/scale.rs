@@ -77,7 +77,7 @@ pub(super) fn service<'a>(world: &'a World, name: &str) -> Result<(GroupKey, &'a
     let found: Vec<&Service> = world.members(&group).filter(|service| scope.holds(service)).collect();
     match found.as_slice() {
         [service] => Ok((group, service)),
-        [] => Err(usage(format!("{group} no longer has any services"), Command::Status(None) + " lists the services")),
+        [] => Err(usage(format!("{group} no longer has any services"), Command::Status(None).lists("the services"))),
         _ => {
             let names = found.iter().map(|service| service.name.as_str()).collect::<Vec<_>>().join(", ");
             Err(usage(format!("`{name}` has several services"), format!("choose one of: {names}")))

@@ -48,7 +48,7 @@ fn stack(world: &World, name: &str) -> Result<(GroupKey, Scope), Failure> {
     if group.kind != GroupKind::Stack {
         return Err(usage(
             format!("{group} is not a stack, so it has no stack file"),
-            Command::PermanentFix(group.to_string()) + " shows how to make its pins permanent",
+            Command::PermanentFix(group.to_string()).shows("how to make its pins permanent"),
         ));
     }
     Ok((group, scope))
@@ -81,7 +81,7 @@ pub async fn write(cli: &CliContext, name: &str, file: &Path, json: bool) -> Res
             "wait for the change to finish, or end it with {}",
             Command::Resume(entry.ticket.name(), Vec::new())
         );
-        return Err(Failure { message, hint, exit: Exit::Choice });
+        return Err(Failure::new(Exit::Choice, message, hint));
     }
     returned::read(&session, &mut world, Some(&group)).await?;
     session.cluster.learn_document(&group, &doc, &mut world, &mut facts).await?;
@@ -159,7 +159,7 @@ pub async fn check(
     if let Some(mistake) = &session.config.settings.locked_by {
         let message =
             format!("not checked: the error in line {} of the configuration may hide a trust rule", mistake.line);
-        return Err(trouble(message, Command::CheckConfig + " lists the errors"));
+        return Err(trouble(message, Command::CheckConfig.lists("the errors")));
     }
     let (group, scope) = match selector::target(&world, name) {
         Err(NameMatchError::Unknown { .. }) => {

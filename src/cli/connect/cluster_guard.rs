@@ -95,7 +95,7 @@ fn guard_refusal(need: &Need, cluster: &str) -> Option<Failure> {
         Need::Reason(_) => (need.to_string(), "add `--reason TEXT`".to_owned()),
         _ => return None,
     };
-    Some(Failure { message: format!("not started: {why}"), hint, exit: Exit::Choice })
+    Some(Failure::new(Exit::Choice, why, hint).not_started())
 }
 
 fn plan_refusal(need: &Need, plan: &Plan, how: &SharedApplyArgs) -> Failure {
@@ -117,14 +117,14 @@ fn plan_refusal(need: &Need, plan: &Plan, how: &SharedApplyArgs) -> Failure {
         ),
         _ => (acknowledge.as_str(), Exit::Choice),
     };
-    Failure { message: format!("not started: {need}"), hint: hint.to_owned(), exit }
+    Failure::new(exit, need.to_string(), hint).not_started()
 }
 
 /// Returns the swarm's strictest protection, and the name of the cluster that this protection is configured for.
 async fn guard_before_write(session: &Session) -> Result<(WriteProtection, String), Failure> {
-    ask_guarded_clusters(session).await.map_err(|fault| Failure {
-        message: format!("not started: cannot check whether a guard applies to this swarm: {}", fault.why()),
-        ..fault.into()
+    ask_guarded_clusters(session).await.map_err(|fault| {
+        let why = format!("cannot check whether a guard applies to this swarm: {}", fault.why());
+        Failure::new(Exit::Unusable, why, fault.hint()).not_started()
     })
 }
 

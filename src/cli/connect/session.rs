@@ -231,7 +231,9 @@ impl Session {
     pub async fn world(&self) -> Result<World, Failure> {
         match Box::pin(self.cluster.world()).await {
             Ok(world) => Ok(world),
-            Err(fault) => Err(Failure { hint: Box::pin(hint(&self.cluster.docker, &fault)).await, ..fault.into() }),
+            Err(fault) => {
+                Err(Failure::from(fault.clone()).with_hint(Box::pin(hint(&self.cluster.docker, &fault)).await))
+            }
         }
     }
 

@@ -105,14 +105,14 @@ async fn rule(session: &Session, world: &mut World) -> Result<PruneRule, Failure
     session.cluster.learn(&PruneRule::queries(world), world, &mut Facts::default()).await?;
     let kept = Box::pin(keep::list(session, world, None, true)).await?;
     if !kept.gaps.is_empty() {
-        return Err(Failure {
-            message: format!(
+        return Err(Failure::new(
+            Exit::Trouble,
+            format!(
                 "nothing was removed, because the list of images to keep may be incomplete: {}",
                 kept.gaps.join("; ")
             ),
-            hint: "prune again once `pinnace keep --details` exits with 0".to_owned(),
-            exit: Exit::Trouble,
-        });
+            "prune again once `pinnace keep --details` exits with 0",
+        ));
     }
     Ok(PruneRule::new(world, kept.images.keys().map(String::as_str)))
 }

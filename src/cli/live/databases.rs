@@ -59,8 +59,9 @@ pub async fn read(
 
 pub(super) fn member(world: &World, service: &Service) -> Option<StatusMember> {
     let known = world.membership(service)?;
+    let source = known.source_label().to_owned();
     let (role, streams, lag, at, text) = (known.role, known.streams, known.lag, known.at, known.text);
-    Some(StatusMember { role, streams, lag, source: known.source.to_owned(), at, text })
+    Some(StatusMember { role, streams, lag, source, at, text })
 }
 
 pub(super) fn managed(world: &World) -> Vec<StatusDatabase> {

@@ -48,13 +48,12 @@ pub async fn read(session: &Session, world: &mut World, query: &UsageQuery, all_
         return Ok(());
     }
     if session.guard == WriteProtection::ReadOnly {
-        return Err(Failure {
-            message: format!("`--all-nodes` starts a temporary service, but cluster {} is read-only", session.name),
-            hint: "remove `--all-nodes`; to measure tasks on other nodes without a service, set `node_host` in \
-             the configuration"
-                .to_owned(),
-            exit: Exit::Choice,
-        });
+        return Err(Failure::new(
+            Exit::Choice,
+            format!("`--all-nodes` starts a temporary service, but cluster {} is read-only", session.name),
+            "remove `--all-nodes`; to measure tasks on other nodes without a service, set `node_host` in \
+             the configuration",
+        ));
     }
 
     let cluster = &session.cluster;

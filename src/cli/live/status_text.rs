@@ -21,7 +21,7 @@ use pinnace_core::text::grouped_as_met;
 use pinnace_core::text::name_list::counted;
 use pinnace_core::text::sentence::statement;
 use pinnace_core::time::{Time, age, span};
-use pinnace_core::wire::v1::{StatusNode, StatusOutput, StatusService};
+use pinnace_core::wire::v1::{StatusOutput, StatusService};
 use pinnace_core::world::{Membership, World};
 
 use super::diagnoses::{self, INDENT, tone};
@@ -62,9 +62,9 @@ pub(super) fn print(
     }
 
     document.gap();
-    let troubled = count_needing_attention(status, world);
+    let failing = count_failing_or_returned(status, world);
     let ailing = rows.iter().filter(|(service, _)| despite_running(world, service).is_some()).count();
-    document.paragraph("", service_verdict(troubled, ailing, rows.len()) + " " + node_verdict(&status.nodes));
+    document.paragraph("", service_verdict(failing, ailing, rows.len()) + " " + node_verdict(world));
     if let Some(unread) = describe_unread(&status.unread_logs) {
         document.paragraph("", Tone::Quiet.of(statement(&unread)));
     }
@@ -90,11 +90,11 @@ pub(super) fn print_nodes(session: &Session, status: &StatusOutput, conditions: 
     for problem in conditions.iter().chain(&status.unreadable) {
         document.paragraph(Tone::Warning.of("! "), problem);
     }
-    let troubled = count_needing_attention(status, world);
-    if troubled > 0 {
+    let failing = count_failing_or_returned(status, world);
+    if failing > 0 {
         document.gap();
-        document.paragraph("", service_verdict(troubled, 0, status.services.len()));
-        document.hint(0, &(Command::Status(None) + " shows what is wrong").to_string());
+        document.paragraph("", service_verdict(failing, 0, status.services.len()));
+        document.hint(0, &(Command::Status(None).shows("what is wrong")).to_string());
     }
     session.out.print(&document);
     if let Some(limit) = &status.degraded {
@@ -102,7 +102,7 @@ pub(super) fn print_nodes(session: &Session, status: &StatusOutput, conditions: 
     }
 }
 
-fn count_needing_attention(status: &StatusOutput, world: &World) -> usize {
+fn count_failing_or_returned(status: &StatusOutput, world: &World) -> usize {
     let is_failing =
         |name: &str| world.service_named(name).is_some_and(|service| world.state(&service.id).is_trouble());
     status.services.iter().filter(|row| is_failing(&row.name) || row.returned.is_some()).count()
@@ -163,7 +163,7 @@ fn services(session: &Session, world: &World, rows: &[(&Service, &StatusService)
         if let Some(member) = world.membership(service).filter(Membership::has_news) {
             list.table.below(
                 Text::from(format!("↳ {}", member.text))
-                    + Tone::Quiet.of(format!(" · {}, {}", member.source, ago(member.at, now))),
+                    + Tone::Quiet.of(format!(" · {}, {}", member.source_label(), ago(member.at, now))),
             );
         }
     }
@@ -191,10 +191,6 @@ fn ports(service: &Service, tasks: &[Task], is_brief: bool) -> String {
     let ports = service.published_ports(tasks);
     let more = if ports.len() > PORTS { format!(" +{}", ports.len() - PORTS) } else { String::new() };
     ports.iter().take(PORTS).map(number).collect::<Vec<_>>().join(", ") + &more
-}
-
-fn is_usual(node: &StatusNode) -> bool {
-    node.state == "ready" && node.availability == "active"
 }
 
 /// Builds the table of nodes. Unless `lists_all` is set, the table has only the nodes that accept no tasks.
@@ -228,20 +224,20 @@ fn nodes(world: &World, lists_all: bool) -> Table {
     table
 }
 
-fn service_verdict(troubled: usize, ailing: usize, all: usize) -> Text {
+fn service_verdict(failing: usize, ailing: usize, all: usize) -> Text {
     let services = counted(all, "service");
     let more = if ailing > 0 { format!("; {ailing} more running with problems") } else { String::new() };
-    match (troubled, all) {
+    match (failing, all) {
         (_, 0) => Text::from("There are no services."),
         (0, _) if ailing > 0 => Tone::Warning.of(format!("{services}, {ailing} running with problems.")),
         (0, _) => Tone::Good.of(format!("{services}, none failing.")),
         (1, _) => Tone::Bad.of(format!("1 of {services} needs attention{more}.")),
-        _ => Tone::Bad.of(format!("{troubled} of {services} need attention{more}.")),
+        _ => Tone::Bad.of(format!("{failing} of {services} need attention{more}.")),
     }
 }
 
-fn node_verdict(nodes: &[StatusNode]) -> Text {
-    match (nodes.iter().filter(|node| is_usual(node)).count(), nodes.len()) {
+fn node_verdict(world: &World) -> Text {
+    match (world.nodes.values().filter(|node| node.takes_tasks()).count(), world.nodes.len()) {
         (1, 1) => Text::from("The node is ready."),
         (usual, all) if usual == all => Text::from(format!("All {all} nodes are ready.")),
         (usual, all) => Tone::Warning.of(format!("{usual} of {} can take tasks.", counted(all, "node"))),

@@ -11,8 +11,6 @@ use crate::cli::connect::session::{CliContext, Session};
 use crate::cli::{Exit, Failure};
 use crate::out::{Document, Tone};
 
-const LEFT_JOB: &str = "a helper service left behind by an interrupted pinnace process";
-
 /// Lists the faulty journal entries. Exits with 1 if there are any.
 pub async fn check(cli: &CliContext, json: bool) -> Result<Exit, Failure> {
     let session = Session::open(cli)?;
@@ -131,13 +129,15 @@ fn entry(fault: &FaultyEntry, is_repaired: bool) -> JournalFaultEntry {
         repair: repair.to_owned(),
         hint,
         is_repaired,
+        is_service: false,
     }
 }
 
 fn left_job(name: &str, is_repaired: bool) -> JournalFaultEntry {
     JournalFaultEntry {
         config: name.to_owned(),
-        problem: LEFT_JOB.to_owned(),
+        is_service: true,
+        problem: "a helper service left behind by an interrupted pinnace process".to_owned(),
         harm: "it clutters `docker service ls`".to_owned(),
         repair: "remove".to_owned(),
         hint: None,
@@ -155,8 +155,7 @@ fn show(session: &Session, place: &JournalPlace, faults: Vec<JournalFaultEntry>,
         out.success("all journal entries are readable");
     }
     for fault in &faults {
-        let name =
-            if fault.problem == LEFT_JOB { format!("service {}", fault.config) } else { place.name(&fault.config) };
+        let name = if fault.is_service { format!("service {}", fault.config) } else { place.name(&fault.config) };
         let mut document = Document::default();
         document.paragraph(Tone::Bad.of("✖ "), format!("{name}: {}", fault.problem));
         let repair = match (fault.repair.as_str(), fault.is_repaired) {

@@ -83,5 +83,5 @@ pub async fn removed(session: &Session, world: &World, name: &str) -> Option<Fai
 }
 
 pub fn list_hint(group: &GroupKey) -> Hint {
-    Command::Releases(Some(group.to_string())) + " lists the releases"
+    Command::Releases(Some(group.to_string())).lists("the releases")
 }

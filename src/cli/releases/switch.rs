@@ -134,6 +134,6 @@ fn acknowledge(removal: &RemovalArgs, what: &str) -> Result<(), Failure> {
     if removal.ack {
         return Ok(());
     }
-    let message = format!("not started: this removes {what}, and cannot be undone");
-    Err(Failure { message, hint: "add `--ack` to confirm".to_owned(), exit: Exit::Choice })
+    let message = format!("this removes {what}, and cannot be undone");
+    Err(Failure::new(Exit::Choice, message, "add `--ack` to confirm").not_started())
 }

@@ -215,7 +215,8 @@ fn add_sections(text: &mut String, command: &Command, path: &str) -> std::io::Re
         let path = format!("{path} {}", verb.get_name().to_uppercase());
         text.extend([".SH ", &path, "\n", &section]);
         if let Some(examples) = verb.get_before_help() {
-            let examples = examples.to_string().replace("Examples:\n", "").replace('-', "\\-");
+            // The first line is the heading.
+            let examples = examples.to_string().lines().skip(1).collect::<Vec<_>>().join("\n").replace('-', "\\-");
             text.extend([".SS EXAMPLES\n.nf\n", &examples, "\n.fi\n"]);
         }
         add_sections(text, verb, &path)?;

@@ -83,12 +83,7 @@ pub(super) fn open_warnings(plan: &Plan, given: &[Acknowledgement]) -> usize {
 /// read from the finding's subject instead.
 fn subjects<'a>(plan: &Plan, finding: &'a Finding) -> Vec<&'a str> {
     if finding.services.is_empty() || plan.steps.iter().any(|step| step.node().is_some()) {
-        // Strip the role that follows a database member in parentheses, as in `pg-a (db node n1, primary), web`.
-        let outside = finding.subject.split(')').filter_map(|part| part.split(" (").next());
-        return outside
-            .flat_map(|names| names.split(", "))
-            .filter(|name| !name.is_empty() || finding.subject.is_empty())
-            .collect();
+        return finding.subject_names();
     }
     finding.services.iter().map(String::as_str).collect()
 }

@@ -64,7 +64,7 @@ impl ServiceEffect {
     /// or if the previous revision logged errors too.
     pub fn instead_of_undo(&self, service: &str) -> Option<Hint> {
         if let Some(job) = self.new_error.as_ref().and_then(|error| error.job.clone()) {
-            return Some(Command::Logs(job) + " shows what the job did; a rollback does not undo it");
+            return Some(Command::Logs(job).shows("what the job did; a rollback does not undo it"));
         }
         let choose =
             Command::Why(service.to_owned()) + " suggests a rollback target; the previous revision logged errors too";

@@ -162,6 +162,9 @@ pub enum ChangeEventKind {
         unit: usize,
         why: String,
         hint: Hint,
+        /// What kept the step from starting, if the step did not start.
+        #[serde(skip)]
+        obstacle: Option<String>,
     },
     /// The last log lines of a new task that was still running when its step failed. The event is not logged.
     Quoted {

@@ -21,14 +21,11 @@ pub(super) fn for_pending(error: &str, service: &str) -> Option<Hint> {
         ("missing plugin", "install the service's volume or network driver on the nodes"),
     ];
     let (_, advice) = KNOWN.iter().find(|(words, _)| error.contains(words))?;
-    Some(Hint::from(advice) + "; " + Command::WhyPending(service.to_owned()) + " shows why each node was ruled out")
+    Some(Hint::from(advice) + "; " + Command::WhyPending(service.to_owned()).shows("why each node was ruled out"))
 }
 
-pub const READ_THE_LOGS: &str = "the program exited: check the service's logs";
-
-/// Returns advice for a failed task. `error` is the task's error message, with or without a prefix such as `failed: `.
+/// Returns advice for a failed task. `error` is Docker's error message for the task.
 pub fn for_failure(error: &str, service: &str) -> Hint {
-    let error = error.trim_start_matches("failed: ").trim_start_matches("rejected: ");
     let advice = match Reason::of(error) {
         Reason::StartCancelled => "try again: Docker aborted the start of a task, which is not a fault of the image",
         Reason::NoAddress => "run fewer tasks in the service's networks, or move it to a network with a larger subnet",
@@ -38,15 +35,14 @@ pub fn for_failure(error: &str, service: &str) -> Hint {
         Reason::Exited if exit_code(error) == Some(137) => {
             "the task was killed, possibly for lack of memory: check the service's memory limit"
         }
-        Reason::Exited => READ_THE_LOGS,
+        Reason::Exited => return Hint::pointing_to_logs("the program exited: check the service's logs"),
         Reason::MissingBindSource => "create that directory on the node, or run the service on a node that has it",
         Reason::MissingSecret => "give the service a secret or config that exists",
         Reason::UnknownUser => "set a user that exists in the image",
         Reason::Evicted => "check the node's labels and availability",
         Reason::Pull => {
             return "the node could not pull the image: "
-                + Command::Check(service.to_owned())
-                + " shows the likely reason";
+                + Command::Check(service.to_owned()).shows("the likely reason");
         }
         Reason::NotStarted => "the service's command cannot start in this image: check the command and the entrypoint",
         Reason::PortTaken => "free that port on the node, or publish another one",
@@ -85,16 +81,15 @@ mod tests {
     fn every_known_failure_has_its_help() {
         let other = for_failure("something new", "api");
         for why in [
-            "rejected: No such image: r/a:1",
-            "failed: task: non-zero exit (1)",
-            "failed: task: non-zero exit (137): dockerexec: unhealthy container",
-            "failed: starting container failed: failed to create shim task: OCI runtime create failed",
-            "rejected: invalid mount config for type \"bind\": bind source path does not exist: /nosuch/dir",
-            "failed: starting container failed: unable to find user nosuchuser",
-            "rejected: assigned node no longer meets constraints",
+            "No such image: r/a:1",
+            "task: non-zero exit (1)",
+            "task: non-zero exit (137): dockerexec: unhealthy container",
+            "starting container failed: failed to create shim task: OCI runtime create failed",
+            "invalid mount config for type \"bind\": bind source path does not exist: /nosuch/dir",
+            "starting container failed: unable to find user nosuchuser",
+            "assigned node no longer meets constraints",
         ] {
             assert_ne!(for_failure(why, "api"), other, "{why}");
-            assert_eq!(for_failure(why, "api"), for_failure(why.split_once(": ").unwrap().1, "api"));
         }
         assert!(
             for_failure("task: non-zero exit (137): dockerexec: unhealthy container", "api").contains("health check")

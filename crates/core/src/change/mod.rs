@@ -36,7 +36,7 @@ mod wait;
 pub use advance::{ChangeAdvance, WHOLE, replaced_tasks};
 pub use effect::{Harm, NewError, NewsKind, Repair, RepairEnd, ServiceEffect};
 pub use event::{ChangeEvent, ChangeEventKind, StepPhase, TaskLine};
-pub use failure_hints::{READ_THE_LOGS, for_failure};
+pub use failure_hints::for_failure;
 pub(crate) use next::failed_members;
 pub use next::{Decision, next, next_to_provide, taken_with};
 pub use policy::{ExecutionPolicy, OnFailure, PolicyChoice, default_policy};

@@ -442,7 +442,8 @@ impl Progress {
                 step.update.clone_from(update);
                 step.wait.clone_from(wait);
             }
-            ChangeEventKind::Failed { why, hint, .. } => {
+            ChangeEventKind::Failed { why, hint, obstacle, .. } => {
+                let obstacle = obstacle.clone().filter(|_| step.failure.is_none());
                 // The first failure stays visible when the rollback fails as well.
                 let why = match step.failure.take() {
                     Some(Problem { why: first, .. }) if step.direction == Direction::Back => {
@@ -460,7 +461,7 @@ impl Progress {
                     }
                     _ => why.clone(),
                 };
-                step.failure = Some(Problem::new(why, hint.clone()));
+                step.failure = Some(Problem { why, hint: hint.clone(), obstacle });
             }
             ChangeEventKind::Quoted { output, .. } if step.output.is_empty() => step.output.clone_from(output),
             ChangeEventKind::Marked { mark, .. } => drop(step.marks.insert(*mark)),

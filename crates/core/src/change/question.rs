@@ -143,8 +143,8 @@ impl OperatorCommand {
         self == Self::RollBack && !plan.is_rollback()
     }
 
-    /// Returns the command's name for display. Tickets and JSON output use the same name.
-    pub fn label(self) -> &'static str {
+    /// Returns the name under which tickets and JSON output store the command, so the names must not change.
+    pub fn code(self) -> &'static str {
         match self {
             Self::Continue => "continue",
             Self::Stop => "stop",

@@ -146,8 +146,7 @@ impl Wait {
             Self::Tasks { next: Some(NextTask::In { state, .. }), .. } => match state {
                 TaskState::New => {
                     return "one of the service's networks likely has no free address: "
-                        + Command::WhyPending(service.to_owned())
-                        + " lists the networks";
+                        + Command::WhyPending(service.to_owned()).lists("the networks");
                 }
                 TaskState::Preparing => "check that node's connection to the registry (speed and DNS)",
                 TaskState::Starting => {

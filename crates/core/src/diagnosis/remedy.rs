@@ -50,7 +50,7 @@ impl Remedy {
         Some(match self {
             Self::RollBack(id) => rollback(world, world.services.get(id)?, subject),
             Self::RollBackGroup(group) => {
-                let is_cluster = world.members(group).any(|member| world.has_troubled_peer(member));
+                let is_cluster = world.members(group).any(|member| world.has_failing_peer(member));
                 let text = if is_cluster { "roll back the database cluster" } else { "roll back these services" };
                 step(text, Command::rollback(&group.to_string()))
             }

@@ -100,6 +100,14 @@ impl Finding {
         }
     }
 
+    /// Returns the names that `subject` lists. The field is stored in saved plans as a comma-separated list, in which a
+    /// name may be followed by a remark in parentheses: `pg-a (db node n1, primary), web`.
+    pub(crate) fn subject_names(&self) -> Vec<&str> {
+        let without_remarks = self.subject.split(')').filter_map(|part| part.split(" (").next());
+        let names = without_remarks.flat_map(|names| names.split(", "));
+        names.filter(|name| !name.is_empty() || self.subject.is_empty()).collect()
+    }
+
     pub fn is(&self, code: Code) -> bool {
         self.code == code.name()
     }

@@ -9,6 +9,8 @@ use crate::text::clean;
 const MOST_NAMES: usize = 4;
 
 /// Maps JSON paths in a service spec to the names that users see.
+///
+/// `--with` and `--without` accept these words, and plans store them, so the words must not change.
 const PARTS: [(&str, &str); 24] = [
     ("/EndpointSpec", "ports"),
     ("/Labels", "labels"),

@@ -147,19 +147,27 @@ fn about_config(contract: &Contract, about: &ImageInfo) -> Vec<ContractViolation
             }
         }
     }
-    found.extend(about_notes("label", &contract.labels, &about.config.labels));
-    found.extend(about_notes("annotation", &contract.annotations, &about.annotations));
+    found.extend(check_metadata(MetadataKind::Label, &contract.labels, &about.config.labels));
+    found.extend(check_metadata(MetadataKind::Annotation, &contract.annotations, &about.annotations));
     found
 }
 
-fn about_notes(
-    what: &str,
+#[derive(Clone, Copy, strum::IntoStaticStr)]
+#[strum(serialize_all = "lowercase")]
+enum MetadataKind {
+    Label,
+    Annotation,
+}
+
+fn check_metadata(
+    kind: MetadataKind,
     demands: &BTreeMap<String, MetadataRule>,
     notes: &BTreeMap<String, String>,
 ) -> Vec<ContractViolation> {
-    let add = |key: &str| match what {
-        "label" => format!("add `LABEL {key}=…` to the Dockerfile"),
-        _ => format!("build the image with `docker buildx build --annotation {key}=…`"),
+    let what: &str = kind.into();
+    let add = |key: &str| match kind {
+        MetadataKind::Label => format!("add `LABEL {key}=…` to the Dockerfile"),
+        MetadataKind::Annotation => format!("build the image with `docker buildx build --annotation {key}=…`"),
     };
     let check = |(key, demand): (&String, &MetadataRule)| {
         let value = notes.get(key).filter(|value| !value.trim().is_empty());

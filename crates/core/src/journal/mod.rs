@@ -18,6 +18,7 @@
 //! - `external_deploy.rs` and `external_event.rs` define observations of what pinnace did not do.
 //! - `release.rs` defines releases.
 //! - `prune.rs` selects old entries for removal, and `audit.rs` finds damaged entries.
+//! - `operator.rs` writes and reads the text that names an operator.
 //! - `sentences.rs` parses what earlier versions stored only as text.
 
 mod audit;
@@ -28,6 +29,7 @@ mod group_history;
 mod hold;
 pub mod local_log;
 mod observations;
+mod operator;
 mod prune;
 mod question;
 mod release;
@@ -45,6 +47,7 @@ pub use external_deploy::{ExternalDeploy, sightings};
 pub(crate) use external_event::{EventAspect, EventTime, KnownEvents, add_events, is_well, may_be_same_revision};
 pub use external_event::{EventService, ExternalEvent, ExternalEventKind, ServiceAction, unknown_events};
 pub use group_history::{AmbiguousId, ChangeEntry, GroupHistory, OwnerState, UnreadableRecord, find_change};
+pub use operator::{operator_after_takeover, operator_name, operator_with_sudo};
 pub use prune::{JournalEntryContent, StoredConfig, configs_to_prune};
 pub use release::{
     CrashMark, GroupReleases, Release, ReleaseFault, ReleaseLoss, ReleasedService, SkippedRelease, SpecOutline,
@@ -53,8 +56,7 @@ pub use release::{
 pub(crate) use service_changes::{JournaledStep, ServiceChange};
 pub use temporary_policy::TemporaryPolicy;
 pub use ticket::{
-    ChangeTicket, OWNER_SILENCE_LIMIT, OperatorCommandEntry, TAKEOVER, TicketContent, TicketIdleTimer, operator_name,
-    ticket_name,
+    ChangeTicket, OWNER_SILENCE_LIMIT, OperatorCommandEntry, TAKEOVER, TicketContent, TicketIdleTimer, ticket_name,
 };
 pub use watched_time::{UnwatchedTime, WatchedTime, unwatched};
 

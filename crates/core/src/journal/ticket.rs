@@ -376,12 +376,6 @@ impl TicketContent {
     }
 }
 
-/// Shortens the journal's description of an operator to a user name. The caller of `sudo` is preferred if there is one.
-pub fn operator_name(by: &str) -> String {
-    let behind = by.split_once("(sudo by ").map(|(_, rest)| rest);
-    clean(behind.unwrap_or(by).split([' ', ',', ')']).next().unwrap_or_default())
-}
-
 /// If a ticket is not written for this long, its owner counts as unresponsive.
 pub const OWNER_SILENCE_LIMIT: Duration = Duration::from_secs(30);
 /// The longest response time for a ticket read to count towards the idle time. A slower or failed read restarts the
@@ -455,7 +449,7 @@ impl ChangeTicket {
     /// continue must not skip these failures. Otherwise, resuming an interrupted change could give the failed image to
     /// another member.
     pub fn unanswered_failures(&self, plan: &crate::plan::Plan) -> Vec<usize> {
-        let back = crate::change::OperatorCommand::RollBack.label();
+        let back = crate::change::OperatorCommand::RollBack.code();
         if self.labels.question().is_some() || self.labels.orders().iter().any(|entry| entry.order == back) {
             return Vec::new();
         }
@@ -482,18 +476,6 @@ mod tests {
         assert_eq!((orders.len(), orders[0].at, orders[0].by.len()), (8, Time(2), 80));
         assert_eq!((&*orders[7].order, &*orders[7].by), ("roll back", "ann   x/y on host"));
         assert!(labels.extra[LABEL].len() < 1000);
-    }
-
-    #[test]
-    fn a_person_has_a_short_name() {
-        for (by, name) in [
-            ("ann on mgr-1", "ann"),
-            ("root (sudo by ann) from 10.1.2.3 on mgr-1, begun by bob on mgr-2", "ann"),
-            ("root (sudo by ann, ssh from 10.1.2.3) on mgr-1", "ann"),
-            ("", ""),
-        ] {
-            assert_eq!(operator_name(by), name, "{by}");
-        }
     }
 
     /// Each read is (second of the request, milliseconds to the answer, index); index 0 is a failed read.

@@ -33,7 +33,7 @@ pub enum Completed {
 
 impl Completed {
     fn refused(why: String, hint: impl Into<Hint>) -> Self {
-        Self::Refused(Problem { why, hint: hint.into() })
+        Self::Refused(Problem::new(why, hint))
     }
 }
 

@@ -332,13 +332,25 @@ impl Plan {
         self.image_updates().find(|placed| placed.image.service == *service)
     }
 
-    /// Returns the word for a step's action in this kind of plan. A redeploy says `restart`, and an edit of the pins
-    /// never says `rollback`.
+    /// Returns the word for a step's action, such as `update` or `scale`.
     pub fn action_label(&self, step: &Step) -> &'static str {
+        self.label_by_kind(step).unwrap_or(step.label())
+    }
+
+    /// Returns the word for a step's action, unless the action is an ordinary update, rollback or restart.
+    pub fn special_action_label(&self, step: &Step) -> Option<&'static str> {
+        step.special_label().filter(|_| self.label_by_kind(step).is_none())
+    }
+
+    /// Returns the word that this kind of plan uses instead of the step's own. A redeploy says `restart`, and an edit of
+    /// the pins never says `rollback`.
+    fn label_by_kind(&self, step: &Step) -> Option<&'static str> {
         match (self.kind, step.action) {
-            (PlanKind::Redeploy, StepAction::Rollback | StepAction::Update) if step.image().is_some() => "restart",
-            (PlanKind::Pin, StepAction::Rollback) => StepAction::Update.label(),
-            _ => step.label(),
+            (PlanKind::Redeploy, StepAction::Rollback | StepAction::Update) if step.image().is_some() => {
+                Some("restart")
+            }
+            (PlanKind::Pin, StepAction::Rollback) => Some(StepAction::Update.label()),
+            _ => None,
         }
     }
 

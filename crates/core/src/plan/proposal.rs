@@ -138,6 +138,8 @@ pub struct EmptiedValue {
     pub variable: String,
     /// The affected part of the spec, for display, such as `environment DB_URL`.
     pub part: String,
+    /// True if the part is an environment variable with the same name as `variable`.
+    pub is_passed_through: bool,
     pub gap: VariableGap,
     /// True if the running service has a value here, which the deploy would erase.
     pub is_live: bool,

@@ -214,7 +214,7 @@ impl<'a> Chooser<'a> {
                 state.label(),
                 change.entry.ticket.name()
             );
-            self.say(RemarkKind::Down, &[service], text, Command::Why(service.name.clone()) + " shows the cause");
+            self.say(RemarkKind::Down, &[service], text, Command::Why(service.name.clone()).shows("the cause"));
         }
     }
 

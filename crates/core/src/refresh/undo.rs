@@ -64,7 +64,7 @@ impl RefreshUndo {
                         kind: RemarkKind::LeftOut,
                         services: vec![service.name.clone()],
                         text: format!("the service has since been changed to {}", short(service.image())),
-                        hint: Command::Revisions(service.name.clone()) + " lists its earlier images",
+                        hint: Command::Revisions(service.name.clone()).lists("its earlier images"),
                         is_reminder: false,
                     });
                 }

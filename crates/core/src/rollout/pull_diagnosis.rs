@@ -129,7 +129,7 @@ mod tests {
             (amd(), failed(lost()), "the connected Docker daemon cannot reach it: connection refused"),
             (amd(), amd(), "but the node could not pull it"),
         ] {
-            let Problem { why, hint } = cause(&image, &ImageLookups { ours, bare }, &node, None).unwrap();
+            let Problem { why, hint, .. } = cause(&image, &ImageLookups { ours, bare }, &node, None).unwrap();
             assert!(why.contains(wanted) && !hint.is_empty(), "{why}");
         }
         let nothing = ImageLookups { ours: Fact::Unknown, bare: Fact::Unknown };

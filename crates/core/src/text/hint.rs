@@ -14,6 +14,30 @@ use super::command::{Command, Flag};
 pub enum HintPiece {
     Text(String),
     Command(Command),
+    /// The verb of a clause whose subject is the preceding command.
+    Verb(CommandVerb),
+}
+
+/// What a suggested command does for the operator. The console turns "`I` lists the images" into "press `I` to list the
+/// images".
+#[derive(Clone, Copy, Debug, Display)]
+pub enum CommandVerb {
+    #[display(" lists")]
+    Lists,
+    #[display(" shows")]
+    Shows,
+}
+
+impl Command {
+    /// Builds the clause "COMMAND lists `what`".
+    pub fn lists(self, what: &str) -> Hint {
+        self + CommandVerb::Lists + " " + what
+    }
+
+    /// Builds the clause "COMMAND shows `what`".
+    pub fn shows(self, what: &str) -> Hint {
+        self + CommandVerb::Shows + " " + what
+    }
 }
 
 /// Advice for the operator, built by joining text and commands with `+`.
@@ -30,9 +54,20 @@ pub struct Hint {
     /// The text and commands that the hint was built from. `None` if the hint is plain text.
     #[serde(skip)]
     pieces: Option<Vec<HintPiece>>,
+    #[serde(skip)]
+    only_points_to_logs: bool,
 }
 
 impl Hint {
+    /// Creates a hint that only sends the operator to the logs. A report that quotes the logs leaves such a hint out.
+    pub(crate) fn pointing_to_logs(text: &str) -> Self {
+        Self { only_points_to_logs: true, ..text.into() }
+    }
+
+    pub fn only_points_to_logs(&self) -> bool {
+        self.only_points_to_logs
+    }
+
     pub fn pieces(&self) -> Vec<HintPiece> {
         self.pieces.clone().unwrap_or_else(|| vec![HintPiece::Text(self.text.clone())])
     }
@@ -44,19 +79,19 @@ impl Hint {
     }
 
     pub fn server_logs(service: &str) -> Self {
-        Command::Logs(service.to_owned()) + " shows the database server's log"
+        Command::Logs(service.to_owned()).shows("the database server's log")
     }
 
     pub fn cause(service: &str) -> Self {
-        Command::Why(service.to_owned()) + " shows the cause"
+        Command::Why(service.to_owned()).shows("the cause")
     }
 
     pub(crate) fn nodes() -> Self {
-        Command::Nodes + " lists the nodes"
+        Command::Nodes.lists("the nodes")
     }
 
     pub fn changes() -> Self {
-        Command::History(None) + " lists the changes"
+        Command::History(None).lists("the changes")
     }
 
     pub(crate) fn earlier_failure(service: &str) -> Self {
@@ -86,7 +121,7 @@ impl Eq for Hint {}
 
 impl From<String> for Hint {
     fn from(text: String) -> Self {
-        Self { text, pieces: None }
+        Self { text, ..Self::default() }
     }
 }
 
@@ -98,7 +133,13 @@ impl<T: AsRef<str> + ?Sized> From<&T> for Hint {
 
 impl From<Command> for Hint {
     fn from(command: Command) -> Self {
-        Self { text: command.to_string(), pieces: Some(vec![HintPiece::Command(command)]) }
+        Self { text: command.to_string(), pieces: Some(vec![HintPiece::Command(command)]), ..Self::default() }
+    }
+}
+
+impl From<CommandVerb> for Hint {
+    fn from(verb: CommandVerb) -> Self {
+        Self { text: verb.to_string(), pieces: Some(vec![HintPiece::Verb(verb)]), ..Self::default() }
     }
 }
 
@@ -113,7 +154,7 @@ impl<T: Into<Self>> Add<T> for Hint {
 
     fn add(self, next: T) -> Self {
         let next = next.into();
-        Self { pieces: Some([self.pieces(), next.pieces()].concat()), text: self.text + &next.text }
+        Self { pieces: Some([self.pieces(), next.pieces()].concat()), text: self.text + &next.text, ..Self::default() }
     }
 }
 

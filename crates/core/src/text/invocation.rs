@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use super::hint::{Hint, HintPiece};
+use super::markup::{Fragment, fragments};
 use super::sanitize::quoted;
 
 /// The pinnace commands that do not connect to a swarm, and so need no cluster options.
@@ -84,14 +85,13 @@ impl Invocation {
     /// Adds the cluster options and the `sudo` prefix to each backquoted command in `text`.
     pub fn sentence(&self, text: &str) -> String {
         let mut completed = String::new();
-        let mut rest = text;
-        while let Some((before, after)) = rest.split_once('`')
-            && let Some((line, after)) = after.split_once('`')
-        {
-            completed.extend([before, "`", &self.complete(line), "`"]);
-            rest = after;
+        for fragment in fragments(text) {
+            match fragment {
+                Fragment::Words(words) => completed += words,
+                Fragment::Code(line) => completed.extend(["`", &self.complete(line), "`"]),
+            }
         }
-        completed + rest
+        completed
     }
 
     /// Returns the text of a hint. If the hint suggests an option that the typed command does not accept, the text also
@@ -101,6 +101,7 @@ impl Invocation {
         for piece in hint.pieces() {
             match piece {
                 HintPiece::Text(words) => text += &words,
+                HintPiece::Verb(verb) => text += &verb.to_string(),
                 HintPiece::Command(command) => {
                     text += &command.to_string();
                     let line = command.line();

@@ -2,9 +2,9 @@
 //!
 //! - Making outside text safe: `sanitize` removes escape sequences, and `mask`, `passwords` and `redacted` hide
 //!   secrets.
-//! - Telling the operator what to do: `problem`, `hint`, `command` and `invocation`.
+//! - Telling the operator what to do: `problem`, `hint`, `command`, `invocation` and `markup`.
 //! - Reading files: `saved_text` decodes them, and `source_text` and `toml_entry` parse TOML with positions.
-//! - Parsing and formatting: `duration`, `size`, `name_list`, `sentence`, `grouping` and `hash`.
+//! - Parsing and formatting: `duration`, `size`, `name_list`, `sentence`, `grouping`, `hash` and `json_object`.
 //! - Searching and suggesting names: `fuzzy`.
 
 pub mod command;
@@ -14,6 +14,8 @@ pub(crate) mod grouping;
 pub mod hash;
 pub mod hint;
 pub mod invocation;
+pub mod json_object;
+pub mod markup;
 pub(crate) mod mask;
 pub mod name_list;
 pub mod passwords;

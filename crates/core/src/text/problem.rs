@@ -9,16 +9,30 @@ pub struct Problem {
     pub why: String,
     /// What the operator can do about the problem. Empty if no remedy is known.
     pub hint: Hint,
+    /// What kept the work from starting, for a report that already says that the work did not start. Set by
+    /// [`Self::not_started`].
+    pub obstacle: Option<String>,
 }
 
 impl Problem {
     pub fn new(why: impl Into<String>, hint: impl Into<Hint>) -> Self {
-        Self { why: why.into(), hint: hint.into() }
+        Self { why: why.into(), hint: hint.into(), obstacle: None }
     }
 
-    /// Prefixes the reason with its consequence, as in `not started: …`.
+    /// Prefixes the reason with its consequence, as in `cannot replicate: …`.
     #[must_use]
     pub fn causing(self, consequence: &str) -> Self {
-        Self { why: format!("{consequence}: {}", self.why), ..self }
+        Self::new(format!("{consequence}: {}", self.why), self.hint)
     }
+
+    /// Reports that this problem kept a step from starting.
+    #[must_use]
+    pub fn not_started(self) -> Self {
+        Self { why: not_started(&self.why), obstacle: Some(self.why), ..self }
+    }
+}
+
+/// Says that `obstacle` kept a step or a change from starting.
+pub fn not_started(obstacle: &str) -> String {
+    format!("not started: {obstacle}")
 }

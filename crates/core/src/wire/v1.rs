@@ -477,6 +477,9 @@ pub struct JournalFaultEntry {
     /// Advice for the operator if the repair keeps the faulty entry.
     pub hint: Option<String>,
     pub is_repaired: bool,
+    /// True if `config` names a leftover helper service instead of a journal entry.
+    #[serde(skip)]
+    pub is_service: bool,
 }
 
 /// One log line in the output of `pinnace logs --json`, which prints one JSON object per line.

@@ -32,15 +32,20 @@ pub struct Membership {
     pub(crate) is_down: bool,
     /// True if trouble is not reported yet, because the member's db node has only just restarted.
     pub(crate) is_starting: bool,
-    pub source: &'static str,
+    /// How Patroni's view was obtained; `None` if the control plane reported the role.
+    source: Option<Source>,
     pub at: Time,
 }
 
 impl Membership {
+    pub fn source_label(&self) -> &'static str {
+        self.source.map_or("control plane", Source::label)
+    }
+
     /// True if the membership is worth showing. False if it comes only from a log that shows neither a role nor
     /// trouble.
     pub fn has_news(&self) -> bool {
-        self.role != "unknown" || self.trouble.is_some() || self.source != Source::Log.label()
+        self.role != "unknown" || self.trouble.is_some() || self.source != Some(Source::Log)
     }
 }
 
@@ -57,13 +62,13 @@ impl World {
         let patroni = self.survey(&group).and_then(|survey| self.by_patroni(survey, service));
         match (managed, patroni) {
             (Some(managed), Some(patroni)) if managed.at.since(patroni.at) < CATCHES_UP => {
-                let says_more = patroni.source != Source::Log.label() || managed.role == "unknown";
+                let says_more = patroni.source != Some(Source::Log) || managed.role == "unknown";
                 let (is_starting, is_down) = (managed.is_starting, managed.is_down || patroni.is_down);
                 let (first, second) = if says_more { (patroni, managed) } else { (managed, patroni) };
-                let troubled = if first.trouble.is_some() { first.clone() } else { second };
+                let worse = if first.trouble.is_some() { first.clone() } else { second };
                 Some(Membership {
-                    trouble: troubled.trouble,
-                    is_about_replication: troubled.is_about_replication,
+                    trouble: worse.trouble,
+                    is_about_replication: worse.is_about_replication,
                     is_down,
                     is_starting,
                     ..first
@@ -91,7 +96,7 @@ impl World {
             is_down: matches!(trouble, Some(InstanceTrouble::Error(_))),
             is_starting: trouble.is_none() && managed.trouble(instance, |_| false).is_some(),
             trouble: trouble.map(|trouble| trouble.describe()),
-            source: "control plane",
+            source: None,
             at: managed.at,
         })
     }
@@ -111,7 +116,7 @@ impl World {
             is_about_replication: false,
             is_down: cluster.is_down(member),
             is_starting: false,
-            source: if is_logged { Source::Log } else { survey.source }.label(),
+            source: Some(if is_logged { Source::Log } else { survey.source }),
             at: member.logged.filter(|_| is_logged).unwrap_or(survey.at),
         })
     }
@@ -135,7 +140,7 @@ impl World {
 
     /// True if another member of a service's Patroni cluster needs attention. The order in which the members recover
     /// then decides whether rows are lost.
-    pub(crate) fn has_troubled_peer(&self, service: &Service) -> bool {
+    pub(crate) fn has_failing_peer(&self, service: &Service) -> bool {
         let members = self.patroni_members(&GroupKey::of(service));
         let Some(own) = members.iter().find(|member| member.id == service.id && member.is_certain) else {
             return false;

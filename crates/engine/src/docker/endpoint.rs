@@ -159,6 +159,7 @@ impl EngineAddress {
     pub fn log_in_at_terminal(&self) -> Result<(), DockerError> {
         let Self::Ssh(engine) = self else { return Ok(()) };
         engine.0.log_in_at_terminal().map_err(|error| DockerError::Unreachable {
+            other_managers: None,
             what: "logging in".to_owned(),
             address: self.address(),
             kind: std::io::ErrorKind::Other,

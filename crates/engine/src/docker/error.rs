@@ -21,8 +21,15 @@ pub enum DockerError {
     #[error("{why}")]
     Endpoint { why: String, hint: String },
     /// No connection to the engine could be opened.
-    #[error("{what}: {address} cannot be reached: {why}")]
-    Unreachable { what: String, address: String, kind: io::ErrorKind, why: String },
+    #[error("{what}: {address} cannot be reached: {why}{}", as_sequel(.other_managers.as_deref()))]
+    Unreachable {
+        what: String,
+        address: String,
+        kind: io::ErrorKind,
+        why: String,
+        /// What happened when the cluster's other managers were tried; `None` if no other manager is configured.
+        other_managers: Option<String>,
+    },
     /// The connection ended during a call. If the call was a write, it may have been applied.
     #[error("{what}: the connection to {address} broke: {why}")]
     Broken { what: String, address: String, why: String },
@@ -132,7 +139,7 @@ impl DockerError {
     fn certificate_problem(&self) -> Option<Problem> {
         let (Self::Unreachable { address, why, .. } | Self::Broken { address, why, .. }) = self else { return None };
         let &(_, statement, hint) = PROBLEMS.iter().find(|(text, ..)| why.contains(text))?;
-        Some(Problem { why: format!("{address} cannot be used: {statement}"), hint: hint.into() })
+        Some(Problem::new(format!("{address} cannot be used: {statement}"), hint))
     }
 
     fn says(&self, text: &str) -> bool {
@@ -249,8 +256,8 @@ impl DockerError {
             "this manager sees no leader: an election, lost quorum or a network split"
         } else if self.is_unsupported_api() {
             "Docker no longer supports the API version that pinnace uses"
-        } else if let Self::Unreachable { address, kind, why, .. } = self {
-            return unreachable_statement(*kind, address, why);
+        } else if let Self::Unreachable { address, kind, why, other_managers, .. } = self {
+            return unreachable_statement(*kind, address, why) + &as_sequel(other_managers.as_deref());
         } else if let Self::Broken { address, why, .. } = self {
             // Omit `what`, because it is only chance which call was running.
             return format!("the connection to {address} broke: {why}");
@@ -393,15 +400,16 @@ fn remote_socket_hint(why: &str, machine: &str) -> Option<String> {
 
 /// Describes briefly why an engine cannot be reached, for example `nothing is listening at tcp://host:2375`.
 pub(super) fn unreachable_statement(kind: io::ErrorKind, address: &str, why: &str) -> String {
-    // pinnace added the text after the semicolon, for example that no other manager responds. Keep that text.
-    let (why, rest) = why.split_once(';').unwrap_or((why, ""));
-    let statement = match kind {
+    match kind {
         io::ErrorKind::NotFound => format!("{address} does not exist"),
         io::ErrorKind::PermissionDenied => format!("permission denied for {address}"),
         io::ErrorKind::ConnectionRefused => format!("nothing is listening at {address}"),
         _ => format!("{address} cannot be reached: {}", why.split(" (os error").next().unwrap_or_default()),
-    };
-    if rest.is_empty() { statement } else { format!("{statement};{rest}") }
+    }
+}
+
+fn as_sequel(clause: Option<&str>) -> String {
+    clause.map(|clause| format!("; {clause}")).unwrap_or_default()
 }
 
 /// Returns a hint for a failed connection, depending on whether the socket is missing, forbidden or not listening.
@@ -525,7 +533,7 @@ mod tests {
         let kind = io::ErrorKind::ConnectionRefused;
         for fault in [
             DockerError::Endpoint { why: what(), hint: what() },
-            DockerError::Unreachable { what: what(), address: what(), kind, why: what() },
+            DockerError::Unreachable { what: what(), address: what(), kind, why: what(), other_managers: None },
             DockerError::Broken { what: what(), address: what(), why: what() },
             DockerError::Timeout { what: what(), after: Duration::from_secs(30) },
             DockerError::bad("x", "no JSON"),
@@ -542,15 +550,27 @@ mod tests {
         let address = format!("unix://{}", folder.path().display());
         let fault = |kind, address: &str| {
             let why = "Permission denied (os error 13)".to_owned();
-            DockerError::Unreachable { what: "reading nodes".to_owned(), address: address.to_owned(), kind, why }
+            DockerError::Unreachable {
+                what: "reading nodes".to_owned(),
+                address: address.to_owned(),
+                kind,
+                why,
+                other_managers: None,
+            }
         };
         let denied = fault(io::ErrorKind::PermissionDenied, &address);
         assert_eq!(denied.why(), format!("permission denied for {address}"));
         // The folder belongs to whoever runs this test.
         let group = owning_group(&address).unwrap();
         assert!(denied.hint().contains(if group == "root" { "only root may use" } else { group.as_str() }));
-        let alone = unreachable_statement(io::ErrorKind::ConnectionRefused, "a", "refused; no other manager answers");
-        assert_eq!(alone, "nothing is listening at a; no other manager answers");
+        let alone = DockerError::Unreachable {
+            what: String::new(),
+            address: "a".to_owned(),
+            kind: io::ErrorKind::ConnectionRefused,
+            why: "refused".to_owned(),
+            other_managers: Some("no other manager answers".to_owned()),
+        };
+        assert_eq!(alone.why(), "nothing is listening at a; no other manager answers");
         assert!(fault(io::ErrorKind::PermissionDenied, "unix:///none").hint().contains("usually docker"));
         assert_eq!(
             fault(io::ErrorKind::TimedOut, "tcp://m:2375").why(),

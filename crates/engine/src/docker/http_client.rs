@@ -205,7 +205,7 @@ pub(super) fn failed(what: &str, address: &str, error: &hyper_util::client::lega
     let (what, address, why) = (what.to_owned(), address.to_owned(), innermost(error));
     if error.is_connect() {
         let kind = find::<io::Error>(error).map_or(io::ErrorKind::Other, io::Error::kind);
-        return DockerError::Unreachable { what, address, kind, why };
+        return DockerError::Unreachable { what, address, kind, why, other_managers: None };
     }
     DockerError::Broken { what, address, why }
 }

@@ -119,12 +119,12 @@ impl Managers {
             }
         }
         Err(match (fault, other) {
-            (Some(DockerError::Unreachable { what, address, kind, why }), Some(other)) => {
+            (Some(DockerError::Unreachable { what, address, kind, why, .. }), Some(other)) => {
                 let other = match other {
                     DockerError::Unreachable { .. } => "no other manager of this cluster answers either".to_owned(),
                     other => other.why(),
                 };
-                DockerError::Unreachable { what, address, kind, why: format!("{why}; {other}") }
+                DockerError::Unreachable { what, address, kind, why, other_managers: Some(other) }
             }
             (Some(fault), _) | (None, Some(fault)) => fault,
             (None, None) => DockerError::bad("connecting", "no manager is configured"),

@@ -1,8 +1,7 @@
 //! Edits a spec in its JSON text. All other bytes stay exactly as the engine wrote them.
 
 use pinnace_core::plan::{Direction, SpecEdit};
-use serde::Deserialize;
-use serde::de::{Deserializer, MapAccess, Visitor};
+use pinnace_core::text::json_object::ObjectMembers;
 use serde_json::Value;
 use serde_json::value::RawValue;
 
@@ -94,29 +93,6 @@ pub(super) fn unescaped(segment: &str) -> String {
 fn span(text: &str, part: &RawValue) -> std::ops::Range<usize> {
     let start = part.get().as_ptr().addr() - text.as_ptr().addr();
     start..start + part.get().len()
-}
-
-/// The fields of a JSON object in their original order, with unparsed values.
-struct ObjectMembers<'a>(Vec<(String, &'a RawValue)>);
-
-impl<'de> Deserialize<'de> for ObjectMembers<'de> {
-    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        struct Reader;
-        impl<'de> Visitor<'de> for Reader {
-            type Value = ObjectMembers<'de>;
-            fn expecting(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-                f.write_str("an object")
-            }
-            fn visit_map<A: MapAccess<'de>>(self, mut map: A) -> Result<Self::Value, A::Error> {
-                let mut members = Vec::new();
-                while let Some(member) = map.next_entry()? {
-                    members.push(member);
-                }
-                Ok(ObjectMembers(members))
-            }
-        }
-        deserializer.deserialize_map(Reader)
-    }
 }
 
 #[cfg(test)]

@@ -180,7 +180,7 @@ pub(crate) async fn read_before_step<T, F: Future<Output = Result<T, DockerError
         match read().await {
             Ok(read) => return Ok(read),
             Err(fault) if tries >= TRIES => {
-                return Err(Problem::new(format!("not started, because {what} cannot be read: {fault}"), fault.hint()));
+                return Err(Problem::new(format!("{what} cannot be read: {fault}"), fault.hint()).not_started());
             }
             Err(_) => tries += 1,
         }

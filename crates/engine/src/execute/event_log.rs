@@ -16,7 +16,7 @@ pub(super) fn log_event(record: &ChangeRecord, event: &ChangeEventKind) {
         ChangeEventKind::Tasks { unit, wait: Some(wait), .. } => {
             tracing::debug!("change {change}: {}: waits: {wait}", name(unit));
         }
-        ChangeEventKind::Failed { unit, why, hint } => {
+        ChangeEventKind::Failed { unit, why, hint, .. } => {
             tracing::warn!("change {change}: {}: failed: {why}; hint: {hint}", name(unit));
         }
         ChangeEventKind::Noted { unit, text } => tracing::info!("change {change}: {}: {text}", name(unit)),
@@ -40,7 +40,7 @@ pub(super) fn log_event(record: &ChangeRecord, event: &ChangeEventKind) {
         | ChangeEventKind::Compared { .. } => {}
         ChangeEventKind::Kept { release } => tracing::info!("change {change} is kept as release {release}"),
         ChangeEventKind::Withdrawn => tracing::info!("change {change} asks no more"),
-        ChangeEventKind::Ordered { order } => tracing::info!("change {change}: order: {}", order.label()),
+        ChangeEventKind::Ordered { order } => tracing::info!("change {change}: order: {}", order.code()),
         ChangeEventKind::Lost { why } => tracing::warn!("change {change}: lost the claim: {why}"),
         ChangeEventKind::Ended { text, .. } => tracing::info!("change {change} ended: {text}"),
     }

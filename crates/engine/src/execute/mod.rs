@@ -146,7 +146,8 @@ pub struct ChangeChannels {
     pub events: mpsc::UnboundedSender<ChangeEvent>,
 }
 
-/// The reason why a change did not start. No service or node was updated.
+/// The reason why a change did not start. No service or node was updated. The front ends add the words
+/// "not started".
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum StartRefusal {
     /// The swarm has changed since the plan was made. `moved` describes the difference.
@@ -155,10 +156,10 @@ pub enum StartRefusal {
     /// The group has an unfinished change.
     #[error("change {change} by {by} is not finished")]
     GroupBusy { change: String, by: String },
-    #[error("not started, because the change could not be recorded in the journal: {why}")]
+    #[error("the change could not be recorded in the journal: {why}")]
     NotJournaled { why: String },
     /// The swarm rejected the change's record, which is the first journal entry to be written.
-    #[error("not started, because the journal cannot be written: {}", .0.why())]
+    #[error("the journal cannot be written: {}", .0.why())]
     JournalRefused(DockerError),
     /// The change was claimed, but another operator took it over before its first step.
     #[error("{by} took over the change before its first step")]
@@ -167,18 +168,18 @@ pub enum StartRefusal {
     #[error("change {change} was made by a newer version of pinnace")]
     Newer { change: String },
     /// The next change number is taken by a config that is not a readable change.
-    #[error("not started: config {config} occupies the next change number, but is not a readable change")]
+    #[error("config {config} occupies the next change number, but is not a readable change")]
     NumberBlocked { config: String },
     /// The ticket of the unfinished change points to a record that belongs to a different change.
     #[error("change {change} cannot be resumed: its journal record belongs to another change")]
     Misplaced { change: String },
     /// The write that claims the change got no clear answer, so it may or may not have succeeded.
-    #[error("not started: {why}; no service was changed, but this attempt may appear in the history")]
+    #[error("{why}; no service was changed, but this attempt may appear in the history")]
     Unknown { why: String },
     /// The swarm's leader cannot reach a majority of the managers.
-    #[error("not started: {}", .0.describe())]
+    #[error("{}", .0.describe())]
     CutOff(CutOff),
-    #[error("not started: {}", .0.why())]
+    #[error("{}", .0.why())]
     Fault(DockerError),
 }
 

@@ -66,7 +66,7 @@ impl ChangeRun {
     /// release number if a new release was created.
     pub(super) async fn keep_release(&mut self) -> Option<u64> {
         let was_cut_short =
-            self.keeper.stored().orders().iter().any(|entry| entry.order == OperatorCommand::EndWatch.label());
+            self.keeper.stored().orders().iter().any(|entry| entry.order == OperatorCommand::EndWatch.code());
         if was_cut_short
             || self.progress.is_too_early()
             || self.progress.steps.iter().any(|step| step.state == StepState::Updating)

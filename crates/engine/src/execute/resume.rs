@@ -10,6 +10,7 @@ use pinnace_core::change::{
     ChangeEventKind, ChangeRecord, ChangeState, ExecutionPolicy, OnFailure, OperatorCommand, PolicyChoice, Progress,
     StepMark,
 };
+use pinnace_core::journal::operator_after_takeover;
 use pinnace_core::journal::{ChangeTicket, OperatorCommandEntry, TAKEOVER};
 use pinnace_core::plan::{Direction, EndedHold, Plan, StepState};
 use pinnace_core::text::command::Command;
@@ -30,8 +31,6 @@ use crate::journal::Liveness;
 
 /// The stuck limit for rolling back a held canary. It is short because a new change is waiting.
 const HOLD_PATIENCE: Duration = Duration::from_secs(10);
-/// Separates the current operator from the original operator in a ticket, as in "bob, begun by alice".
-const BEGUN_BY: &str = ", begun by ";
 /// An unfinished change that has no active owner, with the order that the new owner will carry out.
 #[derive(Clone, Debug)]
 pub(super) struct Unfinished {
@@ -70,7 +69,7 @@ impl TakeoverRefusal {
             Self::Gone => ("is no longer in the journal".to_owned(), Hint::changes()),
             Self::NoRecord => (
                 "has no record in the journal, so its plan is unknown".to_owned(),
-                Command::CheckJournal + " shows how to restore the record or end the change",
+                Command::CheckJournal.shows("how to restore the record or end the change"),
             ),
             Self::OwnerAlive(by) => (
                 format!("is still running: {by} is applying it"),
@@ -143,7 +142,7 @@ pub(super) async fn begin(
         cluster.docker.clock().boottime(),
     );
     let owner = cluster.docker.process().new_owner();
-    let by = taker(&options.by, &ticket.labels.by);
+    let by = operator_after_takeover(&options.by, &ticket.labels.by);
     let takeover =
         OperatorCommandEntry { at: cluster.docker.clock().now(), order: TAKEOVER.to_owned(), by: clean(&options.by) };
     let (why, home) = (clean(reason), cluster.docker.process().identity());
@@ -263,13 +262,6 @@ async fn end_hold(cluster: &Cluster, hold: &EndedHold, options: &ExecuteOptions)
     }
 }
 
-/// Returns the ticket's operator text after a takeover, such as "bob, begun by alice". `before` is the previous text.
-fn taker(by: &str, before: &str) -> String {
-    let by = clean(by);
-    let first = before.rsplit_once(BEGUN_BY).map_or(before, |(_, first)| first);
-    if first == by || first.is_empty() { by } else { format!("{by}{BEGUN_BY}{first}") }
-}
-
 impl ChangeRun {
     /// Applies the order that was given with a takeover. The `unanswered` steps are reported as failed again.
     pub(super) async fn resume_with(&mut self, order: OperatorCommand, unanswered: &[usize]) -> Result<(), LeaseLost> {
@@ -313,7 +305,7 @@ impl ChangeRun {
     /// Reports a step's failure from before the takeover. The message is generic, because the ticket does not store the
     /// original one.
     fn recall_failure(&mut self, at: usize) {
-        let hint = Command::Logs(self.name_of(at)) + " shows their output";
+        let hint = Command::Logs(self.name_of(at)).shows("their output");
         self.fail(at, Problem::new("the new tasks failed before the interruption", hint));
     }
 }

@@ -136,7 +136,7 @@ impl ChangeRun {
         self.is_unattended |= order.is_last;
         self.obeyed.insert(order.command);
         let (at, order) = (self.cluster.docker.clock().now(), order.command);
-        self.pressed.push(OperatorCommandEntry { at, order: order.label().to_owned(), by });
+        self.pressed.push(OperatorCommandEntry { at, order: order.code().to_owned(), by });
         if order != OperatorCommand::EndWatch {
             self.emit(ChangeEventKind::Ordered { order });
         }
@@ -294,8 +294,8 @@ impl ChangeRun {
         self.emit(ChangeEventKind::Noted { unit, text: text.into() });
     }
 
-    pub(super) fn fail(&mut self, at: usize, Problem { why, hint }: Problem) {
-        self.emit(ChangeEventKind::Failed { unit: at, why, hint });
+    pub(super) fn fail(&mut self, at: usize, Problem { why, hint, obstacle }: Problem) {
+        self.emit(ChangeEventKind::Failed { unit: at, why, hint, obstacle });
     }
 
     /// Adds a mark to a step. The mark reaches the ticket with the next write, which also stores the step's new state.

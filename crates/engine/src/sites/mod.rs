@@ -133,7 +133,7 @@ impl SiteCheck {
             )),
             Some(Err(why)) => SiteCheckState::Failed(Problem::new(
                 why,
-                Command::Logs(self.stack.clone()) + " shows what the services have logged",
+                Command::Logs(self.stack.clone()).shows("what the services have logged"),
             )),
             None if answer.passes() => SiteCheckState::Confirms(format!("{answer}; checking again to confirm")),
             None => SiteCheckState::Waits(answer.to_string()),

@@ -5,6 +5,7 @@ use pinnace_core::finding::Severity;
 use pinnace_core::plan::PlanKind;
 use pinnace_core::swarm::GroupKey;
 use pinnace_core::swarm::id::ChangeId;
+use pinnace_core::text::problem::not_started;
 use pinnace_core::text::sanitize::clean;
 
 use crate::action::{Action, KeyContext};
@@ -36,7 +37,7 @@ pub(super) fn refused(model: &mut Model, cluster: ClusterId, plan: &str, why: &s
         ChangeStage::TakingOver { .. } => drop(one.local_changes.remove(at)),
         _ => local.stage = ChangeStage::Refused { why: clean(why), hint: clean(hint) },
     }
-    model.say(Severity::Error, format!("not started: {}", clean(why)), clean(hint));
+    model.say(Severity::Error, not_started(&clean(why)), clean(hint));
 }
 
 /// Records that this console no longer runs a change, whatever the outcome.
@@ -157,7 +158,9 @@ pub(super) fn follow_details(state: &mut State) {
         return;
     };
     // The open window may show something else, such as a message.
-    let Some(now) = unit_text(&state.model, screen).filter(|now| now.title == window.title) else { return };
+    let Some(now) = unit_text(&state.model, screen).filter(|now| now.live_content == window.live_content) else {
+        return;
+    };
     state.set_dialog(Some(Dialog::Detail(TextDialog { top: window.top, ..now })));
     add_to_details(state);
 }

@@ -13,7 +13,7 @@ use super::{Dialog, State};
 use crate::clipboard::copy_named;
 use crate::model::clusters::ClusterId;
 use crate::msg::Effect;
-use crate::prompts::{Copyable, TextDialog};
+use crate::prompts::{Copyable, LiveContent, TextDialog};
 
 const TITLE: &str = "report";
 /// The longest wait for journal records and charts. After this time, a change without a record is described by its
@@ -29,7 +29,8 @@ pub(super) struct Awaited {
 
 pub(super) fn open(state: &mut State) {
     state.handover = Some(Awaited { cluster: state.selection().cluster, since: state.model.now });
-    state.set_dialog(Some(Dialog::Detail(TextDialog::new(TITLE.to_owned(), vec!["reading the journal …".to_owned()]))));
+    let dialog = TextDialog::new(TITLE.to_owned(), vec!["reading the journal …".to_owned()]);
+    state.set_dialog(Some(Dialog::Detail(TextDialog { live_content: Some(LiveContent::Report), ..dialog })));
 }
 
 fn period(state: &State) -> Period {
@@ -56,7 +57,8 @@ fn stack_without_chart(state: &State, cluster: ClusterId) -> Option<GroupKey> {
 /// Shows and copies the report once its data has arrived or the wait has timed out. Does nothing if the window was
 /// closed.
 pub(super) fn advance(state: &mut State, effects: &mut Vec<Effect>) {
-    let is_open = matches!(&state.modal, Some(Dialog::Detail(dialog)) if dialog.title == TITLE);
+    let is_open =
+        matches!(&state.modal, Some(Dialog::Detail(dialog)) if dialog.live_content == Some(LiveContent::Report));
     state.handover = state.handover.filter(|_| is_open);
     let Some(Awaited { cluster, since }) = state.handover else { return };
     let lacks_something = !queries(state, cluster).is_empty() || stack_without_chart(state, cluster).is_some();

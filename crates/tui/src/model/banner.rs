@@ -98,7 +98,7 @@ fn worst_problem(model: &Model, cluster: ClusterId) -> Option<Banner> {
 fn lost_releases(world: &World) -> Option<Banner> {
     let loss = world.release_loss()?;
     let hint = match loss {
-        ReleaseLoss::Key => Command::Releases(None) + " shows what to do",
+        ReleaseLoss::Key => Command::Releases(None).shows("what to do"),
         ReleaseLoss::Releases(_) => Command::Record + " records a new release",
     };
     Some(Banner { text: loss.describe(), hint: hint.into(), cause: loss.describe() })

@@ -284,7 +284,7 @@ pub(crate) fn membership(member: &Membership, model: &Model) -> StyledText {
         Some(_) => (StyleRole::Waiting, member.text.clone()),
         None => (StyleRole::Text, member.text.clone()),
     };
-    vec![said, (StyleRole::Dim, format!(" · {}, {}", member.source, ago_in_words(model, member.at)))]
+    vec![said, (StyleRole::Dim, format!(" · {}, {}", member.source_label(), ago_in_words(model, member.at)))]
 }
 
 /// The log at the end of the pane.

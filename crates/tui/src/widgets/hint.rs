@@ -6,7 +6,7 @@
 
 use pinnace_core::text::command::Command;
 use pinnace_core::text::command::Flag;
-use pinnace_core::text::hint::{Hint, HintPiece};
+use pinnace_core::text::hint::{CommandVerb, Hint, HintPiece};
 use pinnace_core::text::invocation::Invocation;
 use pinnace_core::text::sanitize::clean;
 use pinnace_core::text::sentence;
@@ -92,17 +92,12 @@ fn key_of(command: &Command, keymap: &Keymap, here: KeyContext) -> Option<Vec<(S
     Some(parts)
 }
 
-/// Helps to turn "`I` lists the images" into "press `I` to list the images". `before` and `after` are the text on
-/// either side of the key. Returns the replacement for `after`, or `None` unless the key starts a clause and is
-/// followed by "lists" or "shows".
-fn purpose(before: &[(StyleRole, String)], after: &str) -> Option<String> {
-    const VERBS: [(&str, &str); 2] = [(" lists", " to list"), (" shows", " to see")];
-    const CLAUSE_STARTS: [&str; 6] = [". ", "; ", ": ", ", ", ", and ", ", or "];
-    if before.last().is_some_and(|(_, text)| !text.is_empty() && !CLAUSE_STARTS.iter().any(|end| text.ends_with(*end)))
-    {
-        return None;
+/// Returns the words that follow the key in an instruction such as "press `I` to list the images".
+fn purpose(verb: CommandVerb) -> &'static str {
+    match verb {
+        CommandVerb::Lists => " to list",
+        CommandVerb::Shows => " to see",
     }
-    VERBS.iter().find_map(|(verb, goal)| after.strip_prefix(*verb).map(|rest| format!("{goal}{rest}")))
 }
 
 /// Replaces the commands in a hint with keys. A command without a key stays a command line, with the options that
@@ -113,10 +108,10 @@ fn resolved(hint: &Hint, keymap: &Keymap, here: KeyContext, invocation: &Invocat
     while let Some(piece) = pieces.next() {
         let text = match piece {
             HintPiece::Command(command) if let Some(key) = key_of(&command, keymap, here) => {
-                if let Some(HintPiece::Text(after)) = pieces.peek_mut()
-                    && let Some(words) = purpose(&parts, after)
+                if let Some(next) = pieces.peek_mut()
+                    && let HintPiece::Verb(verb) = *next
                 {
-                    *after = words;
+                    *next = HintPiece::Text(purpose(verb).to_owned());
                     match parts.last_mut() {
                         Some((StyleRole::Hint, last)) if last.ends_with(". ") => last.push_str("Press "),
                         Some((StyleRole::Hint, last)) => last.push_str("press "),
@@ -127,6 +122,7 @@ fn resolved(hint: &Hint, keymap: &Keymap, here: KeyContext, invocation: &Invocat
                 continue;
             }
             HintPiece::Command(command) => command.to_string(),
+            HintPiece::Verb(verb) => verb.to_string(),
             HintPiece::Text(text) => text,
         };
         let text = clean(&invocation.sentence(&text));
@@ -204,8 +200,8 @@ mod tests {
 
     #[test]
     fn a_hint_names_the_key_that_works_here_or_else_the_command() {
-        let logs = Command::Logs("api".into()) + " shows why";
-        let images = "wait; " + Command::Revisions("api".into()) + " lists its images";
+        let logs = Command::Logs("api".into()).shows("why");
+        let images = "wait; " + Command::Revisions("api".into()).lists("its images");
         let condition = "wait if " + Command::Logs("api".into()) + " shows nothing";
         let option = "use " + Flag::Unverified;
         let accept = "accept it with " + Flag::AcceptDrift;

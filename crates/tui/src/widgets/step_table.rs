@@ -55,9 +55,8 @@ impl StepStatus {
                     .iter()
                     .find(|finding| finding.severity == Severity::Warning && finding.services.contains(&step.name));
                 let risk = impact.map(Impact::label).unwrap_or_default();
-                // The title already names these common actions.
-                let action =
-                    Some(plan.action_label(step)).filter(|label| !["update", "rollback", "restart"].contains(label));
+                // The title already names an ordinary action.
+                let action = plan.special_action_label(step);
                 let effect = match step.rolling_note() {
                     Some(_) => "rolling".to_owned(),
                     None if step.node().is_some() => step.describe_effect(),

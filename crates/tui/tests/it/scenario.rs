@@ -418,7 +418,12 @@ pub fn asking(width: u16, height: u16) -> State {
     let why = "failed: task: non-zero exit (1)".into();
     event(
         &mut state,
-        ChangeEventKind::Failed { unit: 1, why, hint: "look at its logs (l), then pin an image that starts".into() },
+        ChangeEventKind::Failed {
+            unit: 1,
+            why,
+            hint: "look at its logs (l), then pin an image that starts".into(),
+            obstacle: None,
+        },
     );
     event(&mut state, ChangeEventKind::Unit { unit: 1, state: StepState::Failed });
     for step in [StepPhase::Check, StepPhase::Update, StepPhase::Converge] {

@@ -182,7 +182,7 @@ pub async fn set(cli: &CliContext, args: &SetArgs) -> Result<Exit, Failure> {
     let propose = || async {
         let mut proposal = session.cluster.docker.propose_hotfix(&service.id, &edits).await?;
         let added = session.cluster.add_logins(&mut proposal, &edits).await;
-        added.map_err(|problem| trouble(format!("not started: {}", problem.why), problem.hint))?;
+        added.map_err(|problem| trouble(problem.why, problem.hint).not_started())?;
         Ok(proposal)
     };
     let choices = Choices { plan: &args.how.plan(), skip: &[], all_at_once: false };
@@ -290,14 +290,14 @@ async fn look_for_errors(session: &Session, world: &World, group: &GroupKey) -> 
     let Some((name, harm)) = broken.find_map(|(name, effect)| Some((name, effect.describe_harm()?))) else {
         return Ok(Exit::Done);
     };
-    Err(Failure {
-        message: format!("{name} has been failing since an earlier deploy: {harm}"),
-        hint: format!(
+    Err(Failure::new(
+        Exit::Partial,
+        format!("{name} has been failing since an earlier deploy: {harm}"),
+        format!(
             "{} shows the cause and what to do; `--on-errors report` lets the deploy pass",
             Command::Why(name.clone())
         ),
-        exit: Exit::Partial,
-    })
+    ))
 }
 
 /// Resolves the names given with `--skip` to full service names.

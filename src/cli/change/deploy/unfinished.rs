@@ -124,11 +124,7 @@ pub(in crate::cli::change) async fn plan_of(
 }
 
 fn not_started(ticket: &ChangeTicket, why: &str, hint: String) -> Failure {
-    Failure {
-        message: format!("not started: change {} by {} {why}", ticket.name(), ticket.labels.by),
-        hint,
-        exit: Exit::Choice,
-    }
+    Failure::new(Exit::Choice, format!("change {} by {} {why}", ticket.name(), ticket.labels.by), hint).not_started()
 }
 
 /// How a deploy dealt with an earlier, unfinished change of its stack.

@@ -107,7 +107,7 @@ impl<'a> Run<'a> {
             if let Some(signal) = self.signals.as_mut().and_then(|signals| signals.next().now_or_never()) {
                 self.queue.stop(format!("the refresh was stopped by {signal}"));
             } else if let Err(failure) = Box::pin(self.take_turn(at)).await {
-                self.queue.stop(failure.message.trim_start_matches("not started: ").to_owned());
+                self.queue.stop(failure.cause().to_owned());
                 return Err(failure);
             }
         }
@@ -147,7 +147,7 @@ impl<'a> Run<'a> {
                 Ok(ended) => ended,
                 // Another change of the same group started first.
                 Err(refusal) if refusal.exit == Exit::Choice => {
-                    self.queue.refuse(at, refusal.message.trim_start_matches("not started: ").to_owned());
+                    self.queue.refuse(at, refusal.cause().to_owned());
                     return Ok(());
                 }
                 Err(failure) => return Err(failure),

@@ -42,9 +42,7 @@ pub async fn run(cli: &CliContext, asked: &Asked) -> Result<Exit, Failure> {
         run.print_end(&remarks);
     }
     match refusal {
-        Some(refusal) if refusal.hint.is_empty() => {
-            Err(Failure { hint: "`--skip SERVICE` undoes the other updates".to_owned(), ..refusal })
-        }
+        Some(refusal) if refusal.hint.is_empty() => Err(refusal.with_hint("`--skip SERVICE` undoes the other updates")),
         Some(refusal) => Err(refusal),
         None if asked.dry_run => Ok(Exit::Done),
         None => Ok(run.queue.verdict().into()),

@@ -26,7 +26,7 @@ use pinnace_core::wire::v1::{NewErrorEntry, WaitFailure, WaitOutput};
 use pinnace_core::world::{World, selector};
 use pinnace_engine::change_watch::ChangeWatcher;
 
-use self::rows::{Row, WaitEnd, blame_errors, judge, live_line};
+use self::rows::{Row, RowStatus, WaitEnd, blame_errors, judge, live_line};
 use super::outcome_text::Ending;
 use super::outcome_text::{add_effects, explain_pass};
 use super::planning::{self, PlanWithInput};
@@ -187,16 +187,18 @@ impl<'a> Waiting<'a> {
             row.is_paused = matches!(standing, AwaitedStatus::Paused(_));
             row.is_halted = row.is_paused || world.services.get(id).is_some_and(|service| world.is_halted(service));
             let probe = world.services.get(id).and_then(Probe::of_label);
-            let (outcome, text) = judge(session, id, &row.name, standing, probe.as_ref(), &mut row.probed).await;
+            let (outcome, status) = judge(session, id, &row.name, standing, probe.as_ref(), &mut row.probed).await;
+            let (text, is_first) = (status.to_string(), matches!(row.status, RowStatus::Unchecked));
             // A service that already works at the first check needs no progress line.
-            let is_untouched = outcome == WaitEnd::Done && row.text.is_empty() && !session.is_verbose;
+            let is_untouched = outcome == WaitEnd::Done && is_first && !session.is_verbose;
             // A failure ends the wait and is reported in full right away, unless a rollback comes first.
             let is_told_next = outcome == WaitEnd::Failed && !args.rollback;
             let is_logged = !args.json && progress_text::is_logged(session) && !is_untouched && !is_told_next;
-            if is_logged && text != row.text && (outcome != row.outcome || row.text.is_empty() || session.is_verbose) {
+            if is_logged && text != row.status.to_string() && (outcome != row.outcome || is_first || session.is_verbose)
+            {
                 progress_text::log(&session.out, clock.now(), Tone::Plain.prose(format!("{}: {text}", row.name)));
             }
-            (row.outcome, row.text) = (outcome, text);
+            (row.outcome, row.status) = (outcome, status);
         }
     }
 
@@ -252,15 +254,14 @@ impl<'a> Waiting<'a> {
         let mut document = Document::default();
         for row in self.rows.values() {
             let diagnosis = diagnosed.iter().find(|(name, _)| *name == row.name).map(|(_, found)| found.clone());
-            let waited = row.text.trim_start_matches("waiting: ");
-            let text = if outcome == WaitEnd::Open { &format!("timed out: {waited}") } else { &row.text };
+            let text = if outcome == WaitEnd::Open { row.status.describe_timeout() } else { row.status.to_string() };
             let sign = if outcome >= WaitEnd::Open { Tone::Bad.of("✖ ") } else { Tone::Warning.of("! ") };
             document.paragraph(sign, Tone::Strong.of(format!("{}: ", row.name)) + Tone::Plain.prose(text));
             if let Some(mut found) = diagnosis.clone() {
                 found.next.take_if(|_| rolls_back);
                 diagnoses::add(&mut document, &found, &[]);
             }
-            report.failures.push(WaitFailure { service: row.name.clone(), why: row.text.clone(), diagnosis });
+            report.failures.push(WaitFailure { service: row.name.clone(), why: row.status.to_string(), diagnosis });
         }
         document
     }
@@ -350,7 +351,7 @@ fn conclude(
 fn list_passed(session: &Session, outcome: WaitEnd, rows: &BTreeMap<ServiceId, Row>, verified: &[verify::Verified]) {
     let mut document = Document::default();
     if outcome == WaitEnd::Done && !progress_text::is_logged(session) {
-        for (text, names) in grouped_as_met(rows.values().map(|row| (&row.text, &row.name))) {
+        for (text, names) in grouped_as_met(rows.values().map(|row| (row.status.to_string(), &row.name))) {
             document.paragraph(Tone::Good.of("  ✓ "), format!("{}: {text}", join_names(&names, NAMED)));
         }
     }

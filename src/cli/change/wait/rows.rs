@@ -1,6 +1,7 @@
 //! Tracks the state of each service during `pinnace wait`.
 
 use std::collections::BTreeMap;
+use std::fmt;
 
 use pinnace_core::change::ServiceEffect;
 use pinnace_core::change::Wait;
@@ -18,15 +19,43 @@ use crate::out::{Text, Tone};
 pub(super) struct Row {
     pub name: String,
     pub outcome: WaitEnd,
-    pub text: String,
+    pub status: RowStatus,
     pub probed: Probed,
     /// True if the rollout paused for a reason other than the new revision. A rollback must not mark that revision as
     /// failed.
     pub is_paused: bool,
     /// True if the new tasks work, but the rest of the update waits for an operator.
     pub is_halted: bool,
-    /// True if `text` is an error that the service logs.
+    /// True if `status` is an error that the service logs.
     pub tells_error: bool,
+}
+
+/// What a service is doing, or how its rollout ended.
+#[derive(Default)]
+pub(super) enum RowStatus {
+    #[default]
+    Unchecked,
+    Waiting(Wait),
+    Described(String),
+}
+
+impl fmt::Display for RowStatus {
+    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Unchecked => Ok(()),
+            Self::Waiting(wait) => out.write_str(&wait.standalone()),
+            Self::Described(text) => out.write_str(text),
+        }
+    }
+}
+
+impl RowStatus {
+    pub fn describe_timeout(&self) -> String {
+        match self {
+            Self::Waiting(wait) => format!("timed out: {wait}"),
+            Self::Unchecked | Self::Described(_) => format!("timed out: {self}"),
+        }
+    }
 }
 
 #[derive(Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
@@ -83,7 +112,7 @@ pub(super) fn blame_errors(
             effects.get(&row.name).filter(|effect| effect.is_broken()).and_then(ServiceEffect::describe_harm)
         {
             row.outcome = outcome;
-            row.text = harm;
+            row.status = RowStatus::Described(harm);
             row.tells_error = true;
         }
     }
@@ -92,7 +121,7 @@ pub(super) fn blame_errors(
 pub(super) fn live_line(rows: &BTreeMap<ServiceId, Row>) -> Text {
     let done = rows.values().filter(|row| row.outcome == WaitEnd::Done).count();
     let open = rows.values().find(|row| row.outcome == WaitEnd::Open);
-    let doing = open.map(|row| format!("{}: {}", row.name, row.text)).unwrap_or_default();
+    let doing = open.map(|row| format!("{}: {}", row.name, row.status)).unwrap_or_default();
     Text::from(format!("  {done} of {} done  ", rows.len())) + Tone::Quiet.of(doing)
 }
 
@@ -105,7 +134,7 @@ pub(super) async fn judge(
     standing: AwaitedStatus,
     probe: Option<&Probe>,
     probed: &mut Probed,
-) -> (WaitEnd, String) {
+) -> (WaitEnd, RowStatus) {
     let (settings, now) = (&session.config.settings, session.cluster.docker.clock().now());
     if !matches!(
         standing,
@@ -117,7 +146,7 @@ pub(super) async fn judge(
         *probed = Probed::Unasked;
     } else if let Some(probe) = probe.filter(|_| !matches!(probed, Probed::Passed)) {
         match session.cluster.probe_service(probe, id, &settings.probe_image).await {
-            Err(why) => return (WaitEnd::Open, format!("probe {probe}: {why}")),
+            Err(why) => return (WaitEnd::Open, RowStatus::Described(format!("probe {probe}: {why}"))),
             Ok(None) => *probed = Probed::Passed,
             Ok(Some(answer)) => {
                 let (rounds, since) = match *probed {
@@ -129,15 +158,15 @@ pub(super) async fn judge(
                 *probed = Probed::Wrong { answer, rounds, since };
                 let is_final = answer.is_final(rounds, now.since(since), Some(settings.stuck()));
                 return if is_final {
-                    (WaitEnd::Failed, format!("the probe {probe} fails: {answer}"))
+                    (WaitEnd::Failed, RowStatus::Described(format!("the probe {probe} fails: {answer}")))
                 } else {
-                    (WaitEnd::Open, format!("probe {probe}: {answer}"))
+                    (WaitEnd::Open, RowStatus::Described(format!("probe {probe}: {answer}")))
                 };
             }
         }
     }
-    match standing {
-        AwaitedStatus::Waits(wait) => (WaitEnd::Open, wait.standalone()),
+    let (outcome, text) = match standing {
+        AwaitedStatus::Waits(wait) => return (WaitEnd::Open, RowStatus::Waiting(wait)),
         AwaitedStatus::Settles(settle) => (WaitEnd::Open, format!("watching the tasks for {}", span(settle))),
         AwaitedStatus::Failed(why) => (WaitEnd::Failed, why),
         AwaitedStatus::Paused(why) => {
@@ -152,5 +181,6 @@ pub(super) async fn judge(
             let probe = probe.map(|probe| format!(", and probe {probe} passed")).unwrap_or_default();
             (WaitEnd::Done, format!("no task has failed for {}{probe}", span(settle)))
         }
-    }
+    };
+    (outcome, RowStatus::Described(text))
 }

@@ -173,7 +173,7 @@ fn for_member(world: &World, service: &Service, remedy: Remedy) -> Remedy {
 pub(super) fn with_peers(world: &World, remedy: Remedy) -> Remedy {
     match &remedy {
         Remedy::RollBack(id)
-            if let Some(member) = world.services.get(id).filter(|member| world.has_troubled_peer(member)) =>
+            if let Some(member) = world.services.get(id).filter(|member| world.has_failing_peer(member)) =>
         {
             Remedy::RollBackGroup(GroupKey::of(member))
         }

@@ -52,6 +52,8 @@ pub struct PendingReason {
     pub engine: String,
     /// The message that Docker should give according to the known nodes, or an empty string if pinnace finds no reason.
     pub computed: String,
+    /// True if the tasks wait for a network address.
+    lacks_address: bool,
 }
 
 impl PendingReason {
@@ -59,7 +61,7 @@ impl PendingReason {
     /// network address.
     pub fn describe(&self) -> &str {
         match self.engine.as_str() {
-            "" if self.computed == REASON => REASON,
+            "" if self.lacks_address => &self.computed,
             "" => "no reason given yet",
             engine => engine,
         }
@@ -201,7 +203,7 @@ pub fn diagnose(world: &World, service: &Service) -> PlacementDiagnosis {
 
     if !new.is_empty() {
         let computed = REASON.to_owned();
-        pending.push(PendingReason { tasks: new.len() as u64, engine: String::new(), computed });
+        pending.push(PendingReason { tasks: new.len() as u64, engine: String::new(), computed, lacks_address: true });
         pending.sort_by_key(|reason| Reverse(reason.tasks));
         notes.insert(0, NOTE.to_owned());
         remedies.insert(0, remedy(world, service));
@@ -269,7 +271,12 @@ impl PlacementInput<'_> {
             };
             match reasons.iter_mut().find(|known| known.engine == task.error && known.computed == computed) {
                 Some(known) => known.tasks += 1,
-                None => reasons.push(PendingReason { tasks: 1, engine: task.error.to_string(), computed }),
+                None => reasons.push(PendingReason {
+                    tasks: 1,
+                    engine: task.error.to_string(),
+                    lacks_address: false,
+                    computed,
+                }),
             }
         }
         reasons.sort_by_key(|reason| Reverse(reason.tasks));

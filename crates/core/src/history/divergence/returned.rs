@@ -175,7 +175,7 @@ impl<'a> RollbackStep<'a> {
         let (ticket, labels) = (&self.entry.ticket, &self.entry.ticket.labels);
         let (by, at, why) = if is_ordered_back(self.entry) {
             // The ticket's reason explains the original change. An order to roll back carries no reason.
-            let order = labels.orders().into_iter().rfind(|order| order.order == OperatorCommand::RollBack.label());
+            let order = labels.orders().into_iter().rfind(|order| order.order == OperatorCommand::RollBack.code());
             order.map_or((String::new(), ticket.written, String::new()), |order| {
                 (order.by, Some(order.at), String::new())
             })

@@ -166,9 +166,7 @@ impl<'a> HistoryEntry<'a> {
     pub fn by(&self) -> String {
         clean(match self {
             Self::Change(entry) => &entry.ticket.labels.by,
-            Self::Event(event) if event.by.is_empty() && event.group().is_some() && !event.is_incident() => {
-                ANOTHER_TOOL
-            }
+            _ if self.is_by_unknown_tool() => ANOTHER_TOOL,
             Self::Event(event) => &event.by,
             Self::Gap(_) => "",
         })
@@ -176,8 +174,11 @@ impl<'a> HistoryEntry<'a> {
 
     /// Returns the entry's author for JSON output, where scripts expect `another client` for an unknown tool.
     pub(crate) fn by_in_json(&self) -> String {
-        let by = self.by();
-        if by == ANOTHER_TOOL { "another client".to_owned() } else { by }
+        if self.is_by_unknown_tool() { "another client".to_owned() } else { self.by() }
+    }
+
+    fn is_by_unknown_tool(&self) -> bool {
+        matches!(self, Self::Event(event) if event.by.is_empty() && event.group().is_some() && !event.is_incident())
     }
 
     /// Describes each edit that another tool made besides the image, listing all names of environment variables and

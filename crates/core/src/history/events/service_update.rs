@@ -286,7 +286,8 @@ fn edits(step: &Step, part: &SpecDifference, goes_back: bool) -> bool {
     edits_path(step, &part.path) || step.may_write(&part.path, goes_back)
 }
 
-/// The author that is stored with an event if the pgEdge control plane manages the service.
+/// The author that is stored with an event if the pgEdge control plane manages the service. The text is part
+/// of the stored format.
 pub(crate) const MAYBE_CONTROL_PLANE: &str = "maybe control plane";
 
 /// Returns a short name for the client that probably changed a service's image, or an empty string if unknown.

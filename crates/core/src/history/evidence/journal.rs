@@ -104,7 +104,7 @@ impl Clues<'_> {
 /// False if an operator ended the change's watch early. A step is then marked as done without proving that the image
 /// works.
 fn was_watched(entry: &ChangeEntry) -> bool {
-    entry.ticket.labels.orders().iter().all(|order| order.order != OperatorCommand::EndWatch.label())
+    entry.ticket.labels.orders().iter().all(|order| order.order != OperatorCommand::EndWatch.code())
 }
 
 /// Returns a positive clue if a pinnace deploy created the service with this image and saw it work.

@@ -460,10 +460,10 @@ only = ["/usr/**", "/root/**"]
         assert_eq!(contracts.add("bad", "sice = 1").len(), 1);
         assert_eq!(contracts.names(), ["bad", "cnpg-extension", "service"]);
         assert_eq!(contracts.get("service").unwrap().most, Some(1_000_000));
-        let Problem { why: message, hint } = contracts.get("bad").unwrap_err();
+        let Problem { why: message, hint, .. } = contracts.get("bad").unwrap_err();
         assert_eq!(message, "the contract `bad` cannot be used: line 1, column 1: `sice` is not a known key");
         assert!(hint.starts_with("use `description`"));
-        let Problem { why: message, hint } = contracts.get("nobody").unwrap_err();
+        let Problem { why: message, hint, .. } = contracts.get("nobody").unwrap_err();
         assert_eq!(
             (message.as_str(), &*hint),
             ("unknown contract `nobody`", "choose one of: bad, cnpg-extension, service")

@@ -128,8 +128,8 @@ impl StepForm {
 trait Describe {
     fn target(&self) -> Target<'_>;
 
-    /// Returns the word for a step that is carried out, such as `scale` or `drain`.
-    fn label(&self, action: StepAction) -> &'static str;
+    /// Returns the word for what the step does, such as `scale`. `None` for an ordinary update or rollback.
+    fn special_label(&self, action: StepAction) -> Option<&'static str>;
 
     /// Returns the values before and after the step, for display. `image` formats an image reference.
     fn values(&self, image: &dyn Fn(&str) -> String) -> Values;
@@ -352,7 +352,12 @@ impl Step {
 
     /// Returns the word for what the step does, or for why it does nothing.
     pub(crate) fn label(&self) -> &'static str {
-        if self.action.is_active() { self.described().label(self.action) } else { self.action.label() }
+        self.special_label().unwrap_or(self.action.label())
+    }
+
+    /// Returns the word for the step's action, unless the action is an ordinary update or rollback.
+    pub(crate) fn special_label(&self) -> Option<&'static str> {
+        if self.action.is_active() { self.described().special_label(self.action) } else { Some(self.action.label()) }
     }
 
     /// Returns the values before and after the step, for display. `image` formats an image reference.

@@ -133,8 +133,8 @@ impl Describe for ObjectStep {
         }
     }
 
-    fn label(&self, _: StepAction) -> &'static str {
-        match self {
+    fn special_label(&self, _: StepAction) -> Option<&'static str> {
+        Some(match self {
             Self::Create { .. } | Self::CreateService { .. } => "create",
             Self::Relabel { .. } => "relabel",
             Self::Login { .. } => "log in",
@@ -142,7 +142,7 @@ impl Describe for ObjectStep {
             Self::RemoveService { .. } => "remove",
             Self::Watch { .. } => "check",
             Self::Verify => "verify",
-        }
+        })
     }
 
     fn values(&self, name: &dyn Fn(&str) -> String) -> Values {

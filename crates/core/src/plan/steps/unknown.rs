@@ -19,8 +19,8 @@ impl Describe for UnknownStep {
         Target::Nothing
     }
 
-    fn label(&self, _: StepAction) -> &'static str {
-        "newer"
+    fn special_label(&self, _: StepAction) -> Option<&'static str> {
+        Some("newer")
     }
 
     fn values(&self, _: &dyn Fn(&str) -> String) -> Values {

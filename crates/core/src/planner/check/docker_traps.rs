@@ -20,17 +20,18 @@ pub(super) fn check(input: &Inputs<'_>, draft: &Draft<'_>) -> Checked {
             checked.findings.push(finding.hint(clean(&hint)));
         };
         let mut passed_through = Vec::new();
-        for ((variable, gap, is_live), parts) in
-            grouped_as_met(values.map(|value| ((&value.variable, &value.gap, value.is_live), &value.part)))
+        for ((variable, gap, is_live), values) in
+            grouped_as_met(values.map(|value| ((&value.variable, &value.gap, value.is_live), value)))
         {
             let (what, hint) = describe(variable, gap);
-            let message = match &parts[..] {
+            let message = match &values[..] {
                 _ if matches!(gap, VariableGap::Cut(_) | VariableGap::Incomplete(_)) => format!("{variable} {what}"),
-                [part] if **part == format!("environment {variable}") => {
+                [value] if value.is_passed_through => {
                     passed_through.push(((gap, is_live), variable.as_str()));
                     continue;
                 }
                 _ => {
+                    let parts: Vec<&String> = values.iter().map(|value| &value.part).collect();
                     format!("{variable} {what}, and would be missing from the service's {}", join_names(&parts, NAMED))
                 }
             };

@@ -23,7 +23,7 @@ pub fn check(case: &ImageCheckInput<'_>) -> Vec<Finding> {
             let message =
                 format!("the command, base and versions of image \"{}\" were not checked: {why}", case.image.text);
             case.all(Severity::Info, Code::NotChecked, message)
-                .hint(Command::Inspect(case.image.text.clone()) + " shows why")
+                .hint(Command::Inspect(case.image.text.clone()).shows("why"))
         }));
         return found;
     };

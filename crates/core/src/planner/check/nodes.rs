@@ -215,7 +215,7 @@ pub fn removal_obstacle(node: &Node) -> Option<Problem> {
 /// Returns an error if the node cannot be removed, and otherwise warnings about the effects of the removal.
 fn removal_findings(input: &Inputs<'_>, draft: &Draft<'_>, node: &Node) -> Vec<Finding> {
     let name = input.node_name(node);
-    if let Some(Problem { why, hint }) = removal_obstacle(node) {
+    if let Some(Problem { why, hint, .. }) = removal_obstacle(node) {
         return vec![Finding::new(Severity::Error, Code::NodeUnusable, name, why).hint(hint)];
     }
     let removals = || draft.steps.iter().filter_map(Step::node).filter(|step| step.removes());

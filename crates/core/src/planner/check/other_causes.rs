@@ -185,8 +185,7 @@ fn not_the_image(world: &World, service: &Service, what: &str) -> Option<Finding
 }
 
 fn cause_in_doubt(service: &Service, message: String) -> Finding {
-    let how = Command::Why(service.name.clone())
-        + " shows the diagnosis, and "
+    let how = Command::Why(service.name.clone()).shows("the diagnosis, and ")
         + Command::Logs(service.name.clone())
         + " the logs";
     about(service, Severity::Warning, Code::NotTheImage, message).hint("find the cause first: " + how)

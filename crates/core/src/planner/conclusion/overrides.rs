@@ -54,8 +54,7 @@ fn fit_to_release(input: &Inputs<'_>, findings: &mut Vec<Finding>) {
     for finding in findings.iter_mut().filter(|finding| OF_POLICIES.iter().any(|code| finding.is(*code))) {
         let name = finding.services.first().cloned().unwrap_or_default();
         finding.hint = "this update policy comes from the release; "
-            + Command::Revisions(name.clone())
-            + " lists other revisions that you can restore";
+            + Command::Revisions(name.clone()).lists("other revisions that you can restore");
         finding.shared_hint = None;
     }
     let has_difference = |proposed: &ProposedService| proposed.fate != ServiceFate::Unchanged;

@@ -25,7 +25,7 @@ pub(crate) fn redeploy(input: &Inputs<'_>, draft: &mut Draft<'_>, scope: &Scope,
     }
     pin_along(input, draft);
     if draft.steps.is_empty() {
-        let hint = Command::Status(None) + " lists the services";
+        let hint = Command::Status(None).lists("the services");
         draft.findings.push(input.finding(Severity::Info, Code::NothingToDo, "no such service").hint(hint));
     }
 }

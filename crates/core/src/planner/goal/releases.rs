@@ -20,7 +20,7 @@ pub(super) fn require_releases(input: &Inputs<'_>, draft: &mut Draft<'_>) {
     let releases = input.world.releases(input.group);
     let failure = releases.failure.iter().map(|why| format!("the releases cannot be read: {why}"));
     for message in failure.chain(releases.skipped.iter().take(3).map(ToString::to_string)) {
-        let hint = Command::Releases(Some(input.group.to_string())) + " lists all releases";
+        let hint = Command::Releases(Some(input.group.to_string())).lists("all releases");
         draft.findings.push(input.finding(Severity::Info, Code::ReleaseSkipped, message).hint(hint));
     }
 }

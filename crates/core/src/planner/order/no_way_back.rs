@@ -53,7 +53,7 @@ pub(crate) fn mark_one_way_updates(input: &Inputs<'_>, draft: &mut Draft<'_>) {
 fn stop_dockers_rollback(input: &Inputs<'_>, service: &Service) -> Hint {
     let name = quoted(&service.name);
     if input.restores_release() {
-        "restore a revision with a different update policy: " + Command::Revisions(service.name.clone()) + " lists them"
+        "restore a revision with a different update policy: " + Command::Revisions(service.name.clone()).lists("them")
     } else if input.deploys_file() {
         "set `failure_action: pause` under the service's `update_config`".into()
     } else {

@@ -57,7 +57,7 @@ fn spreads_trouble(input: &Inputs<'_>, step: &Step) -> Option<Finding> {
         return None;
     }
     let message = format!("{} already has {}, and is failing with it", other.name, short(image));
-    let hint = "do not deploy it further: " + Command::Why(other.name.clone()) + " shows the cause";
+    let hint = "do not deploy it further: " + Command::Why(other.name.clone()).shows("the cause");
     Some(about(service, Severity::Warning, Code::FailedHere, message).hint(hint))
 }
 

@@ -60,7 +60,7 @@ impl EndedChange<'_> {
         } else if let Some(failed) = failed {
             let is_left = self.edits_left().any(|(at, step)| at == failed && step.image().is_some());
             if is_left && !plan.is_irreversible() {
-                next.push(Command::Revisions(plan.steps[failed].name.clone()) + " lists the revisions to roll back to");
+                next.push(Command::Revisions(plan.steps[failed].name.clone()).lists("the revisions to roll back to"));
             }
         } else if verdict == Verdict::Partial && plan.kind == PlanKind::Redeploy {
             next.push(match &plan.steps[..] {
@@ -74,11 +74,11 @@ impl EndedChange<'_> {
     fn see_cause(&self, at: usize) -> Hint {
         let step = &self.plan.steps[at];
         if let Some(victim) = self.progress.steps[at].harmed.iter().find(|name| **name != step.name) {
-            return Command::Logs(victim.clone()) + " shows how that service failed";
+            return Command::Logs(victim.clone()).shows("how that service failed");
         }
         let is_created = step.creates_service() && self.progress.carries(at);
         if matches!(step.target(), Target::Nothing) && !is_created && !step.only_watches() {
-            Command::Status(Some(self.plan.group.to_string())) + " shows the stack"
+            Command::Status(Some(self.plan.group.to_string())).shows("the stack")
         } else {
             Command::Why(step.name.clone()) + " has more details"
         }
@@ -103,7 +103,7 @@ impl EndedChange<'_> {
             next.push("to finish, run the same deploy again".into());
         }
         next.push(
-            Command::Resume(self.plan.change_name(), Vec::new()) + " lists the choices: continue, roll back or keep",
+            Command::Resume(self.plan.change_name(), Vec::new()).lists("the choices: continue, roll back or keep"),
         );
         next
     }

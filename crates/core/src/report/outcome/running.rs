@@ -159,7 +159,7 @@ fn settings(step: &Step, state: StepState) -> String {
     let restored = step.parts().iter().filter(|part| part.is_taken).map(|part| (&part.key, &part.word));
     let mut names: Vec<&String> = Vec::new();
     for (key, word) in edited.chain(restored).filter(|(key, _)| key.path != IMAGE && key.path != REPLICAS) {
-        let name = if word == "environment" { &key.name } else { word };
+        let name = if key.path.ends_with("/Env") { &key.name } else { word };
         if !names.contains(&name) {
             names.push(name);
         }

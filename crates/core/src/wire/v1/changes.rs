@@ -185,7 +185,7 @@ impl<'a> ChangeOutput<'a> {
         for (planned, step) in plan.steps.iter().zip(&progress.steps) {
             let service = planned.name.as_str();
             all.checked.extend(step.checked.iter().map(|text| StepCheck { service, text }));
-            if let Some(Problem { why, hint }) = &step.failure {
+            if let Some(Problem { why, hint, .. }) = &step.failure {
                 let output = step.output.iter().map(|line| line.text.as_str()).collect();
                 let diagnosis = diagnoses.iter().find(|(name, _)| name == service).map(|(_, found)| found);
                 all.failures.push(StepFailure { service, why, hint, diagnosis, output });

@@ -3,7 +3,7 @@
 use serde::Serialize;
 use serde_json::Value;
 
-use crate::queue::{Entry, Fate};
+use crate::queue::{Entry, EntryOutcome, Fate};
 use crate::refresh::{Remark, RemarkKind};
 use crate::report::updates::Level;
 use crate::swarm::GroupKey;
@@ -24,7 +24,7 @@ pub struct RefreshUpdate<'a> {
     pub group: &'a GroupKey,
     pub services: Vec<RefreshedService<'a>>,
     /// `planned`, `updated`, `rolled-back`, `not-started` or `unfinished`; with `--undo` also `undone` or `failed`.
-    pub outcome: String,
+    pub outcome: EntryOutcome,
     /// An explanation of the outcome. `null` if the outcome is `planned` or `updated`.
     pub why: Option<String>,
     /// The name of the change that applied the update. `null` if no change was started.
@@ -63,7 +63,7 @@ impl<'a> From<&'a Entry> for RefreshUpdate<'a> {
         Self {
             group: &plan.group,
             services: services.collect(),
-            outcome: entry.label().replace(' ', "-"),
+            outcome: entry.outcome(),
             why: Some(entry.describe()).filter(|text| !text.is_empty()),
             change: matches!(entry.fate, Fate::Runs | Fate::Ended(..)).then(|| plan.change_name()),
             plan: without_spec_hashes(plan),

@@ -137,6 +137,7 @@ impl StackInput {
         let describe = |unset: &UnsetUse| EmptiedValue {
             variable: unset.variable.clone(),
             part: format!("{} {}", unset.key, unset.name).trim_end().to_owned(),
+            is_passed_through: unset.key == "environment" && unset.name == unset.variable,
             gap: self.gaps.get(&unset.variable).cloned().unwrap_or_default(),
             is_live: is_lost(unset),
         };

@@ -96,10 +96,10 @@ impl SpecEditor for ImageStep {
         // update.
         let is_ours = why.concerns_login() && self.credentials == CredentialOrigin::Operator;
         if why.prevents_pull() || is_ours {
-            return Ok(Some(Problem::new(
-                format!("not started: {} (this changed after the plan was made)", refusal.cause),
-                refusal.hint,
-            )));
+            return Ok(Some(
+                Problem::new(format!("{} (this changed after the plan was made)", refusal.cause), refusal.hint)
+                    .not_started(),
+            ));
         }
         let text = format!("the image could not be checked again: {}", refusal.cause);
         run.note(at, text);
@@ -150,7 +150,7 @@ impl SpecEditor for ImageStep {
             (Direction::Forward, None) => now.update(self, turn.direction, source, self.pace, &run.policies),
             (Direction::Back, _) => now.update(self, turn.direction, source, now.pace_back(self), &run.policies),
         };
-        update.map(Some).map_err(|why| Problem::new(format!("not started: {why}"), "plan again"))
+        update.map(Some).map_err(|why| Problem::new(why, "plan again").not_started())
     }
 
     fn begin_watch(&self, _: &ChangeRun, watch: &mut Watch<'_>, known: Option<BTreeSet<String>>) -> ImageMemory {
@@ -263,7 +263,7 @@ async fn find_copy(
 ) -> Result<SourceSpec, Problem> {
     let hint = "deploy that revision again, or correct an environment variable with "
         + Command::Set(now.service.name.clone(), vec![Flag::EnvAdd]);
-    let gone = || Problem::new("not started: Docker no longer has a copy of the revision", hint);
+    let gone = || Problem::new("Docker no longer has a copy of the revision", hint).not_started();
     read_before_step("the service's tasks", || docker.find_copy(now, copy, image)).await?.ok_or_else(gone)
 }
 
@@ -272,7 +272,7 @@ async fn placement_problem(docker: &Docker, service: &Service) -> Option<Problem
     let nodes = nodes_by_id(docker.nodes().await.ok()?);
     let said = planned_update::unplaceable(service, Some(service), &nodes)
         .or_else(|| planned_update::nodes(service, &candidates(service, nodes.values())))?;
-    (said.severity == Severity::Error).then(|| Problem::new(said.message, said.hint).causing("not started"))
+    (said.severity == Severity::Error).then(|| Problem::new(said.message, said.hint).not_started())
 }
 
 /// Returns the registry credentials to send with an update, as chosen by the plan. Fails if the plan needs the

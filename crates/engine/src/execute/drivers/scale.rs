@@ -60,8 +60,8 @@ impl SpecEditor for ScaleStep {
     ) -> Result<Option<Problem>, LeaseLost> {
         let service = &now.service;
         if turn.direction == Direction::Forward && service.image() != self.image.image {
-            let why = format!("not started: another tool deployed {} after the plan was made", service.image());
-            return Ok(Some(Problem::new(why, "plan again, and look at what changed")));
+            let why = format!("another tool deployed {} after the plan was made", service.image());
+            return Ok(Some(Problem::new(why, "plan again, and look at what changed").not_started()));
         }
         let docker = run.cluster.docker.clone();
         let tasks = run.retry_read(|| docker.tasks_of(&service.id)).await?;
@@ -77,7 +77,7 @@ impl SpecEditor for ScaleStep {
         if !run.record.plan.allows(Code::DatabaseReplicas, &turn.step.name) {
             finding = replicas::databases(service, to).or(finding);
         }
-        Ok(finding.map(|finding| Problem::new(finding.message, finding.hint).causing("not started")))
+        Ok(finding.map(|finding| Problem::new(finding.message, finding.hint).not_started()))
     }
 
     async fn prepare(&self, run: &ChangeRun, _: Turn<'_>, _: &ServiceRevision) -> Result<Preparation, Problem> {

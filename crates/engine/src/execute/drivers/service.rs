@@ -281,11 +281,11 @@ impl ServiceMemory {
         run: &mut ChangeRun,
         watch: &Watch<'_>,
         seen: &Reading,
-        Problem { why, hint }: Problem,
+        Problem { why, hint, .. }: Problem,
     ) -> Option<WatchEnd> {
         if self.continued == CONTINUED {
             let why = format!("Docker paused the rollout {} times; {why}", CONTINUED + 1);
-            return Some(WatchEnd::Failed(Problem { why, hint }));
+            return Some(WatchEnd::Failed(Problem::new(why, hint)));
         }
         // Like a fence, this write needs no announcement, because it changes nothing whenever it takes effect. The next
         // step detects a lost lease.

@@ -48,7 +48,7 @@ impl Gate for BackupGate {
         run.remove_jobs().await;
         let hint =
             format!("run the command by hand to see why; to update without a backup, add `--allow {}`", Code::NoBackup);
-        run.fail(turn.at, Problem::new(format!("the `{BACKUP_LABEL}` command {answer}"), hint).causing("not started"));
+        run.fail(turn.at, Problem::new(format!("the `{BACKUP_LABEL}` command {answer}"), hint).not_started());
         run.mark(turn.at, StepState::RolledBack, run.doubt).await?;
         run.emit(ChangeEventKind::Ordered { order: OperatorCommand::KeepAsIs });
         Ok(false)

@@ -29,8 +29,10 @@ impl Gate for KeptBuildGate {
         match docker.keep_build(&step.name, image).await {
             Ok(true) => {}
             Ok(false) if docker.is_only_node_of(&step.name).await => {
-                let why = "not started: the node no longer has the planned build; a newer build may have replaced it";
-                return Ok(Ruling::Fail(Problem::new(why, "run the command again to use the current build")));
+                let why = "the node no longer has the planned build; a newer build may have replaced it";
+                return Ok(Ruling::Fail(
+                    Problem::new(why, "run the command again to use the current build").not_started(),
+                ));
             }
             Ok(false) => run.note(at, "the build is not kept for a rollback, because it is not on this manager"),
             Err(fault) => {

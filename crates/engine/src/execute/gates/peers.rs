@@ -79,7 +79,7 @@ pub(super) async fn fail_later(run: &mut ChangeRun, at: usize, problem: Problem)
 /// end just because a member cannot be stopped yet.
 pub(super) fn asking_in_rollback(run: &ChangeRun, turn: Turn<'_>, ruling: Ruling) -> Ruling {
     match ruling {
-        Ruling::Fail(Problem { why, hint })
+        Ruling::Fail(Problem { why, hint, .. })
             if run.record.plan.is_rollback() && turn.direction == Direction::Forward =>
         {
             Ruling::Ask(None, format!("{why}; {hint}. Choose continue to try again, or keep to end this change"))

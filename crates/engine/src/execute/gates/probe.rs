@@ -80,7 +80,7 @@ impl Gate for ProbeGate {
         };
         let doubt = match &wait {
             GateWait::Probe { is_undecided: false, .. } if is_late => {
-                let hint = Command::Logs(run.name_of(watch.turn.at)) + " shows the task's output";
+                let hint = Command::Logs(run.name_of(watch.turn.at)).shows("the task's output");
                 return Ok(Ruling::Fail(Problem::new(wait.to_string(), hint)));
             }
             GateWait::Probe { is_undecided: false, .. } => {

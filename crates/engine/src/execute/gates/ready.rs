@@ -160,7 +160,7 @@ impl ReadyGate {
             return Ok(Ruling::Wait(GateWait::Cluster(lack)));
         }
         let hint = format!("fix that first; to override this, plan again with `--allow {}`", Code::ClusterNotWhole);
-        Ok(Ruling::Fail(Problem::new(format!("the cluster is degraded: {lack}"), hint).causing("not started")))
+        Ok(Ruling::Fail(Problem::new(format!("the cluster is degraded: {lack}"), hint).not_started()))
     }
 
     fn on_broken_cluster(run: &mut ChangeRun, turn: Turn<'_>, lack: &str) -> Ruling {

@@ -80,7 +80,7 @@ impl ReplicationGate {
 
     fn problem(&self, run: &ChangeRun, lack: &str) -> Problem {
         let status = Command::Status(Some(format!("database/{}", self.rule.database)));
-        let hint = "check that Spock works in the image; " + status + " shows whether the db nodes replicate again";
+        let hint = "check that Spock works in the image; " + status.shows("whether the db nodes replicate again");
         Problem::new(format!("after {}, {lack}", span(run.options.stuck)), hint)
     }
 }
@@ -108,7 +108,7 @@ impl Gate for ReplicationGate {
         }
         let problem = self.problem(run, &lack);
         let is_to_blame = Self::fail_db_node(run, turn, &problem).await?;
-        Ok(if is_to_blame { Ruling::Yield } else { Ruling::Fail(problem.causing("not started")) })
+        Ok(if is_to_blame { Ruling::Yield } else { Ruling::Fail(problem.not_started()) })
     }
 
     async fn after(&mut self, run: &mut ChangeRun, watch: &mut Watch<'_>, sight: &mut GateReading<'_>) -> Ruled {

@@ -43,6 +43,6 @@ impl Gate for StepDownGate {
             "run the command by hand to see why; to stop the member anyway, plan again with `--allow {}`",
             Code::ClusterNotWhole
         );
-        Ok(Ruling::Fail(Problem::new(why, hint).causing("not started")))
+        Ok(Ruling::Fail(Problem::new(why, hint).not_started()))
     }
 }

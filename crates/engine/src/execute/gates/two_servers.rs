@@ -41,7 +41,7 @@ impl Gate for TwoServersGate {
             return Ok(Ruling::Wait(wait));
         }
         let hint = "check the container on that node, and plan again once it has stopped";
-        Ok(Ruling::Fail(Problem::new(format!("not started: still {wait}"), hint)))
+        Ok(Ruling::Fail(Problem::new(format!("still {wait}"), hint).not_started()))
     }
 
     /// Warns if an update started the new database server while the old one still ran, and keeps the step from

@@ -8,10 +8,7 @@ pub enum Behaviour {
     /// The container runs until it is stopped, and then exits with `code`.
     Run { code: i64 },
     /// The container exits on its own after a fixed time.
-    Exit {
-        after: Nanos,
-        code: i64,
-    },
+    Exit { after: Nanos, code: i64 },
     /// The container runs, but never passes its health check.
     Unhealthy,
     /// The container passes its health check after the given time.

@@ -31,6 +31,7 @@ use pinnace_core::rollout::{CommandContext, contradicted, edited_by_others, has_
 use pinnace_core::swarm::id::ServiceId;
 use pinnace_core::swarm::{GroupKey, GroupKind, Task};
 use pinnace_core::text::problem::Problem;
+use pinnace_core::text::problem::not_started;
 use pinnace_core::text::sanitize::clean;
 use pinnace_core::time::{Time, age};
 use ratatui::Frame;
@@ -44,7 +45,7 @@ use crate::model::selection::{FixSource, Selection};
 use crate::model::unavailable::Unavailable;
 use crate::motion;
 use crate::msg::{Effect, Msg};
-use crate::prompts::{ActionToConfirm, Confirmation, FooterInputPurpose, TextDialog};
+use crate::prompts::{ActionToConfirm, Confirmation, FooterInputPurpose, LiveContent, TextDialog};
 use crate::screens::commands::{self, NO_RETURN};
 use crate::screens::{ActionOutcome, Click, Intent, News, Resolution, Screen, local_if, resolve_common};
 use crate::widgets::change_page::charted_group;
@@ -222,13 +223,18 @@ impl ShownChange<'_> {
             .or_else(|| self.plan.and_then(|plan| plan.active().next().map(|(at, _)| at)))
     }
 
+    /// True if the step has updated its canary tasks, and waits for an operator to continue.
+    fn is_held(&self, step: &StepProgress) -> bool {
+        step.state == StepState::Updating
+            && step.hold.stands()
+            && (self.progress.asking.is_some() || self.is_left_open())
+    }
+
     /// Returns a label to show in place of a step's recorded state, if that state would mislead. For example, an
     /// updating step is shown as `unknown` unless this console is watching the step.
     fn unusual_state(&self, step: &StepProgress) -> Option<&'static str> {
         match step.state {
-            StepState::Updating if step.hold.stands() && (self.progress.asking.is_some() || self.is_left_open()) => {
-                Some(HELD)
-            }
+            _ if self.is_held(step) => Some("held"),
             StepState::Updating | StepState::RollingBack if self.is_left_open() => Some("unknown"),
             StepState::Updating | StepState::RollingBack if self.has_ended() => Some("outcome unknown"),
             _ => step.is_too_early().then_some("too early"),
@@ -583,9 +589,6 @@ impl Screen for ChangeScreenState {
 /// The message for a command to a change that contains a step of an unknown kind.
 const NEWER: &str = "a newer pinnace made this change; upgrade pinnace first";
 
-/// The state label of a step whose canary is waiting for a decision.
-const HELD: &str = "held";
-
 /// The message for a rollback that would change nothing, because other tools have replaced the change's values.
 const REPLACED: &str = "nothing to roll back: no service still has this change's values";
 
@@ -679,7 +682,7 @@ pub(crate) fn order(model: &mut Model, screen: &ChangeScreenState, order: Operat
     let Some(request) = screen.takeover(&seen, order) else { return };
     let admitted = match admit(request, model.guard(screen.cluster), &screen.consent()) {
         Ok(admitted) => admitted,
-        Err(needs) => return model.say(Severity::Warning, format!("not started: {}", needs[0]), ""),
+        Err(needs) => return model.say(Severity::Warning, not_started(&needs[0].to_string()), ""),
     };
     let Some(plan) = seen.plan else { return };
     let progress = seen
@@ -778,7 +781,7 @@ pub(crate) fn unit_text(model: &Model, screen: &ChangeScreenState) -> Option<Tex
         lines.extend([format!("from     {from}"), format!("to       {to}")]);
     }
     lines.push(format!("state    {}", step.state.word(step.is_refused)));
-    if let Some(Problem { why, hint }) = &step.failure {
+    if let Some(Problem { why, hint, .. }) = &step.failure {
         lines.extend([
             format!("failed   {}", clean(why)),
             format!("next     {}", hint::text(hint, model, KeyContext::Change)),
@@ -807,5 +810,5 @@ pub(crate) fn unit_text(model: &Model, screen: &ChangeScreenState) -> Option<Tex
         lines.extend(step_table::effects(step, model.now));
     }
     let title = planned.map_or_else(|| format!("step {}", at + 1), |step| clean(&step.name));
-    Some(TextDialog::new(title, lines))
+    Some(TextDialog { live_content: Some(LiveContent::Step(at)), ..TextDialog::new(title, lines) })
 }

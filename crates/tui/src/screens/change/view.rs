@@ -277,7 +277,7 @@ impl<'a> ChangeView<'a> {
             Question::Failed { unit } => self.seen.edited.get(unit),
             _ => None,
         };
-        if let Some(Problem { why, hint }) = told {
+        if let Some(Problem { why, hint, .. }) = told {
             self.say(StyleRole::Text, &clean(&why), &mut lines);
             // If another tool edited the service, the hint refers to a state that no longer exists.
             if edited.is_none() {

@@ -233,7 +233,7 @@ fn pane<'a>(model: &'a Model, screen: &ChooserState) -> Pane<'a> {
     let chosen = screen.chosen();
     let mut pane =
         Pane::new(model, Title::new(chosen.map(|choice| clean(without_digest(&choice.image))).unwrap_or_default()));
-    for Problem { why, hint } in problems(model, screen) {
+    for Problem { why, hint, .. } in problems(model, screen) {
         pane.item(
             StyleRole::Warning,
             "!",
@@ -326,7 +326,7 @@ fn problems(model: &Model, screen: &ChooserState) -> Vec<Problem> {
     let mut problems = Vec::new();
     if let Some(LookupError::Other(why)) = facts.versions().failed() {
         let hint = "check `[manifest]` in the configuration".to_owned();
-        problems.push(Problem { why: clean(&format!("no version manifest: {why}")), hint: hint.into() });
+        problems.push(Problem::new(clean(&format!("no version manifest: {why}")), hint));
     }
     for repository in screen.choices.tags.repository.iter().chain(&screen.choices.other_repositories) {
         let failure = ImageRef::parse(repository).ok().zip(facts.tags(repository).failed());
@@ -348,7 +348,7 @@ fn unlisted(model: &Model, ImageRef { host, path, .. }: &ImageRef, why: &LookupE
         LookupError::Credentials { .. } | LookupError::Status { .. } | LookupError::WebPage(_) => why.hint(host).into(),
         _ => "type an image that you know".to_owned(),
     };
-    Problem { why: clean(&text), hint: hint.into() }
+    Problem::new(clean(&text), hint)
 }
 
 /// Returns a hint on how to log in to a registry: a key if this screen has one, and otherwise a command.

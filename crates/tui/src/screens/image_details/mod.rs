@@ -141,7 +141,7 @@ impl ImageState {
     pub(crate) fn open(model: &mut Model, cluster: ClusterId, image: ImageRef, rules: PinOptions) -> Self {
         let contract = rules.contract.map(|name| match model.config.contracts.get(&name) {
             Ok(contract) => ContractLookup::Loaded(Box::new(contract)),
-            Err(Problem { why, hint }) => ContractLookup::Missing { name, why, hint: hint.into() },
+            Err(Problem { why, hint, .. }) => ContractLookup::Missing { name, why, hint: hint.into() },
         });
         let one = &mut model.clusters[cluster];
         forget_image(one, &image.text, model.now);

@@ -55,7 +55,10 @@ fn an_update_that_the_engine_refused_gets_no_tick() {
     let mut state = scenario::working(120, 40);
     event(&mut state, ChangeEventKind::Unit { unit: 1, state: StepState::Updating });
     scenario::phase(&mut state, 1, pinnace_core::change::StepPhase::Update, 200);
-    event(&mut state, ChangeEventKind::Failed { unit: 1, why: "invalid mount".into(), hint: "".into() });
+    event(
+        &mut state,
+        ChangeEventKind::Failed { unit: 1, why: "invalid mount".into(), hint: "".into(), obstacle: None },
+    );
     event(&mut state, ChangeEventKind::Unit { unit: 1, state: StepState::RolledBack });
     let lines = lines_of(&state);
     let row = lines.iter().find(|line| line.contains("refused: invalid mount"));
@@ -376,7 +379,7 @@ fn a_pause_names_what_else_needs_attention() {
 fn a_failure_that_another_client_mended_is_not_offered_to_be_rolled_back() {
     let mut state = scenario::working(200, 60);
     let why = "failed: task: non-zero exit (1)".to_owned();
-    event(&mut state, ChangeEventKind::Failed { unit: 1, why, hint: "look at its logs (l)".into() });
+    event(&mut state, ChangeEventKind::Failed { unit: 1, why, hint: "look at its logs (l)".into(), obstacle: None });
     event(&mut state, ChangeEventKind::Unit { unit: 1, state: StepState::Failed });
     event(&mut state, ChangeEventKind::Asked { question: Question::Failed { unit: 1 } });
     let text = lines_of(&state).join("\n");

@@ -247,8 +247,8 @@ impl Describe for ImageStep {
         Target::Service(&self.service)
     }
 
-    fn label(&self, action: StepAction) -> &'static str {
-        if self.undoes_rollback { "undo rollback" } else { action.label() }
+    fn special_label(&self, _: StepAction) -> Option<&'static str> {
+        self.undoes_rollback.then_some("undo rollback")
     }
 
     fn values(&self, image: &dyn Fn(&str) -> String) -> Values {

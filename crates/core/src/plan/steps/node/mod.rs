@@ -66,8 +66,8 @@ impl Describe for NodeStep {
         Target::Node(&self.node)
     }
 
-    fn label(&self, action: StepAction) -> &'static str {
-        self.action().map_or(if self.edits_labels() { "label" } else { action.label() }, NodeAction::label)
+    fn special_label(&self, _: StepAction) -> Option<&'static str> {
+        self.action().map(NodeAction::label).or(self.edits_labels().then_some("label"))
     }
 
     fn values(&self, _: &dyn Fn(&str) -> String) -> Values {

@@ -44,12 +44,12 @@ impl Describe for ScaleStep {
         Target::Service(&self.service)
     }
 
-    fn label(&self, action: StepAction) -> &'static str {
+    fn special_label(&self, action: StepAction) -> Option<&'static str> {
         match self.replicas(Direction::Forward) {
-            _ if action != StepAction::Update => action.label(),
-            Replicas { to: 0, .. } => "stop",
-            Replicas { from: 0, .. } => "start",
-            _ => "scale",
+            _ if action != StepAction::Update => None,
+            Replicas { to: 0, .. } => Some("stop"),
+            Replicas { from: 0, .. } => Some("start"),
+            _ => Some("scale"),
         }
     }
 

@@ -114,7 +114,7 @@ fn doubts(input: &Inputs<'_>, proposed: &ProposedService, number: u64) -> Vec<Fi
         .is_some_and(|stored| stored.crashed_later)
     {
         let message = format!("the service was in a crash loop with release {number}");
-        let hint = Command::Releases(Some(input.group.to_string())) + " lists the other releases";
+        let hint = Command::Releases(Some(input.group.to_string())).lists("the other releases");
         found.push(about(service, Severity::Warning, Code::FailedHere, message).hint(hint));
     }
     found

@@ -90,8 +90,7 @@ pub(crate) fn dead_end_findings(
                 + " or "
                 + Flag::To("IMAGE".to_owned())
                 + "; "
-                + Command::History(Some(name.clone()))
-                + " lists both"
+                + Command::History(Some(name.clone())).lists("both")
         });
         let needless = match cause {
             DeadEndCause::RolledBackBy(change) => {
@@ -126,8 +125,7 @@ pub(crate) fn dead_end_findings(
             continue;
         }
         let parts_are_lost = services.iter().filter_map(|name| failed_revisions_differ(input, name)).max();
-        let choose = Command::Revisions(name.clone())
-            + " lists earlier revisions: choose one with "
+        let choose = Command::Revisions(name.clone()).lists("earlier revisions: choose one with ")
             + Flag::To("IMAGE".to_owned())
             + ", or pin the image that you want";
         let hint = match (offer, parts_are_lost) {

@@ -446,7 +446,7 @@ fn check_revision(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Service, 
         _ => return,
     };
     let hint = |name: &str| {
-        "check the revision first: " + Command::Revisions(name.to_owned()) + " lists the revisions and their outcomes"
+        "check the revision first: " + Command::Revisions(name.to_owned()).lists("the revisions and their outcomes")
     };
     draft.findings.push(about(service, Severity::Warning, code, message).service_hint(hint));
 }
@@ -467,10 +467,8 @@ pub(crate) fn check_provenance(input: &Inputs<'_>, draft: &mut Draft<'_>, servic
                 format!("the only evidence that {} ran here is a journal entry: {by}", image.without_digest());
             let hint = |name: &str| {
                 "check the image and who wrote the entry: "
-                    + Command::Inspect(image.text.clone())
-                    + " shows the image, "
-                    + Command::History(Some(name.to_owned()))
-                    + " shows the change"
+                    + Command::Inspect(image.text.clone()).shows("the image, ")
+                    + Command::History(Some(name.to_owned())).shows("the change")
             };
             draft.findings.push(about(service, Severity::Warning, Code::OnlyInJournal, message).service_hint(hint));
         }
@@ -483,7 +481,7 @@ pub(crate) fn check_provenance(input: &Inputs<'_>, draft: &mut Draft<'_>, servic
         let by = by().map(|by| format!(" (known from {by})")).unwrap_or_default();
         let message = format!("rolls back to a different repository: {to} instead of {from}{by}");
         let hint =
-            "check that this is the right repository: " + Command::Inspect(image.text.clone()) + " shows the image";
+            "check that this is the right repository: " + Command::Inspect(image.text.clone()).shows("the image");
         draft.findings.push(about(service, Severity::Warning, Code::OtherRepository, message).hint(hint));
     }
 }

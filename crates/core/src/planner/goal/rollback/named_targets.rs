@@ -46,8 +46,7 @@ pub(crate) fn named_revision(input: &Inputs<'_>, draft: &mut Draft<'_>, scope: &
         let finding =
             Finding::new(Severity::Error, Code::NoWayBack, clean(id), "Docker no longer has a copy of this revision");
         draft.findings.push(finding.hint(
-            list_revisions(input, scope)
-                + " lists the remaining revisions; "
+            list_revisions(input, scope).lists("the remaining revisions; ")
                 + Flag::To("IMAGE".to_owned())
                 + " restores only an image"
                 + enable_releases_hint(input.world),
@@ -146,7 +145,7 @@ pub(crate) fn named_image(input: &Inputs<'_>, draft: &mut Draft<'_>, scope: &Sco
         let message =
             if is_present { "this image is already running" } else { "this matches no earlier image and no change" };
         let finding = Finding::new(Severity::Error, Code::NoWayBack, text.to_owned(), message);
-        draft.findings.push(finding.hint(list_revisions(input, scope) + " lists the earlier images"));
+        draft.findings.push(finding.hint(list_revisions(input, scope).lists("the earlier images")));
     }
     ways
 }

@@ -73,7 +73,7 @@ pub(crate) fn check_cause(
         let lead = if is_healthy { "the service looks healthy, but " } else { "" };
         let message = format!("{lead}its last deploy {}", blame(&diagnosis.victims));
         let victim = diagnosis.victims.first().unwrap_or(&service.name);
-        let hint = Command::Why(victim.clone()) + " shows the evidence";
+        let hint = Command::Why(victim.clone()).shows("the evidence");
         draft.findings.push(about(service, severity, Code::LikelyCause, message).hint(hint));
     } else if let Some(doubt) = doubt_about_deploy(input.world, service, goes_further) {
         draft.findings.push(about(

@@ -141,10 +141,8 @@ fn try_previous_spec(
             copy_is_gone(input.world, name)
         } else {
             "find the cause first: "
-                + Command::Logs(name.to_owned())
-                + " shows the logs, and "
-                + Command::Revisions(name.to_owned())
-                + " lists the earlier revisions"
+                + Command::Logs(name.to_owned()).shows("the logs, and ")
+                + Command::Revisions(name.to_owned()).lists("the earlier revisions")
                 + enable_releases_hint(input.world)
         }
     };

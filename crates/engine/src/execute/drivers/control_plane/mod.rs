@@ -60,8 +60,7 @@ async fn forward(request: &Delegation, run: &mut ChangeRun) -> Result<(), LeaseL
     run.emit(ChangeEventKind::Phase { unit: first, phase: StepPhase::Check, direction: Direction::Forward });
     let has_failure = !run.steps_in(|state| state != StepState::Done && !state.is_open()).is_empty();
     if has_failure && run.state_of(first) == StepState::Untouched {
-        let problem =
-            Problem::new("this update depends on an earlier one that failed", "plan again").causing("not started");
+        let problem = Problem::new("this update depends on an earlier one that failed", "plan again").not_started();
         return refuse(run, &places, &problem).await;
     }
     if run.stops_for_others(first, &step).await? {
@@ -128,7 +127,7 @@ async fn abandon_after_failure(request: &Delegation, run: &mut ChangeRun) -> Res
             refuse(
                 run,
                 &[*at],
-                &Problem::new("not started: the control plane's task ended before it reached this service", hint),
+                &Problem::new("the control plane's task ended before it reached this service", hint).not_started(),
             )
             .await?;
         }

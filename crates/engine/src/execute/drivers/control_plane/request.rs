@@ -29,8 +29,7 @@ pub(super) enum RequestEnd {
 /// of the request's steps.
 pub(super) async fn post(request: &Delegation, run: &mut ChangeRun, places: &[usize]) -> Result<RequestEnd, LeaseLost> {
     let (first, database, clock) = (places[0], &request.database, run.cluster.docker.clock());
-    let refused =
-        |why: String| RequestEnd::Ended(StepState::RolledBack, Problem::new(why, "plan again").causing("not started"));
+    let refused = |why: String| RequestEnd::Ended(StepState::RolledBack, Problem::new(why, "plan again").not_started());
     let (began, mut posts) = (clock.boottime(), 0);
     // The newest update task before the first POST, which therefore cannot be this request's task.
     let mut earlier = None;

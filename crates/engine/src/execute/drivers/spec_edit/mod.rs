@@ -362,7 +362,7 @@ async fn recheck<K: SpecEditor>(kind: &K, run: &mut ChangeRun, turn: Turn<'_>) -
         ),
         Some(now) => (StepState::Superseded, K::Revision::overtaken(kind.overtaken(&now, turn.direction))),
     };
-    run.fail(turn.at, Problem { why: format!("after the update, {}", problem.why), ..problem });
+    run.fail(turn.at, Problem::new(format!("after the update, {}", problem.why), problem.hint));
     // Keep any unconfirmed POST announced in the ticket.
     run.mark(turn.at, state, run.doubt).await
 }

@@ -141,10 +141,7 @@ impl PatroniGate {
         Ok(match self.survey(run, turn.at).await? {
             Ok((cluster, _)) if cluster.primary().is_some() => Ruling::Pass,
             _ if waited < run.options.stuck => Ruling::Wait(GateWait::Cluster(lack.to_owned())),
-            _ => Ruling::Fail(Problem::new(
-                format!("not started: {lack}"),
-                "start this member once the cluster has a primary",
-            )),
+            _ => Ruling::Fail(Problem::new(lack, "start this member once the cluster has a primary").not_started()),
         })
     }
 
@@ -285,9 +282,9 @@ impl PatroniGate {
                     self.not_switched(run, turn, self.refusal.clone())
                 }
                 StopDecision::Blocked(Code::PatroniPaused, problem) => {
-                    return Ok(Ruling::Fail(problem.causing("not started")));
+                    return Ok(Ruling::Fail(problem.not_started()));
                 }
-                StopDecision::Blocked(code, Problem { why, hint }) if is_late => {
+                StopDecision::Blocked(code, Problem { why, hint, .. }) if is_late => {
                     // If a member that passed its gate has broken since, fail that member's step instead.
                     let can_tell = code != Code::DcsDown && cluster.primary().is_some();
                     if turn.direction == Direction::Forward && !now.is_drain && can_tell {
@@ -301,13 +298,13 @@ impl PatroniGate {
                         }
                     }
                     let hint = hint + format!("; to override this, plan again with `--allow {code}`");
-                    return Ok(Ruling::Fail(Problem::new(why, hint).causing("not started")));
+                    return Ok(Ruling::Fail(Problem::new(why, hint).not_started()));
                 }
                 StopDecision::Blocked(_, problem) => problem,
             },
         };
         if (is_late && self.attempts == 0) || waited >= patience.saturating_mul(2) {
-            return Ok(Ruling::Fail(problem.causing("not started")));
+            return Ok(Ruling::Fail(problem.not_started()));
         }
         Ok(Ruling::Wait(GateWait::Cluster(problem.why)))
     }

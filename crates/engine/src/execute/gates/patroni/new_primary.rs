@@ -116,9 +116,7 @@ impl PatroniGate {
                 run.emit(ChangeEventKind::Preferred { unit });
                 Ruling::Yield
             }
-            None => Ruling::Fail(
-                Problem { hint: "roll the updated members back".into(), ..problem.clone() }.causing("not started"),
-            ),
+            None => Ruling::Fail(Problem::new(&problem.why, "roll the updated members back").not_started()),
         }))
     }
 

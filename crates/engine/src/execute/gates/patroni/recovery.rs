@@ -111,7 +111,7 @@ impl PatroniGate {
                 return Ok(Some(Ruling::Pass));
             }
             Err(why) => {
-                let hint = Command::Logs(run.name_of(watch.turn.at)) + " shows Patroni's output";
+                let hint = Command::Logs(run.name_of(watch.turn.at)).shows("Patroni's output");
                 self.recovery.lack = Problem::new(format!("Patroni cannot be reached: {why}"), hint);
             }
             Ok((cluster, source)) => {

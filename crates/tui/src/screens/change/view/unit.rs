@@ -18,7 +18,6 @@ use ratatui::text::Line;
 use crate::action::KeyContext;
 use crate::config::StyleRole;
 use crate::model::changes::FailedTaskLog;
-use crate::screens::change::HELD;
 use crate::screens::change::view::ChangeView;
 use crate::widgets::hint;
 use crate::widgets::line_builder::plain_line;
@@ -39,7 +38,7 @@ impl ChangeView<'_> {
         let planned = self.unit_of(at);
         let word = self.seen.unusual_state(step);
         let asked = || self.model.clusters[self.screen.cluster].facts.comparison(&planned?.comparison_query()?);
-        let comparison = step.comparison.as_ref().or_else(asked).filter(|_| word == Some(HELD));
+        let comparison = step.comparison.as_ref().or_else(asked).filter(|_| self.seen.is_held(step));
         if let Some(checked) = step.checked.as_ref().filter(|_| step.state == StepState::Done) {
             self.say(StyleRole::Text, &format!("Checked: {checked}."), lines);
             step.doubt.iter().for_each(|doubt| self.say(StyleRole::Warning, doubt, lines));
@@ -57,7 +56,7 @@ impl ChangeView<'_> {
             let note = hint::clause(note, self.model, KeyContext::Change);
             self.say(StyleRole::Waiting, &format!("note: {note}"), lines);
         }
-        if let Some(Problem { why, hint }) = &step.failure
+        if let Some(Problem { why, hint, .. }) = &step.failure
             && !matches!(self.seen.progress.asking, Some(Question::Failed { unit } | Question::Superseded { unit }) if unit == at)
         {
             self.say(StyleRole::Failing, &clean(why), lines);
@@ -157,6 +156,7 @@ impl ChangeView<'_> {
         {
             self.say(StyleRole::Text, &sentence::statement(&clean(&wait.to_string())), &mut lines);
         }
+        // Docker reports this message throughout every ordinary update.
         if !unit.update.is_empty() && !unit.update.ends_with("update in progress") {
             self.say(StyleRole::Dim, &format!("Docker: {}", clean(&unit.update)), &mut lines);
         }
