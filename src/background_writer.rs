@@ -10,7 +10,7 @@ const WAITING: usize = 8192;
 /// How long a flush waits for the disk, so that a stalled disk cannot keep the program from exiting.
 const FLUSH_TIMEOUT: Duration = Duration::from_secs(1);
 
-enum Job {
+enum WriterJob {
     Write(Vec<u8>),
     /// Sends a reply once all earlier jobs have been written.
     Flush(Sender<()>),
@@ -27,7 +27,7 @@ pub enum Unwritten {
 
 /// A handle that queues texts for a writer thread. The thread exits when the last clone of the handle is dropped.
 #[derive(Clone, Debug)]
-pub struct BackgroundWriter(SyncSender<Job>);
+pub struct BackgroundWriter(SyncSender<WriterJob>);
 
 impl BackgroundWriter {
     /// Starts a thread that calls `write` for each queued text. The thread exits when `write` returns `Break`.
@@ -36,9 +36,9 @@ impl BackgroundWriter {
         thread::Builder::new().name("writer".into()).spawn(move || {
             for job in jobs {
                 match job {
-                    Job::Write(text) if write(&text).is_break() => return,
-                    Job::Write(_) => {}
-                    Job::Flush(done) => drop(done.send(())),
+                    WriterJob::Write(text) if write(&text).is_break() => return,
+                    WriterJob::Write(_) => {}
+                    WriterJob::Flush(done) => drop(done.send(())),
                 }
             }
         })?;
@@ -55,7 +55,7 @@ impl BackgroundWriter {
     /// # Errors
     /// If the queue is full or the thread has exited. The text is dropped in both cases.
     pub fn send(&self, text: Vec<u8>) -> Result<(), Unwritten> {
-        self.0.try_send(Job::Write(text)).map_err(|error| match error {
+        self.0.try_send(WriterJob::Write(text)).map_err(|error| match error {
             TrySendError::Full(_) => Unwritten::Behind,
             TrySendError::Disconnected(_) => Unwritten::Ended,
         })
@@ -64,7 +64,7 @@ impl BackgroundWriter {
     /// Waits until all queued texts are written, for at most [`FLUSH_TIMEOUT`].
     pub fn flush(&self) {
         let (done, wait) = channel();
-        if self.0.try_send(Job::Flush(done)).is_ok() {
+        if self.0.try_send(WriterJob::Flush(done)).is_ok() {
             let _ = wait.recv_timeout(FLUSH_TIMEOUT);
         }
     }

@@ -64,7 +64,7 @@ impl ProgramLog {
             .with_ansi(false)
             .with_target(false)
             .with_timer(stamp as fn(&mut Writer<'_>) -> std::fmt::Result)
-            .with_writer(move || LogLine(lines.clone()));
+            .with_writer(move || ProgramLogWriter(lines.clone()));
         // Only pinnace's own events are logged. Other crates log whole requests, with environment variables and
         // credentials.
         let ours = Targets::new().with_target("pinnace", level);
@@ -107,9 +107,9 @@ fn stamp(line: &mut Writer<'_>) -> std::fmt::Result {
     write!(line, "{:.3} {}", jiff::Timestamp::now(), std::process::id())
 }
 
-struct LogLine(BackgroundWriter);
+struct ProgramLogWriter(BackgroundWriter);
 
-impl Write for LogLine {
+impl Write for ProgramLogWriter {
     fn write(&mut self, text: &[u8]) -> io::Result<usize> {
         let line = cut(clean(String::from_utf8_lossy(text).trim_end()), LONGEST_LINE) + "\n";
         let _ = self.0.send(line.into_bytes());

@@ -66,11 +66,13 @@ impl Failure {
         Self { message: message.into(), hint: hint.into(), exit, obstacle: None }
     }
 
+    #[must_use]
     pub fn with_hint(self, hint: impl Into<String>) -> Self {
         Self { hint: hint.into(), ..self }
     }
 
     /// Reports that this failure kept a change from starting.
+    #[must_use]
     pub fn not_started(self) -> Self {
         Self { message: not_started(&self.message), obstacle: Some(self.message), ..self }
     }

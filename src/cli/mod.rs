@@ -152,13 +152,13 @@ async fn run_and_report(args: Args, out: Out, given: Vec<(String, TestContext)>)
     tracing::info!("pinnace {} started: {}", env!("PINNACE_VERSION"), name.to_lowercase());
     let done = match chosen {
         _ if is_misplaced => Err(usage("`--record` works only with the console", "use it as `pinnace --record FILE`")),
-        one if cli.common.names_several() && several_clusters::supports_several_clusters(&one) => {
-            Box::pin(several_clusters::run(&cli, &one)).await
+        command if cli.common.names_several() && several_clusters::supports_several_clusters(&command) => {
+            Box::pin(several_clusters::run(&cli, &command)).await
         }
-        one if cli.common.names_several() && matches!(one, Verb::Logs(_) | Verb::Events(_)) => {
-            Box::pin(merged_lines::run(&cli, &one)).await
+        command if cli.common.names_several() && matches!(command, Verb::Logs(_) | Verb::Events(_)) => {
+            Box::pin(merged_lines::run(&cli, &command)).await
         }
-        one => Box::pin(verb(&cli, one)).await,
+        command => Box::pin(verb(&cli, command)).await,
     };
     let exit = done.unwrap_or_else(|failure| failure.report(&cli.out));
     let exit = with_output(exit, &cli.out);
@@ -212,7 +212,8 @@ async fn verb(cli: &CliContext, verb: Verb) -> Result<Exit, Failure> {
                 .ok_or_else(|| usage("`--on-failure alone` requires `--update`", "add `--update LEVEL`"))?
                 .into();
             let (targets, skip, output) = (vec![group], pin_args.skip, refresh::Output::of(json, false));
-            let asked = refresh::Asked { targets, skip, filters: Vec::new(), level, ways, how, dry_run, output };
+            let asked =
+                refresh::RefreshOptions { targets, skip, filters: Vec::new(), level, ways, how, dry_run, output };
             Box::pin(refresh::run(cli, &asked)).await
         }
         Verb::Apply { group, pin_args, plan: options, apply: how, dry_run, json } => {

@@ -2,10 +2,10 @@
 
 use pinnace_core::swarm::{GroupKey, GroupKind, Naming, Service};
 
-use crate::out::{Fit, Table, Text, Tone};
+use crate::out::{Shrink, Text, TextTable, Tone};
 
 pub struct ServiceTable {
-    pub table: Table,
+    pub table: TextTable,
     naming: Naming,
     /// The group of the previous row, used to print each group's heading only once.
     group: Option<GroupKey>,
@@ -13,8 +13,8 @@ pub struct ServiceTable {
 
 impl ServiceTable {
     /// Creates a table whose first column has the service names under `heading`, followed by `columns`.
-    pub fn new(naming: Naming, heading: &'static str, columns: &[(&'static str, Fit)]) -> Self {
-        Self { table: Table::new(0, &[&[(heading, Fit::Name)], columns].concat()), naming, group: None }
+    pub fn new(naming: Naming, heading: &'static str, columns: &[(&'static str, Shrink)]) -> Self {
+        Self { table: TextTable::new(0, &[&[(heading, Shrink::Name)], columns].concat()), naming, group: None }
     }
 
     /// Returns the name cell for a service's row. If the service starts a new group, the group's heading is added to

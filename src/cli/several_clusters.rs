@@ -163,13 +163,13 @@ pub async fn run_on_one(
     cli: &CliContext,
     choice: ClusterChoice,
     out: Out,
-    one: &Verb,
+    subcommand: &Verb,
 ) -> Option<Result<Exit, Failure>> {
     let is_unnamed = choice.is_unnamed;
     let Invocation { foreign_flags, sudo, .. } = Invocation::clone(&cli.out.invocation);
     let invocation = Invocation { foreign_flags, sudo, ..cli.common.invocation(Some(&choice.name)) };
     let own = CliContext { choice: Some(choice), out: Printer { out, invocation: invocation.into() }, ..cli.clone() };
-    let done = verb(&own, one.clone()).await;
+    let done = verb(&own, subcommand.clone()).await;
     let done = done.map_err(|failure| {
         let hint = own.out.invocation.sentence(&failure.hint);
         failure.with_hint(hint)

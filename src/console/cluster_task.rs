@@ -12,7 +12,7 @@ use pinnace_core::finding::Severity;
 use pinnace_core::settings::WriteProtection;
 use pinnace_core::world::Observation;
 use pinnace_engine::cluster::Cluster;
-use pinnace_engine::watch::{ClusterWatch, News};
+use pinnace_engine::watch::{ClusterNews, ClusterWatch};
 use pinnace_tui::model::clusters::ClusterId;
 use pinnace_tui::msg::Msg;
 use tokio::runtime::Handle;
@@ -65,7 +65,9 @@ impl ClusterTask {
             };
             let (answered, inbox) = (answered.clone(), inbox.clone());
             let tell = move |news| {
-                if id == shown && matches!(&news, News::Observed(seen) if matches!(seen[..], [Observation::Link(_)])) {
+                if id == shown
+                    && matches!(&news, ClusterNews::Observed(seen) if matches!(seen[..], [Observation::Link(_)]))
+                {
                     answered.send_replace(true);
                 }
                 send(&inbox, id, news);
@@ -78,12 +80,12 @@ impl ClusterTask {
     }
 }
 
-fn send(inbox: &MsgSender, cluster: ClusterId, news: News) {
+fn send(inbox: &MsgSender, cluster: ClusterId, news: ClusterNews) {
     inbox.send(match news {
-        News::Observed(seen) => Msg::Observed { cluster, seen },
-        News::Learned(learned) => Msg::QueryAnswered { cluster, learned },
-        News::Pinged { host, down } => Msg::RegistryPinged { cluster, host, down },
-        News::Unanswered { wants, fault } => {
+        ClusterNews::Observed(seen) => Msg::Observed { cluster, seen },
+        ClusterNews::Learned(learned) => Msg::QueryAnswered { cluster, learned },
+        ClusterNews::Pinged { host, down } => Msg::RegistryPinged { cluster, host, down },
+        ClusterNews::Unanswered { wants, fault } => {
             for want in wants {
                 inbox.send(Msg::QueryFailed { cluster, want });
             }

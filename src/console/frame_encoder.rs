@@ -59,7 +59,8 @@ impl CellStyle {
                 kept.remove(ended);
             }
         }
-        let added = MODIFIERS.iter().zip(1..).filter(|(one, _)| to.modifiers.difference(kept).contains(**one));
+        let added =
+            MODIFIERS.iter().zip(1..).filter(|(modifier, _)| to.modifiers.difference(kept).contains(**modifier));
         codes.extend(added.map(|(_, code): (_, u8)| code.to_string()));
         if depth != ColorDepth::None {
             let colors = [(self.text, to.text, 30), (self.ground, to.ground, 40)];

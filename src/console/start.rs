@@ -85,14 +85,14 @@ async fn shown(parts: ConsoleSetup, tour: Option<Tour>) -> io::Result<()> {
 }
 
 /// Returns the console's initial state for a cluster that has not been observed yet.
-fn listed(one: &ConsoleCluster) -> ClusterState {
+fn listed(cluster: &ConsoleCluster) -> ClusterState {
     let shown = ClusterState {
-        guard: one.guard,
-        has_local_journal: one.cluster.journal.is_local(),
-        sudo: one.cluster.docker.process().sudo(),
-        ..ClusterState::new(&one.name, &one.cluster.docker.address())
+        guard: cluster.guard,
+        has_local_journal: cluster.cluster.journal.is_local(),
+        sudo: cluster.cluster.docker.process().sudo(),
+        ..ClusterState::new(&cluster.name, &cluster.cluster.docker.address())
     };
-    if one.is_open { shown } else { shown.closed() }
+    if cluster.is_open { shown } else { shown.closed() }
 }
 
 /// Detects the terminal's colour depth from the environment. `--color` overrides `NO_COLOR`.
@@ -139,10 +139,10 @@ fn open(handle: &Handle, parts: ConsoleSetup, tour: Option<Tour>) -> io::Result<
     if let Some(recorder) = recorder {
         screen.record(recorder, depth)?;
     }
-    let told = inbox.clone();
+    let sender = inbox.clone();
     install_panic_hook(move |panic| {
         let text = format!("internal error in pinnace: {panic}");
-        told.send(Msg::Notice(Notice { at: clock::now(), severity: Severity::Error, text, hint: String::new() }));
+        sender.send(Msg::Notice(Notice { at: clock::now(), severity: Severity::Error, text, hint: String::new() }));
     });
     let notices = inbox.clone();
     program_log::report_to(move |notice| notices.send(notice));

@@ -6,14 +6,14 @@ use pinnace_core::report::inspect::Section;
 use pinnace_core::text::invocation::Invocation;
 
 use super::text::hanging;
-use super::{Table, Text, Tone};
+use super::{Text, TextTable, Tone};
 use pinnace_core::text::command::Command;
 
 #[derive(Clone, Debug)]
 enum Block {
     Gap,
     Paragraph { lead: Text, text: Text },
-    Table(Table),
+    Table(TextTable),
 }
 
 #[derive(Clone, Debug, Default)]
@@ -60,7 +60,7 @@ impl Document {
         self.paragraph("    ", effect);
     }
 
-    pub fn table(&mut self, table: Table) {
+    pub fn table(&mut self, table: TextTable) {
         if !table.is_empty() {
             self.0.push(Block::Table(table));
         }
@@ -68,7 +68,7 @@ impl Document {
 
     /// Adds pairs of label and text in two aligned columns. A pair with an empty label continues the previous one.
     pub fn labelled(&mut self, indent: usize, lines: &[(&str, String)]) {
-        let mut table = Table::labelled(indent);
+        let mut table = TextTable::labelled(indent);
         for (label, text) in lines {
             table.row([Tone::Quiet.of(label), Text::from(text)]);
         }
@@ -89,7 +89,7 @@ impl Document {
 
     pub fn section(&mut self, section: &Section) {
         self.title(&section.title.to_uppercase());
-        let mut table = Table::new(2, &[("", super::Fit::Cut), ("", super::Fit::Wrap)]);
+        let mut table = TextTable::new(2, &[("", super::Shrink::Cut), ("", super::Shrink::Wrap)]);
         for line in &section.lines {
             table.row([Text::from(&line.key), Tone::from(line.tone).of(&*line.text)]);
         }

@@ -12,26 +12,31 @@ pub(super) fn format(value: &impl Serialize, invocation: &Invocation) -> serde_j
     }
     // Omit `sudo`, because a program that reads the JSON already has the necessary rights.
     let invocation = &Invocation { sudo: None, ..invocation.clone() };
-    serde_json::to_string_pretty(&Completed { field: "", value: &to_raw_value(value)?, invocation })
+    serde_json::to_string_pretty(&WithCompletedCommands { field: "", value: &to_raw_value(value)?, invocation })
 }
 
 /// A JSON value that is serialized with its suggested commands completed.
-struct Completed<'a> {
+struct WithCompletedCommands<'a> {
     /// The name of the field that holds the value. Empty for the whole document, and for an item of an array.
     field: &'a str,
     value: &'a RawValue,
     invocation: &'a Invocation,
 }
 
-impl Serialize for Completed<'_> {
+impl Serialize for WithCompletedCommands<'_> {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         let (json, invocation) = (self.value.get(), self.invocation);
         if let Ok(ObjectMembers(fields)) = serde_json::from_str(json) {
-            let completed = fields.iter().map(|(field, value)| (field, Completed { field, value, invocation }));
+            let completed =
+                fields.iter().map(|(field, value)| (field, WithCompletedCommands { field, value, invocation }));
             return serializer.collect_map(completed);
         }
         if let Ok(items) = serde_json::from_str::<Vec<&RawValue>>(json) {
-            return serializer.collect_seq(items.into_iter().map(|value| Completed { field: "", value, invocation }));
+            return serializer.collect_seq(items.into_iter().map(|value| WithCompletedCommands {
+                field: "",
+                value,
+                invocation,
+            }));
         }
         match (self.field, serde_json::from_str::<String>(json)) {
             ("hint", Ok(hint)) => invocation.sentence(&hint).serialize(serializer),

@@ -32,7 +32,7 @@ use pinnace_core::time::Time;
 use pinnace_core::wire::v1::ClusterLine;
 pub(crate) use printer::Printer;
 use serde::Serialize;
-pub(crate) use table::{Fit, Table};
+pub(crate) use table::{Shrink, TextTable};
 pub(crate) use text::{Text, Tone};
 use tokio::sync::mpsc::UnboundedSender;
 

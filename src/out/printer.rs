@@ -11,7 +11,7 @@ use pinnace_core::text::sanitize;
 use pinnace_core::time::Time;
 use serde::Serialize;
 
-use super::{Document, Fit, Out, Stream, Table, Text, Tone, standard_output};
+use super::{Document, Out, Shrink, Stream, Text, TextTable, Tone, standard_output};
 
 #[derive(Clone, Debug, Default)]
 pub struct Printer {
@@ -101,7 +101,7 @@ impl Printer {
         self.hint(hint);
     }
 
-    pub fn print_table(&self, table: Table) {
+    pub fn print_table(&self, table: TextTable) {
         self.compose(Stream::Output, |document| document.table(table));
     }
 
@@ -115,9 +115,9 @@ impl Printer {
 
     /// Prints rows in columns, without headings.
     pub fn table(&self, rows: &[Vec<String>]) {
-        let mut columns = vec![("", Fit::Cut); rows.iter().map(Vec::len).max().unwrap_or(1).saturating_sub(1)];
-        columns.push(("", Fit::Wrap));
-        let mut table = Table::new(0, &columns);
+        let mut columns = vec![("", Shrink::Cut); rows.iter().map(Vec::len).max().unwrap_or(1).saturating_sub(1)];
+        columns.push(("", Shrink::Wrap));
+        let mut table = TextTable::new(0, &columns);
         for row in rows {
             table.row(row);
         }

@@ -18,7 +18,7 @@ const WIDEST: usize = 400;
 
 /// How a column shrinks when its table is too wide. Columns shrink in the order of these variants.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Fit {
+pub enum Shrink {
     /// The text wraps, or moves below its row. Only the last column may use this.
     Wrap,
     Cut,
@@ -30,7 +30,7 @@ pub enum Fit {
 }
 
 #[derive(Clone, Debug)]
-enum Row {
+enum TextRow {
     Cells(Vec<Text>),
     /// A line of text that spans all columns.
     Line {
@@ -41,22 +41,22 @@ enum Row {
 
 /// A table that adapts to the terminal's width. A column whose cells are all empty is omitted.
 #[derive(Clone, Debug)]
-pub struct Table {
+pub struct TextTable {
     indent: usize,
-    columns: Vec<(&'static str, Fit)>,
-    rows: Vec<Row>,
+    columns: Vec<(&'static str, Shrink)>,
+    rows: Vec<TextRow>,
 }
 
-impl Table {
+impl TextTable {
     /// Creates a table from the heading and the shrinking rule of each column. If all headings are empty, there is no
     /// heading row.
-    pub fn new(indent: usize, columns: &[(&'static str, Fit)]) -> Self {
+    pub fn new(indent: usize, columns: &[(&'static str, Shrink)]) -> Self {
         Self { indent, columns: columns.to_vec(), rows: Vec::new() }
     }
 
     /// Creates a table without headings that has two columns: a label, and a text that wraps.
     pub fn labelled(indent: usize) -> Self {
-        Self::new(indent, &[("", Fit::Whole), ("", Fit::Wrap)])
+        Self::new(indent, &[("", Shrink::Whole), ("", Shrink::Wrap)])
     }
 
     pub fn is_empty(&self) -> bool {
@@ -66,19 +66,19 @@ impl Table {
     pub fn row(&mut self, cells: impl IntoIterator<Item = impl Into<Text>>) {
         let mut cells: Vec<Text> = cells.into_iter().map(Into::into).collect();
         cells.resize(self.columns.len(), Text::default());
-        self.rows.push(Row::Cells(cells));
+        self.rows.push(TextRow::Cells(cells));
     }
 
     /// Adds a line that spans the table, starting at the left edge. Wrapped lines are indented by the width of `lead`.
     pub fn line(&mut self, lead: impl Into<Text>, text: Text) {
-        self.rows.push(Row::Line { lead: lead.into(), text });
+        self.rows.push(TextRow::Line { lead: lead.into(), text });
     }
 
     pub(super) fn complete(&mut self, invocation: &Invocation) {
         for row in &mut self.rows {
             match row {
-                Row::Cells(cells) => cells.iter_mut().for_each(|cell| cell.complete(invocation)),
-                Row::Line { text, .. } => text.complete(invocation),
+                TextRow::Cells(cells) => cells.iter_mut().for_each(|cell| cell.complete(invocation)),
+                TextRow::Line { text, .. } => text.complete(invocation),
             }
         }
     }
@@ -99,8 +99,8 @@ impl Table {
         }
         for row in &self.rows {
             match row {
-                Row::Cells(cells) => lines.extend(self.lines_of(cells, &widths, room)),
-                Row::Line { lead, text } => lines.extend(hanging(lead, text, room)),
+                TextRow::Cells(cells) => lines.extend(self.lines_of(cells, &widths, room)),
+                TextRow::Line { lead, text } => lines.extend(hanging(lead, text, room)),
             }
         }
         lines
@@ -111,7 +111,7 @@ impl Table {
     fn widths(&self, room: Option<usize>) -> Vec<usize> {
         let mut widths = vec![0; self.columns.len()];
         for row in &self.rows {
-            let Row::Cells(cells) = row else { continue };
+            let TextRow::Cells(cells) = row else { continue };
             for ((width, cell), (heading, _)) in widths.iter_mut().zip(cells).zip(&self.columns) {
                 if !cell.is_empty() {
                     *width = cell.width().max(heading.len()).max(*width).min(WIDEST);
@@ -124,17 +124,17 @@ impl Table {
             let needed: usize = widths.iter().filter(|width| **width > 0).map(|width| width + GAP).sum();
             (self.indent + needed).saturating_sub(room + GAP)
         };
-        if let Some(last) = self.columns.iter().position(|(_, fit)| *fit == Fit::Wrap)
+        if let Some(last) = self.columns.iter().position(|(_, fit)| *fit == Shrink::Wrap)
             && excess(&widths) > 0
         {
             // Truncate images if that lets the wrapping column stay beside them.
-            let images = widths.iter().zip(&self.columns).filter(|(_, (_, fit))| *fit == Fit::Image);
+            let images = widths.iter().zip(&self.columns).filter(|(_, (_, fit))| *fit == Shrink::Image);
             let spare: usize = images.map(|(width, _)| width.saturating_sub(NARROWEST_IMAGE)).sum();
             let least = widths[last].min(NARROWEST_PROSE);
             let can_stay = widths[last] + spare >= least + excess(&widths);
             widths[last] = if can_stay { widths[last].saturating_sub(excess(&widths)).max(least) } else { 0 };
         }
-        for fits in [&[Fit::Cut, Fit::Image][..], &[Fit::Name]] {
+        for fits in [&[Shrink::Cut, Shrink::Image][..], &[Shrink::Name]] {
             while excess(&widths) > 0 {
                 let columns =
                     (0..widths.len()).filter(|at| fits.contains(&self.columns[*at].1) && widths[*at] > NARROWEST);
@@ -150,10 +150,12 @@ impl Table {
         for ((cell, width), (_, fit)) in cells.iter().zip(widths).zip(&self.columns) {
             match (fit, width) {
                 (_, 0) if cell.is_empty() => {}
-                (Fit::Wrap, 0) => return [vec![line], hanging(&Text::blank(self.indent + BELOW), cell, room)].concat(),
-                (Fit::Wrap, _) => return hanging(&line, cell, room),
+                (Shrink::Wrap, 0) => {
+                    return [vec![line], hanging(&Text::blank(self.indent + BELOW), cell, room)].concat();
+                }
+                (Shrink::Wrap, _) => return hanging(&line, cell, room),
                 _ => {
-                    let cell = if *fit == Fit::Image { cell.cut_image(*width) } else { cell.cut(*width) };
+                    let cell = if *fit == Shrink::Image { cell.cut_image(*width) } else { cell.cut(*width) };
                     let padding = Text::blank((width + GAP).saturating_sub(cell.width()));
                     line = line + cell + padding;
                 }
@@ -168,8 +170,9 @@ mod tests {
     use super::*;
 
     fn shown(room: Option<usize>) -> String {
-        let columns = [("SERVICE", Fit::Name), ("IMAGE", Fit::Image), ("PORTS", Fit::Whole), ("ERROR", Fit::Wrap)];
-        let mut table = Table::new(0, &columns);
+        let columns =
+            [("SERVICE", Shrink::Name), ("IMAGE", Shrink::Image), ("PORTS", Shrink::Whole), ("ERROR", Shrink::Wrap)];
+        let mut table = TextTable::new(0, &columns);
         table.row(["worker-notifications", "payments-gateway:main-20261225", "", "no space left on the node's disk"]);
         table.lines(room).iter().map(|line| line.render(false) + "\n").collect()
     }
@@ -182,7 +185,7 @@ mod tests {
 
     #[test]
     fn a_cell_of_any_length_leaves_room_for_the_others() {
-        let mut table = Table::labelled(0);
+        let mut table = TextTable::labelled(0);
         table.row(["x".repeat(70_000), "value".to_owned()]);
         table.row(["a\u{301}", "value"]);
         assert!(table.lines(None).iter().all(|line| line.render(false).ends_with("  value") && line.width() < 500));

@@ -16,7 +16,7 @@ use pinnace_core::pins;
 use pinnace_core::plan::SavedPlan;
 use pinnace_core::reference::ImageRef;
 use pinnace_core::swarm::GroupKey;
-use pinnace_core::swarm::databases::control_plane::{Answers, DatabaseSpec, ManagedDatabase};
+use pinnace_core::swarm::databases::control_plane::{ControlPlaneResponses, DatabaseSpec, ManagedDatabase};
 use pinnace_core::swarm::databases::patroni;
 use pinnace_core::swarm::logs::LogOrigin;
 use pinnace_core::time::Time;
@@ -191,7 +191,7 @@ fn packages(data: &[u8]) {
 fn databases(data: &[u8]) {
     let Ok(value) = serde_json::from_slice::<serde_json::Value>(data) else { return };
     let at = pinnace_core::time::Time::default();
-    let seen = |(nth, reply): (usize, patroni::Reply)| {
+    let seen = |(nth, reply): (usize, patroni::PatroniReply)| {
         let name = format!("pg-{nth}");
         let service = patroni::MemberService {
             id: name.as_str().into(),
@@ -200,9 +200,9 @@ fn databases(data: &[u8]) {
             db_node: None,
             is_certain: true,
             published: None,
-            access: patroni::Access::default(),
+            access: patroni::PatroniAccess::default(),
         };
-        patroni::Seen {
+        patroni::MemberEvidence {
             service,
             task: Some(String::new()),
             node: None,
@@ -212,9 +212,9 @@ fn databases(data: &[u8]) {
             starts: patroni::ServerStarts::default(),
         }
     };
-    let replies: Vec<patroni::Reply> = serde_json::from_value(value.clone()).unwrap_or_default();
+    let replies: Vec<patroni::PatroniReply> = serde_json::from_value(value.clone()).unwrap_or_default();
     let seen: Vec<_> = replies.into_iter().enumerate().map(seen).collect();
-    let survey = patroni::survey(&seen, patroni::Source::Port, None, at);
+    let survey = patroni::survey(&seen, patroni::SurveySource::Port, None, at);
     for one in &seen {
         let (cluster, member) = survey.find(&one.service.id).unwrap();
         assert!(
@@ -223,7 +223,7 @@ fn databases(data: &[u8]) {
                 || matches!(cluster.gate(&one.service.id, None), patroni::MemberCheck::Waits(_))
         );
     }
-    let answers = Answers {
+    let answers = ControlPlaneResponses {
         version: &value["version"],
         database: &value["database"],
         tasks: &value["tasks"],

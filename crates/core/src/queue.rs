@@ -27,13 +27,13 @@ const NAMED: usize = 4;
 
 #[derive(Clone, Debug, Default)]
 pub struct Queue {
-    entries: Vec<Entry>,
+    entries: Vec<QueueEntry>,
     /// Why the remaining plans are not applied. `None` unless the queue has stopped.
     stop: Option<String>,
 }
 
 #[derive(Clone, Debug)]
-pub struct Entry {
+pub struct QueueEntry {
     /// The display name of the plan's group.
     group: String,
     /// The plan that was shown to the operator. Once the entry starts, this is the plan that is being applied.
@@ -70,7 +70,7 @@ pub enum EntryOutcome {
     Unfinished,
 }
 
-impl Entry {
+impl QueueEntry {
     /// Returns the names of the updated services for a refresh or its undo, and the group's name otherwise.
     pub fn name(&self) -> String {
         let names: Vec<String> = self.updates().map(|step| clean(&step.name)).collect();
@@ -112,10 +112,10 @@ impl Entry {
 impl Queue {
     pub fn push(&mut self, group: String, goal: Option<&Goal>, plan: Plan) {
         let undoes_refresh = goal.is_some_and(Goal::undoes_refresh);
-        self.entries.push(Entry { group, plan, fate: Fate::Waits, undoes_refresh });
+        self.entries.push(QueueEntry { group, plan, fate: Fate::Waits, undoes_refresh });
     }
 
-    pub fn entries(&self) -> &[Entry] {
+    pub fn entries(&self) -> &[QueueEntry] {
         &self.entries
     }
 
@@ -233,7 +233,7 @@ impl Queue {
 
     /// Returns the verdict for the whole queue, which is decided by the worst outcome of any entry.
     pub fn verdict(&self) -> Verdict {
-        let of_entry = |entry: &Entry| match entry.fate {
+        let of_entry = |entry: &QueueEntry| match entry.fate {
             Fate::Ended(Verdict::Done, _) => Verdict::Done,
             Fate::Ended(Verdict::Failed | Verdict::Undone, _) | Fate::NotStarted(_) => Verdict::Failed,
             Fate::Ended(..) | Fate::Waits | Fate::Runs => Verdict::Partial,
@@ -251,7 +251,7 @@ impl Queue {
     /// Counts the updates by outcome, for example `3 updated, 1 rolled back`.
     pub fn summary(&self) -> String {
         // An undo makes one change per group, so count its services instead of its changes.
-        let weight = |entry: &Entry| if entry.undoes_refresh { entry.updates().count() } else { 1 };
+        let weight = |entry: &QueueEntry| if entry.undoes_refresh { entry.updates().count() } else { 1 };
         let mut counts = BTreeMap::new();
         for entry in self.entries.iter().filter(|entry| entry.fate != Fate::Waits) {
             *counts.entry(entry.outcome()).or_insert(0) += weight(entry);

@@ -138,7 +138,7 @@ pub fn unanswered(images: &[&str]) -> Facts {
 #[cfg(test)]
 pub(crate) fn timeline<'a>(service: &'a Service, tasks: &'a [Task]) -> crate::timeline::Timeline<'a> {
     static NODES: BTreeMap<crate::swarm::id::NodeId, Node> = BTreeMap::new();
-    crate::timeline::Timeline::new(service, tasks, crate::timeline::Setting::at(NOW, &NODES))
+    crate::timeline::Timeline::new(service, tasks, crate::timeline::TimelineContext::at(NOW, &NODES))
 }
 
 #[cfg(test)]
@@ -147,8 +147,8 @@ pub(crate) fn health(
     tasks: &[Task],
     nodes: &BTreeMap<crate::swarm::id::NodeId, Node>,
 ) -> crate::timeline::Health {
-    use crate::timeline::{Setting, Timeline, limits};
-    Timeline::new(service, tasks, Setting::at(NOW, nodes)).health(limits::DEFAULT_WAIT)
+    use crate::timeline::{Timeline, TimelineContext, limits};
+    Timeline::new(service, tasks, TimelineContext::at(NOW, nodes)).health(limits::DEFAULT_WAIT)
 }
 
 /// Builds the tasks of one slot from a short description, oldest first, such as `stopped:900 crashed:40 running:5`.

@@ -107,12 +107,12 @@ impl ChangeWatcher {
 
     /// Polls until all services have a verdict. Calls `tell` whenever the reason for waiting changes.
     pub async fn run(mut self, mut tell: impl FnMut(&str)) -> BTreeMap<String, ServiceEffect> {
-        let mut told = String::new();
+        let mut text = String::new();
         while let Some(wait) = self.look().await {
-            if wait != told {
+            if wait != text {
                 tell(&wait);
             }
-            told = wait;
+            text = wait;
             tokio::time::sleep(Self::PAUSE).await;
         }
         self.end()

@@ -11,7 +11,7 @@ use pinnace_core::timeline::activity::{Activity, ChartQuery, ChartReading, Chart
 use tokio::time::Instant;
 
 use crate::cluster::Cluster;
-use crate::logs::counting::{Allowance, Counted, TaskLog};
+use crate::logs::counting::{Allowance, Counted, TaskLogReader};
 
 /// The limit on the log lines and bytes that one chart reads, across all tasks.
 const BUDGET: Allowance = Allowance { lines: 40_000, bytes: 8 << 20 };
@@ -51,8 +51,8 @@ impl Cluster {
         ChartReading { query: query.clone(), cut, tasks: reads.into_iter().map(|read| Ok(read?.0)).collect() }
     }
 
-    fn log<'a>(&'a self, task: &'a ChartedTask, deadline: Instant) -> TaskLog<'a> {
-        TaskLog { docker: &self.docker, task: &task.task, ended: task.ended, deadline }
+    fn log<'a>(&'a self, task: &'a ChartedTask, deadline: Instant) -> TaskLogReader<'a> {
+        TaskLogReader { docker: &self.docker, task: &task.task, ended: task.ended, deadline }
     }
 
     /// Reads further back in a task's log if its last lines (`end`) do not cover the chart. Returns the task's

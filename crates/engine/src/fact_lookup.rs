@@ -58,7 +58,7 @@ const TAG_LOOKUP_TIMEOUT: Duration = Duration::from_secs(20);
 /// The maximum number of rounds of answering queries. After that, a draft is used even if it still has open queries.
 const ROUNDS: usize = 12;
 
-pub(crate) enum Answer {
+pub(crate) enum QueryAnswer {
     /// Information about the swarm, to be applied to the `World`.
     Observed(Vec<Observation>),
     /// A fact about an image, registry credentials, a secret or the version manifest, to be stored in `Facts`.
@@ -257,12 +257,12 @@ impl Cluster {
         let swarm = &world.engine.swarm.clone();
         let reads = futures_util::stream::iter(others).map(|want| async move { self.answer(&[want], swarm).await });
         let mut take = |answer| match answer {
-            Answer::Observed(all) => {
+            QueryAnswer::Observed(all) => {
                 for seen in all {
                     world.apply(seen, self.docker.clock().now());
                 }
             }
-            Answer::Learned(learned) => {
+            QueryAnswer::Learned(learned) => {
                 if let Some(seen) = Observation::of_fact(&learned) {
                     world.apply(seen, self.docker.clock().now());
                 }
@@ -285,7 +285,7 @@ impl Cluster {
         let asked = futures_util::stream::iter(wants).map(|want| async move { self.answer(&[want], "").await });
         let answers: Vec<_> = asked.buffer_unordered(AT_ONCE).collect().await;
         for answer in answers {
-            if let Ok(Answer::Learned(learned)) = answer {
+            if let Ok(QueryAnswer::Learned(learned)) = answer {
                 facts.take(learned);
             }
         }
@@ -297,7 +297,7 @@ impl Cluster {
     /// # Errors
     ///
     /// Fails if the swarm does not answer. A registry failure is returned as a failed fact.
-    pub(crate) async fn answer(&self, wants: &[FactQuery], swarm: &str) -> Result<Answer, DockerError> {
+    pub(crate) async fn answer(&self, wants: &[FactQuery], swarm: &str) -> Result<QueryAnswer, DockerError> {
         loop {
             let logins = self.credentials().login_count();
             let answer = self.answer_once(wants, swarm).await;
@@ -309,16 +309,18 @@ impl Cluster {
         }
     }
 
-    async fn answer_once(&self, wants: &[FactQuery], swarm: &str) -> Result<Answer, DockerError> {
+    async fn answer_once(&self, wants: &[FactQuery], swarm: &str) -> Result<QueryAnswer, DockerError> {
         let changes =
             wants.iter().filter_map(|want| if let FactQuery::Record(id) = want { Some(id.clone()) } else { None });
         let services =
             wants.iter().filter_map(|want| if let FactQuery::Tasks(id) = want { Some(id.clone()) } else { None });
 
-        let (seen, learned) = (|seen| Answer::Observed(vec![seen]), Answer::Learned);
-        let Some(want) = wants.first() else { return Ok(Answer::Observed(Vec::new())) };
+        let (seen, learned) = (|seen| QueryAnswer::Observed(vec![seen]), QueryAnswer::Learned);
+        let Some(want) = wants.first() else { return Ok(QueryAnswer::Observed(Vec::new())) };
         Ok(match want {
-            FactQuery::Record(_) => Answer::Observed(self.journal.observe_records(&changes.collect::<Vec<_>>()).await?),
+            FactQuery::Record(_) => {
+                QueryAnswer::Observed(self.journal.observe_records(&changes.collect::<Vec<_>>()).await?)
+            }
             FactQuery::Tasks(_) => {
                 let services: Vec<ServiceId> = services.collect();
                 let mut all = histories_of(&self.docker, &services).await?;
@@ -326,13 +328,13 @@ impl Cluster {
                 for service in services {
                     all.entry(service).or_default();
                 }
-                Answer::Observed(
+                QueryAnswer::Observed(
                     all.into_iter().map(|(service, tasks)| Observation::Tasks { service, tasks }).collect(),
                 )
             }
             FactQuery::Network(id) => seen(self.docker.observe_network(id).await?),
-            FactQuery::EngineEvents => Answer::Observed(Box::pin(self.docker.remembered_events()).await),
-            FactQuery::ExternalDeploys(group) => Answer::Observed(self.sightings(group, swarm).await?),
+            FactQuery::EngineEvents => QueryAnswer::Observed(Box::pin(self.docker.remembered_events()).await),
+            FactQuery::ExternalDeploys(group) => QueryAnswer::Observed(self.sightings(group, swarm).await?),
             FactQuery::Releases { group, epoch } => {
                 // Unreadable releases must not block a change, so the failure becomes part of the answer.
                 let unread =
@@ -356,10 +358,10 @@ impl Cluster {
             }
             FactQuery::Postmortem { service, task, .. } => {
                 let found = Box::pin(self.postmortem(task)).await;
-                Answer::Observed(vec![Observation::Postmortem(service.clone(), Box::new(found))])
+                QueryAnswer::Observed(vec![Observation::Postmortem(service.clone(), Box::new(found))])
             }
             FactQuery::Logs(query) => {
-                Answer::Observed(self.observe_logs(query, Instant::now() + SLOW_LOGS).boxed().await)
+                QueryAnswer::Observed(self.observe_logs(query, Instant::now() + SLOW_LOGS).boxed().await)
             }
             FactQuery::ChartLogs(query) => {
                 seen(Observation::ChartLogs(Box::new(self.read_chart_logs(query).boxed().await)))
@@ -449,8 +451,8 @@ impl Cluster {
     async fn digest(&self, text: &str) -> FactUpdate {
         let mut allowance = None;
         let digest = self.ask_registry(text, async |registry, image| {
-            let (digest, told) = registry.digest(image).await?;
-            allowance = told;
+            let (digest, reported) = registry.digest(image).await?;
+            allowance = reported;
             Ok(digest)
         });
         let digest = digest.await;
@@ -580,8 +582,8 @@ impl Cluster {
         if image.is_id() {
             return Err(LookupError::ImageId);
         }
-        let told = self.docker.distribution(&image.text, login).await.map_err(|fault| why(&fault))?;
-        Ok(ResolvedImage::new(told.digest, told.platforms))
+        let answer = self.docker.distribution(&image.text, login).await.map_err(|fault| why(&fault))?;
+        Ok(ResolvedImage::new(answer.digest, answer.platforms))
     }
 }
 

@@ -51,7 +51,7 @@ pub(crate) fn short(text: &str) -> String {
 pub(crate) fn read(body: &[u8]) -> ParsedImageConfig {
     let all: Value = serde_json::from_slice(body).unwrap_or_default();
     let platform = Platform::new(&text(&all["os"]), &text(&all["architecture"]));
-    let diff_ids = items(&all["rootfs"]["diff_ids"]).map(|it| Digest::parse(it.as_str()?)).collect();
+    let diff_ids = items(&all["rootfs"]["diff_ids"]).map(|id| Digest::parse(id.as_str()?)).collect();
     let config = ImageConfig {
         created: all["created"].as_str().and_then(Time::parse),
         history: items(&all["history"]).take(MANY).map(step).collect(),
@@ -66,7 +66,7 @@ pub(crate) fn read(body: &[u8]) -> ParsedImageConfig {
 pub(crate) fn run_settings(run: &Value) -> ImageConfig {
     let health = words(&run["Healthcheck"]["Test"]);
     let entries = words(&run["Env"]);
-    let env = entries.iter().map(|it| it.split('=').next().unwrap_or_default().to_owned());
+    let env = entries.iter().map(|entry| entry.split('=').next().unwrap_or_default().to_owned());
     let env: Vec<String> = env.filter(|name| !name.is_empty()).collect();
     let variables = entries.iter().map(|entry| entry.split_once('=').unwrap_or((entry, "")));
     let directories = variables.filter(|(name, _)| directory_setting(name).is_some());
@@ -81,7 +81,11 @@ pub(crate) fn run_settings(run: &Value) -> ImageConfig {
         workdir: text(&run["WorkingDir"]),
         stop_signal: text(&run["StopSignal"]),
         // `NONE` disables an inherited health check.
-        health: if health.first().is_some_and(|it| it == "NONE") { Vec::new() } else { without_passwords(&health) },
+        health: if health.first().is_some_and(|entry| entry == "NONE") {
+            Vec::new()
+        } else {
+            without_passwords(&health)
+        },
         versions: version_numbers(&entries, &env),
         env,
         ..ImageConfig::default()
@@ -99,7 +103,7 @@ fn items(value: &Value) -> impl Iterator<Item = &Value> {
 /// Reads a JSON list of strings. Old builders wrote a single string instead, which becomes a list with one element.
 fn words(value: &Value) -> Vec<String> {
     match value {
-        Value::String(one) if !one.is_empty() => vec![short(one)],
+        Value::String(word) if !word.is_empty() => vec![short(word)],
         _ => items(value).take(MANY).filter_map(Value::as_str).map(short).collect(),
     }
 }

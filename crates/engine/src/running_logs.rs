@@ -15,7 +15,7 @@ use pinnace_core::world::Observation;
 use tokio::time::Instant;
 
 use crate::cluster::Cluster;
-use crate::logs::counting::{Counted, LogEnd, TaskLog};
+use crate::logs::counting::{Counted, LogEnd, TaskLogReader};
 
 /// The number of lines first requested from a running task. For most logs, these lines cover the counted period. For
 /// busier logs, they give the rate of logging.
@@ -49,7 +49,7 @@ impl Cluster {
         query: &LogQuery,
         deadline: Instant,
     ) -> Result<(Activity, bool), Unread> {
-        let log = TaskLog { docker: &self.docker, task, ended: None, deadline };
+        let log = TaskLogReader { docker: &self.docker, task, ended: None, deadline };
         let end = if query.is_sample {
             log.sample(SAMPLED_LINES / u32::try_from(query.tasks.len()).unwrap_or(1)).boxed()
         } else {
@@ -127,9 +127,9 @@ struct EarlierLogs<'a> {
 }
 
 impl<'a> EarlierLogs<'a> {
-    fn log(self, task: &Task, queried: &'a QueriedTask) -> TaskLog<'a> {
+    fn log(self, task: &Task, queried: &'a QueriedTask) -> TaskLogReader<'a> {
         let ended = task.since.filter(|_| task.state.is_over());
-        TaskLog { docker: &self.cluster.docker, task: queried, ended, deadline: self.deadline }
+        TaskLogReader { docker: &self.cluster.docker, task: queried, ended, deadline: self.deadline }
     }
 
     async fn start_of(self, task: &Task) -> Activity {

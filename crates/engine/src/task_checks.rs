@@ -5,12 +5,12 @@ use std::time::Duration;
 use futures_util::future::join_all;
 use pinnace_core::swarm::id::ServiceId;
 use pinnace_core::swarm::logs::LogOrigin;
-use pinnace_core::swarm::{Comparison, ComparisonQuery, LogCount, Node, Probe, ProbeAnswer, Side, Task};
+use pinnace_core::swarm::{CanaryComparison, ComparisonQuery, LogCount, Node, Probe, ProbeAnswer, Side, Task};
 use pinnace_core::text::sanitize::clean;
 use pinnace_core::time::Time;
 
 use crate::cluster::Cluster;
-use crate::docker::{Container, Job, LogRange, LogTarget, base_url};
+use crate::docker::{Container, HelperCommand, LogRange, LogTarget, base_url};
 
 /// The timeout for one probe, and for reading one task's log.
 const PROBE_TIMEOUT: Duration = Duration::from_secs(3);
@@ -52,8 +52,12 @@ impl Cluster {
             return Ok(None);
         }
         let change = self.docker.process().new_change().to_string();
-        let job =
-            Job { name: format!("pinnace-{change}-probe"), change, image: Some(image.to_owned()), ..Job::default() };
+        let job = HelperCommand {
+            name: format!("pinnace-{change}-probe"),
+            change,
+            image: Some(image.to_owned()),
+            ..HelperCommand::default()
+        };
         let answers =
             self.probe(probe, (service, &tasks), job).await.map_err(|why| format!("the probe cannot run: {why}"))?;
         Ok(answers.into_iter().filter(|answer| !answer.passes()).min())
@@ -65,7 +69,7 @@ impl Cluster {
         &self,
         probe: &Probe,
         (service, tasks): (&ServiceId, &[String]),
-        job: Job,
+        job: HelperCommand,
     ) -> Result<Vec<ProbeAnswer>, String> {
         let read = tokio::try_join!(self.docker.containers(std::slice::from_ref(service)), self.docker.nodes());
         let (all, nodes) = read.map_err(|fault| fault.why())?;
@@ -103,7 +107,7 @@ impl Cluster {
         probe: &Probe,
         containers: &[&Container],
         nodes: &[Node],
-        mut job: Job,
+        mut job: HelperCommand,
     ) -> Result<Vec<ProbeAnswer>, String> {
         let addresses: Option<Vec<&str>> = containers.iter().map(|container| address(container, nodes)).collect();
         let addresses = addresses.ok_or("the service has no network, and its nodes cannot be reached from here")?;
@@ -136,7 +140,7 @@ impl Cluster {
 
     /// Compares the new tasks of a held update with the old tasks, without any side effect. `answers` are the probe
     /// results of the new and of the old tasks. `None` if the service cannot be read.
-    pub async fn compare(&self, step: &ComparisonQuery, answers: [Vec<ProbeAnswer>; 2]) -> Option<Comparison> {
+    pub async fn compare(&self, step: &ComparisonQuery, answers: [Vec<ProbeAnswer>; 2]) -> Option<CanaryComparison> {
         let (docker, now) = (&self.docker, self.docker.clock().now());
         let (revision, tasks) =
             tokio::try_join!(docker.get_for_update(&step.service), docker.tasks_of(&step.service)).ok()?;
@@ -152,7 +156,7 @@ impl Cluster {
         }
         let lines = revision.masked(&last_lines.unwrap_or_default());
         let lines = lines.iter().map(|line| clean(line).chars().take(WIDEST).collect()).collect();
-        Some(Comparison::of(&sides, step, lines))
+        Some(CanaryComparison::of(&sides, step, lines))
     }
 
     /// Counts the lines that a task has logged since `since`. Also returns the last few lines of its log.

@@ -4,7 +4,7 @@ use std::fs::File;
 use std::io::{self, Read};
 use std::path::Path;
 
-pub use pinnace_core::text::saved_text::FileKind;
+pub use pinnace_core::text::saved_text::InputFileKind;
 use pinnace_core::text::saved_text::decode;
 
 /// True if the path is `-`, which stands for standard input or output.
@@ -22,12 +22,12 @@ pub fn name_of(path: &Path) -> String {
 /// # Errors
 ///
 /// Fails if the file cannot be read, is not text, or exceeds the size limit for `kind`.
-pub fn read_text(path: &Path, kind: FileKind) -> io::Result<String> {
+pub fn read_text(path: &Path, kind: InputFileKind) -> io::Result<String> {
     decode(read_file(path, kind)?).map_err(|why| io::Error::new(io::ErrorKind::InvalidData, why))
 }
 
 /// Reads a file, or standard input for `-`. Fails without reading if the file exceeds the size limit for `kind`.
-pub fn read_file(path: &Path, kind: FileKind) -> io::Result<Vec<u8>> {
+pub fn read_file(path: &Path, kind: InputFileKind) -> io::Result<Vec<u8>> {
     let (most, too_large) = (kind.limit(), || io::Error::other(kind.too_large()));
     let mut bytes = Vec::new();
     if is_standard_stream(path) {

@@ -27,7 +27,7 @@ const PAUSE: Duration = Duration::from_secs(120);
 impl Cluster {
     /// Records that this process is watching the cluster, and returns the periods in which no process on this machine
     /// was watching. Call this once a minute. Nothing is recorded in read-only mode or without a state folder.
-    pub async fn watch_on(&self, swarm: &str) -> Result<Vec<UnwatchedTime>, LocalLogError> {
+    pub async fn record_watching(&self, swarm: &str) -> Result<Vec<UnwatchedTime>, LocalLogError> {
         let (folder, now) = (self.watched_folder(swarm), self.docker.clock().now());
         if let Some(folder) = folder.filter(|_| !self.docker.is_read_only()) {
             let process = self.docker.process().id();

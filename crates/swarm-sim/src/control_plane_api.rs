@@ -14,7 +14,7 @@ use std::collections::BTreeSet;
 use serde_json::{Value, json};
 
 use crate::http::HttpRequest;
-use crate::world::control_plane::{Task, inherit_versions, of_node, version_of};
+use crate::world::control_plane::{ControlPlaneTask, inherit_versions, of_node, version_of};
 use crate::world::time::rfc3339;
 use crate::world::{World, list};
 
@@ -71,7 +71,7 @@ fn of_database(world: &mut World, asked: &HttpRequest, id: &str, path: &[&str]) 
     let (kind, spec) = match (asked.method.as_str(), path) {
         ("GET", []) => return Ok(database(world, id, asked.value("include") == "available_upgrades")),
         ("GET", ["tasks"]) => {
-            let mut all: Vec<&Task> = stored.tasks.iter().chain(&stored.backups).collect();
+            let mut all: Vec<&ControlPlaneTask> = stored.tasks.iter().chain(&stored.backups).collect();
             all.sort_by(|one, other| other.id.cmp(&one.id));
             let first = all.iter().position(|entry| entry.id == asked.value("after_task_id")).map_or(0, |at| at + 1);
             let page = all[first..].iter().take(asked.value("limit").parse().unwrap_or(usize::MAX));
@@ -81,7 +81,7 @@ fn of_database(world: &mut World, asked: &HttpRequest, id: &str, path: &[&str]) 
         ("GET", ["tasks", one, "log"]) => return Ok(log(id, find(one)?, asked)),
         ("GET", ["tasks", one, "cancel"]) if find(one)?.status == "running" => {
             world.cancel_database_task(id);
-            return Ok(task(id, &Task::clone(find(one)?)));
+            return Ok(task(id, &ControlPlaneTask::clone(find(one)?)));
         }
         ("POST", _) if asked.header("content-type").is_none() => return invalid("the request has no content type"),
         ("POST", []) => ("update", updated(world, &stored.spec, body["spec"].clone())?),
@@ -243,15 +243,15 @@ fn database(world: &mut World, id: &str, with_upgrades: bool) -> Value {
     database
 }
 
-fn task(id: &str, task: &Task) -> Value {
-    let mut told = json!({ "task_id": task.id, "scope": "database", "entity_id": id, "type": task.kind, "status": task.status, "created_at": rfc3339(task.created) });
+fn task(id: &str, task: &ControlPlaneTask) -> Value {
+    let mut answer = json!({ "task_id": task.id, "scope": "database", "entity_id": id, "type": task.kind, "status": task.status, "created_at": rfc3339(task.created) });
     if let Some(error) = &task.error {
-        told["error"] = error.as_str().into();
+        answer["error"] = error.as_str().into();
     }
-    told
+    answer
 }
 
-fn log(id: &str, task: &Task, asked: &HttpRequest) -> Value {
+fn log(id: &str, task: &ControlPlaneTask, asked: &HttpRequest) -> Value {
     let entry_id = |count: usize| format!("0199aa00-0000-7000-9000-{count:012}");
     let after = (1..=task.log.len()).find(|count| entry_id(*count) == asked.value("after_entry_id")).unwrap_or(0);
     // A limit keeps the newest entries.

@@ -105,7 +105,7 @@ impl Sim {
         let TaskState { world, faults, awaited } = &mut *state;
         world.tick(now);
         faults::carry_out_due(world, faults);
-        let told = act(world, faults);
+        let result = act(world, faults);
         let (index, next) = (world.index(), world.next());
         let wakes = next != *awaited;
         *awaited = next;
@@ -114,7 +114,7 @@ impl Sim {
         if wakes {
             self.wake.notify_one();
         }
-        told
+        result
     }
 
     /// Returns how long to sleep on tokio's clock until the world's next timer, or `None` if no timer is set.

@@ -13,7 +13,7 @@ use pinnace_core::world::{World, selector};
 use pinnace_core::{pinning, pins};
 
 use super::pin_edit::{self, EditedPinDoc};
-use super::trust_coverage::{Coverage, warn_of_idle_rules};
+use super::trust_coverage::{TrustCoverage, warn_of_idle_rules};
 use crate::cli::args::PinEditArgs;
 use crate::cli::connect::session::{CliContext, Session};
 use crate::cli::{Exit, Failure, usage};
@@ -37,7 +37,7 @@ pub async fn run(
     edited.text = pinning::with_whole_commits(&group, edited.text, &world, &facts);
     let pins = pins::read(&edited.text).pins;
     let what = if pins.is_empty() { "running images".to_owned() } else { counted(pins.len(), "pin") };
-    let checked = Checked { what, trust: Vec::new() };
+    let checked = CheckReport { what, trust: Vec::new() };
     warn_of_idle_rules(&session, &world, pins.values().filter_map(|pin| ImageRef::parse(pin).ok()).collect());
     let mut findings = findings(&session, &mut world, &mut facts, &group, edited).await?;
     let is_meant = |name: &String| world.members(&group).any(|service| service.name == *name && scope.holds(service));
@@ -67,7 +67,8 @@ pub async fn run_on_swarm(cli: &CliContext, allow: &[Code], json: bool) -> Resul
 
     let out = &session.out;
     if json {
-        let groups = checked.iter().map(|(group, findings)| CheckOutput { group, findings, trust: &[] as &[Coverage] });
+        let groups =
+            checked.iter().map(|(group, findings)| CheckOutput { group, findings, trust: &[] as &[TrustCoverage] });
         out.json(&SwarmCheckOutput { groups: groups.collect() });
         return Ok(exit);
     }
@@ -125,17 +126,17 @@ pub(super) async fn findings(
     Ok(findings)
 }
 
-pub(super) struct Checked {
+pub(super) struct CheckReport {
     /// What was checked, as it appears in messages, such as `3 pins`.
     pub what: String,
-    pub trust: Vec<Coverage>,
+    pub trust: Vec<TrustCoverage>,
 }
 
 /// Prints the findings of a check. Returns exit code 1 if there is an error that `allow` does not cover.
 pub(super) fn report(
     out: &Printer,
     group: &GroupKey,
-    checked: &Checked,
+    checked: &CheckReport,
     mut findings: Vec<Finding>,
     allow: &[Code],
     json: bool,
@@ -150,7 +151,7 @@ pub(super) fn report(
         out.success(&format!("{group}: {} checked, no findings", checked.what));
     }
     out.findings(&findings);
-    for Coverage { repositories, images } in &checked.trust {
+    for TrustCoverage { repositories, images } in &checked.trust {
         out.say(&format!("the trust rule for {} covered {images} of {}", repositories.join(", "), checked.what));
     }
     exit

@@ -76,7 +76,8 @@ fn hints_after_failure(session: &Session, result: &ChangeResult<'_>, json: bool)
         hint.is_empty() || result.diagnosis(&step.name).is_some_and(says_more)
     };
     let mut steps = result.plan.steps.iter().zip(&result.progress.steps);
-    let advice = steps.find_map(|(step, progress)| progress.failure.as_ref().filter(|it| !is_needless(step, &it.hint)));
+    let advice = steps
+        .find_map(|(step, progress)| progress.failure.as_ref().filter(|failure| !is_needless(step, &failure.hint)));
     let advice = advice.filter(|_| !json).map(|failure| session.out.invocation.place_flags(&failure.hint).into());
     advice.into_iter().chain(result.outcome.next.iter().cloned()).collect()
 }

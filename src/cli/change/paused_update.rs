@@ -4,7 +4,7 @@ use pinnace_core::plan::{Goal, PlanOptions};
 use pinnace_core::swarm::{GroupKey, Service};
 use pinnace_core::text::command::Command;
 use pinnace_core::text::sanitize::quoted;
-use pinnace_core::wire::v1::{Choice, UpdateOffer};
+use pinnace_core::wire::v1::{ResumeChoiceEntry, UpdateOffer};
 use pinnace_core::world::{World, selector};
 
 use super::apply;
@@ -52,7 +52,7 @@ pub(super) async fn finish(
 
 pub(super) fn offer(session: &Session, world: &World, service: &Service, json: bool) -> Exit {
     if json {
-        let choices = vec![Choice { option: "--continue".to_owned(), effect: EFFECT.to_owned() }];
+        let choices = vec![ResumeChoiceEntry { option: "--continue".to_owned(), effect: EFFECT.to_owned() }];
         session.out.json(&UpdateOffer { service: &service.name, outcome: "not-started", choices });
     } else {
         let mut document = Document::default();

@@ -12,7 +12,7 @@ use pinnace_core::text::name_list::first_names;
 use pinnace_core::text::passwords::without_logins;
 use pinnace_core::text::sanitize::quoted;
 use pinnace_core::world::{World, selector};
-use pinnace_engine::text_files::{FileKind, name_of, read_text};
+use pinnace_engine::text_files::{InputFileKind, name_of, read_text};
 
 use crate::cli::args::PinEditArgs;
 use crate::cli::connect::session::Session;
@@ -47,7 +47,7 @@ pub async fn edited(
             return Err(usage("`--pins` replaces the pins of a whole stack or database, not of one service", hint));
         }
         let name = name_of(file);
-        let text = read_text(file, FileKind::Pins)
+        let text = read_text(file, InputFileKind::Pins)
             .map_err(|error| usage(format!("cannot read {name}: {error}"), "specify a readable TOML file"))?;
         if !pinning::is_json(&text) {
             return Ok(EditedPinDoc { text, ..EditedPinDoc::default() });

@@ -15,7 +15,7 @@ use pinnace_core::text::name_list::join_names;
 use pinnace_core::text::sanitize::quoted;
 
 use crate::cli::connect::session::Session;
-use crate::out::{self, Document, Stream, Table, Text, Tone};
+use crate::out::{self, Document, Stream, Text, TextTable, Tone};
 
 /// The indentation of the rows under a section's heading.
 const BELOW: usize = 6;
@@ -47,16 +47,16 @@ enum Mark {
 
 /// One line of a step's details: a label (`word`) and a text. A row with an empty label spans both columns.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
-struct Row {
+struct StepDetail {
     word: String,
     text: Text,
 }
 
 /// A heading that names one or more steps, followed by the rows that those steps share.
-struct Section {
+struct StepSection {
     mark: Mark,
     steps: Vec<usize>,
-    rows: Vec<Row>,
+    rows: Vec<StepDetail>,
 }
 
 impl PlanView<'_> {
@@ -133,8 +133,8 @@ impl PlanView<'_> {
         self.plan.subject_of(finding, self.detail, self.naming)
     }
 
-    fn steps(&self, content: &PlanDocument<'_>) -> Table {
-        let mut table = Table::labelled(BELOW);
+    fn steps(&self, content: &PlanDocument<'_>) -> TextTable {
+        let mut table = TextTable::labelled(BELOW);
         let mut named = BTreeSet::new();
         for section in self.sections(content) {
             let steps: Vec<&Step> = section.steps.iter().map(|at| &self.plan.steps[*at]).collect();
@@ -149,7 +149,7 @@ impl PlanView<'_> {
                 heading = heading + Tone::Quiet.of(format!(" · {effect}"));
             }
             table.line(section.mark.sign(), heading);
-            for Row { word, text } in section.rows {
+            for StepDetail { word, text } in section.rows {
                 if word.is_empty() {
                     table.line(" ".repeat(BELOW), text);
                 } else {
@@ -162,12 +162,12 @@ impl PlanView<'_> {
 
     /// Groups the plan's rows into sections. The brief view prints each row once, under all steps that share the row.
     /// The full view has one section per step.
-    fn sections(&self, content: &PlanDocument<'_>) -> Vec<Section> {
+    fn sections(&self, content: &PlanDocument<'_>) -> Vec<StepSection> {
         let mut sections = Vec::new();
         for (at, entry) in
             content.steps.iter().enumerate().filter(|(_, entry)| !entry.step.watches_client() && !entry.step.verifies())
         {
-            sections.push(Section { mark: Mark::of(entry.step), steps: vec![at], rows: self.rows(entry) });
+            sections.push(StepSection { mark: Mark::of(entry.step), steps: vec![at], rows: self.rows(entry) });
         }
         if self.detail == Detail::Full {
             return sections;
@@ -178,8 +178,11 @@ impl PlanView<'_> {
         });
         let by_steps =
             grouped_as_met(grouped_as_met(rows).into_iter().map(|((mark, row), steps)| ((mark, steps), row.cloned())));
-        let section =
-            |((mark, steps), rows): (_, Vec<_>)| Section { mark, steps, rows: rows.into_iter().flatten().collect() };
+        let section = |((mark, steps), rows): (_, Vec<_>)| StepSection {
+            mark,
+            steps,
+            rows: rows.into_iter().flatten().collect(),
+        };
         by_steps.into_iter().map(section).collect()
     }
 
@@ -190,10 +193,10 @@ impl PlanView<'_> {
         }
     }
 
-    fn rows(&self, entry: &StepEntry<'_>) -> Vec<Row> {
+    fn rows(&self, entry: &StepEntry<'_>) -> Vec<StepDetail> {
         let step = entry.step;
         let mut rows = Vec::new();
-        let mut add = |word: &str, text: Text| rows.push(Row { word: word.to_owned(), text });
+        let mut add = |word: &str, text: Text| rows.push(StepDetail { word: word.to_owned(), text });
         if let Some(difference) = &entry.difference {
             // An unchanged value is shown only if the step has nothing else to show. For a node, a finding already
             // reports that nothing changes.

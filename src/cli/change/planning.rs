@@ -14,7 +14,7 @@ use pinnace_core::text::command::Command;
 use pinnace_core::wire::without_spec_hashes;
 use pinnace_core::world::{World, selector};
 use pinnace_engine::private_files::replace;
-use pinnace_engine::text_files::{FileKind, is_standard_stream, name_of, read_text};
+use pinnace_engine::text_files::{InputFileKind, is_standard_stream, name_of, read_text};
 
 use super::plan_text;
 use crate::cli::args::{PlanArgs, ViaArg};
@@ -73,7 +73,7 @@ impl PlanWithInput {
     /// If the file is not a plan, or the cluster stops answering.
     pub async fn from_file(session: &Session, world: &mut World, file: &Path) -> Result<Self, Failure> {
         let name = name_of(file);
-        let text = read_text(file, FileKind::Plan).map_err(|error| {
+        let text = read_text(file, InputFileKind::Plan).map_err(|error| {
             usage(format!("cannot read {name}: {error}"), "specify a plan that was saved with `--out`")
         })?;
         let saved = SavedPlan::read(&text).map_err(|damage| usage(format!("{name}: {damage}"), damage.hint()))?;
@@ -153,7 +153,7 @@ pub fn settle(session: &Session, seconds: Option<u64>) -> Duration {
 /// `mktemp`.
 fn is_replaceable(file: &Path) -> bool {
     let is_plan = |text: String| text.trim().is_empty() || SavedPlan::is_one(&text);
-    !file.exists() || (file.is_file() && read_text(file, FileKind::Plan).is_ok_and(is_plan))
+    !file.exists() || (file.is_file() && read_text(file, InputFileKind::Plan).is_ok_and(is_plan))
 }
 
 /// True if the argument of `apply` is the path of a saved plan. An argument that matches both a file and a group counts

@@ -11,7 +11,7 @@ use pinnace_core::change::{
 };
 use pinnace_core::diagnosis::last_words::is_stack_frame;
 use pinnace_core::plan::{Plan, Step, StepState};
-use pinnace_core::swarm::{Comparison, Naming};
+use pinnace_core::swarm::{CanaryComparison, Naming};
 use pinnace_core::text::name_list::join_names;
 
 use pinnace_core::time::Time;
@@ -115,7 +115,7 @@ struct ProgressPrinter<'a> {
     out: &'a Printer,
     plan: &'a Plan,
     is_verbose: bool,
-    wait: Option<Wait>,
+    wait: Option<CurrentWait>,
     /// The waits that have already been logged, as step index and text. A step's entries are removed when its state
     /// changes.
     told_waits: BTreeSet<(Option<usize>, String)>,
@@ -124,7 +124,7 @@ struct ProgressPrinter<'a> {
 }
 
 /// What a step or the whole change is currently waiting for.
-struct Wait {
+struct CurrentWait {
     /// The index of the waiting step, or `None` if the whole change is waiting.
     step: Option<usize>,
     text: String,
@@ -152,12 +152,12 @@ impl ProgressPrinter<'_> {
             ChangeEventKind::Tasks { unit, wait: Some(wait), .. } => {
                 let (step, text) = (Some(*unit), wait.standalone());
                 let known = self.wait.take().filter(|wait| wait.step == step && wait.text == text);
-                self.wait = known.or(Some(Wait { step, text, since: event.at }));
+                self.wait = known.or(Some(CurrentWait { step, text, since: event.at }));
             }
             ChangeEventKind::Awaits { text } => {
                 // The end of a wait gets no line, but the silence that it explained is over.
                 self.last_line = event.at;
-                self.wait = (!text.is_empty()).then(|| Wait { step: None, text: text.clone(), since: event.at });
+                self.wait = (!text.is_empty()).then(|| CurrentWait { step: None, text: text.clone(), since: event.at });
             }
             ChangeEventKind::Unit { unit, .. } => {
                 self.wait = None;
@@ -263,7 +263,7 @@ impl ProgressPrinter<'_> {
     /// Logs the reason for the current wait, once. A single step's wait is logged only after [`LONG_WAIT`], except with
     /// `--verbose`.
     fn tell_wait(&mut self, now: Time) {
-        let is_due = |wait: &&Wait| wait.step.is_none() || self.is_verbose || now.since(wait.since) >= LONG_WAIT;
+        let is_due = |wait: &&CurrentWait| wait.step.is_none() || self.is_verbose || now.since(wait.since) >= LONG_WAIT;
         if self.is_logged
             && let Some(wait) = self.wait.as_ref().filter(is_due)
             && self.told_waits.insert((wait.step, wait.text.clone()))
@@ -272,7 +272,7 @@ impl ProgressPrinter<'_> {
         }
     }
 
-    fn describe_wait(&self, wait: &Wait) -> String {
+    fn describe_wait(&self, wait: &CurrentWait) -> String {
         wait.step.map_or_else(|| wait.text.clone(), |step| self.about(step, &wait.text))
     }
 
@@ -345,7 +345,7 @@ impl ProgressPrinter<'_> {
 }
 
 /// Prints the comparison between a held canary's new tasks and the service's old tasks.
-pub fn compare(out: &Printer, comparison: &Comparison) {
+pub fn compare(out: &Printer, comparison: &CanaryComparison) {
     let mut document = Document::default();
     for line in comparison.lines() {
         document.paragraph("    ", line);

@@ -11,7 +11,7 @@ use pinnace_core::swarm::Service;
 use pinnace_core::text::command::Command;
 use pinnace_core::text::command::Flag;
 use pinnace_core::text::hint::Hint;
-use pinnace_core::wire::v1::{Choice, EndedChangeOutput, ResumeOffer};
+use pinnace_core::wire::v1::{EndedChangeOutput, ResumeChoiceEntry, ResumeOffer};
 use pinnace_core::wire::without_spec_hashes;
 use pinnace_core::world::selector::NameMatchError;
 use pinnace_core::world::{World, selector};
@@ -24,7 +24,7 @@ use crate::cli::args::{ResumeChoice, SharedApplyArgs};
 use crate::cli::connect::cluster_guard::{admit_change, consent};
 use crate::cli::connect::session::{CliContext, Session, offset};
 use crate::cli::{Exit, Failure, usage};
-use crate::out::{Document, Fit, Table, Text, Tone};
+use crate::out::{Document, Shrink, Text, TextTable, Tone};
 
 /// The number of earlier changes that are read to describe how well each image has worked.
 const EARLIER: usize = 20;
@@ -197,7 +197,7 @@ async fn offer(session: &Session, entry: &ChangeEntry, record: &ChangeRecord, wo
     ]
     .map(|(flag, order)| (flag, rollout::offer(order, offered)));
     if json {
-        let choices = choices.map(|(option, effect)| Choice { option: option.to_string(), effect }).into();
+        let choices = choices.map(|(option, effect)| ResumeChoiceEntry { option: option.to_string(), effect }).into();
         let plan = without_spec_hashes(plan);
         return out.json(&ResumeOffer { change: &ticket.change, outcome: "not-started", plan, choices });
     }
@@ -230,7 +230,7 @@ fn steps(session: &Session, entry: &ChangeEntry, record: &ChangeRecord) -> Docum
         };
         document.say(&format!("the change stopped: {text}"));
     }
-    let mut table = Table::new(2, &[("", Fit::Whole), ("", Fit::Name), ("", Fit::Wrap)]);
+    let mut table = TextTable::new(2, &[("", Shrink::Whole), ("", Shrink::Name), ("", Shrink::Wrap)]);
     for (at, step) in record.plan.active() {
         let state = ticket.labels.units.get(at).map_or("untouched", |state| state.word(ticket.labels.is_refused(at)));
         let mut changes = step.change_lines();

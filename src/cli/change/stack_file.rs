@@ -22,11 +22,11 @@ use pinnace_core::world::World;
 use pinnace_core::world::selector::{self, NameMatchError};
 use pinnace_engine::docker::{Rotate, StackCommand, StackInput};
 use pinnace_engine::shared_files::rewrite;
-use pinnace_engine::text_files::{FileKind, is_standard_stream, name_of, read_file, read_text};
+use pinnace_engine::text_files::{InputFileKind, is_standard_stream, name_of, read_file, read_text};
 
-use super::check::{Checked, findings, report};
+use super::check::{CheckReport, findings, report};
 use super::pin_edit::EditedPinDoc;
-use super::trust_coverage::{Coverage, warn_of_idle_rules};
+use super::trust_coverage::{TrustCoverage, warn_of_idle_rules};
 use crate::cli::connect::session::{CliContext, Session};
 use crate::cli::live::returned;
 use crate::cli::{Exit, Failure, trouble, usage};
@@ -87,7 +87,7 @@ pub async fn write(cli: &CliContext, name: &str, file: &Path, json: bool) -> Res
     session.cluster.learn_document(&group, &doc, &mut world, &mut facts).await?;
     let images = export::lasting_images((&group, &scope), &doc, &world, &facts).into_iter();
     let images: BTreeMap<String, String> = images.map(|(service, image)| (member_of(service), image)).collect();
-    let bytes = read_file(file, FileKind::StackFile).map_err(|why| unusable(file, why))?;
+    let bytes = read_file(file, InputFileKind::StackFile).map_err(|why| unusable(file, why))?;
     let (text, encoding) = decode_exactly(bytes).map_err(|why| unusable(file, why))?;
     let written = stack_file::write(&text, &images, &variables()).map_err(|why| unusable(file, why))?;
     let (out, is_filter) = (&session.out, is_standard_stream(file));
@@ -172,7 +172,7 @@ pub async fn check(
     };
     let mut texts = Vec::new();
     for file in files {
-        let text = read_text(file, FileKind::StackFile).map_err(|why| unusable(file, why))?;
+        let text = read_text(file, InputFileKind::StackFile).map_err(|why| unusable(file, why))?;
         texts.push(NamedText { name: name_of(file), text });
     }
     let mut images = check::stack_file::images(&group.name, &texts, &variables).map_err(|why| usage(why, SAME_FILE))?;
@@ -194,7 +194,7 @@ pub async fn check(
     let mut found = Vec::from_iter(similar_stack(&group, &images, &world));
     // Docker uses `latest` for an image without a tag.
     let texts: Vec<String> = images.iter().map(|file| file.image.with_tag()).collect();
-    let as_pins = images.iter().zip(&texts).map(|(one, text)| (one.service.as_str(), text.as_str()));
+    let as_pins = images.iter().zip(&texts).map(|(image, text)| (image.service.as_str(), text.as_str()));
     if let Goal::Pins { text, set, .. } = pinning::goal(&world, &group, &in_force, as_pins) {
         let edited = EditedPinDoc { text, set, remarks: Vec::new() };
         let all = findings(&session, &mut world, &mut facts, &group, edited).await?.into_iter();
@@ -210,8 +210,8 @@ pub async fn check(
         found.extend(Box::pin(new_databases(&session, &world, &group, files, env_files)).await.unwrap_or_default());
     }
     let images: Vec<_> = images.into_iter().map(|file| file.image).collect();
-    let trust = session.config.settings.trust.iter().map(|rule| Coverage::of(rule, &images)).collect();
-    let checked = Checked { what: counted(images.len(), "image"), trust };
+    let trust = session.config.settings.trust.iter().map(|rule| TrustCoverage::of(rule, &images)).collect();
+    let checked = CheckReport { what: counted(images.len(), "image"), trust };
     warn_of_idle_rules(&session, &world, images);
     Ok(report(&session.out, &group, &checked, found, allow, json))
 }

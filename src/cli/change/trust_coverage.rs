@@ -8,12 +8,12 @@ use pinnace_core::world::World;
 use crate::cli::connect::session::Session;
 
 #[derive(serde::Serialize)]
-pub(super) struct Coverage {
+pub(super) struct TrustCoverage {
     pub repositories: Vec<String>,
     pub images: usize,
 }
 
-impl Coverage {
+impl TrustCoverage {
     pub fn of(rule: &TrustRule, images: &[ImageRef]) -> Self {
         Self {
             repositories: rule.repositories.clone(),

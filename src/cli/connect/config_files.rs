@@ -8,7 +8,7 @@ use crate::cli::args::CommonArgs;
 use crate::cli::{Failure, usage};
 use pinnace_core::image::contract::Contracts;
 use pinnace_core::settings::{ConfigWarning, Settings, SourceText};
-use pinnace_engine::text_files::{FileKind, is_standard_stream, read_text};
+use pinnace_engine::text_files::{InputFileKind, is_standard_stream, read_text};
 use pinnace_tui::config::{Config, ConfigTexts, load};
 
 /// The maximum number of files that are read from each of the keymap, theme and contract folders.
@@ -105,7 +105,7 @@ fn read(main: Option<&Path>, folder: Option<&Path>) -> (Config, Vec<ConfigWarnin
 /// Returns the path and the content of a file. If the file exists but cannot be read, adds a warning to `unread`.
 fn text(path: &Path, unread: &mut Vec<ConfigWarning>) -> Option<(String, String)> {
     let file = path.display().to_string();
-    match read_text(path, FileKind::Configuration) {
+    match read_text(path, InputFileKind::Configuration) {
         Ok(text) => return Some((file, text)),
         Err(_) if is_absent(path) => {}
         Err(error) => {

@@ -82,8 +82,9 @@ impl Session {
             let is_open = common.all || !is_unnamed || guard > self.guard;
             clusters.push(ConsoleCluster { name, cluster, guard, is_open });
         }
-        for one in &mut clusters {
-            one.cluster = one.cluster.clone().with_control_plane(self.config.settings.control_plane(&one.name));
+        for searched in &mut clusters {
+            searched.cluster =
+                searched.cluster.clone().with_control_plane(self.config.settings.control_plane(&searched.name));
         }
         let (state, warnings) = (self.state, self.config.warnings);
         ConsoleSetup { clusters, unusable, is_named: true, state, config, warnings, offset: offset(), record: None }

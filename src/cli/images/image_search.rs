@@ -15,7 +15,7 @@ use crate::cli::connect::clusters::ClusterChoice;
 use crate::cli::connect::session::{CliContext, Session, offset};
 use crate::cli::several_clusters::{choose, exit_of, is_outside_swarms};
 use crate::cli::{Exit, Failure, usage};
-use crate::out::{Document, Fit, Printer, Table, Tone};
+use crate::out::{Document, Printer, Shrink, TextTable, Tone};
 
 /// The maximum number of names on one line.
 const NAMED: usize = 5;
@@ -43,9 +43,9 @@ pub async fn run(cli: &CliContext, asked: &SearchArgs) -> Result<Exit, Failure> 
     let subject = &subject(asked)?;
     let searches = choose(cli)?.into_iter().map(|choice| Box::pin(search_cluster(cli, choice, subject)));
     let mut all: Vec<ClusterSearch> = Vec::new();
-    for one in join_all(searches).await.into_iter().flatten() {
-        if !cli.common.context.is_empty() || !all.iter().any(|known| one.repeats(known)) {
-            all.push(one);
+    for found in join_all(searches).await.into_iter().flatten() {
+        if !cli.common.context.is_empty() || !all.iter().any(|known| found.repeats(known)) {
+            all.push(found);
         }
     }
     if asked.json {
@@ -105,22 +105,23 @@ async fn search_cluster(cli: &CliContext, choice: ClusterChoice, subject: &Searc
     Some(ClusterSearch { name, found, swarm, gap })
 }
 
-fn to_wire(one: &ClusterSearch) -> SearchedCluster {
-    let result = one.found.as_ref();
+fn to_wire(search: &ClusterSearch) -> SearchedCluster {
+    let result = search.found.as_ref();
     let error = result.err().map(|failure| failure.message.clone());
     SearchedCluster {
-        cluster: one.name.clone(),
+        cluster: search.name.clone(),
         found: result.map(|result| result.found.iter().map(Into::into).collect()).unwrap_or_default(),
         undecided: result.map(|result| result.undecided.iter().map(Into::into).collect()).unwrap_or_default(),
-        gap: one.gap.clone(),
+        gap: search.gap.clone(),
         error,
         hint: result.err().map(|failure| failure.hint.clone()).filter(|hint| !hint.is_empty()),
     }
 }
 
 fn text(out: &Printer, subject: &SearchSubject, all: &[ClusterSearch]) {
-    let columns = [("CLUSTER", Fit::Name), ("SERVICE", Fit::Name), ("STATE", Fit::Whole), ("IMAGE", Fit::Image)];
-    let mut table = Table::new(0, &columns);
+    let columns =
+        [("CLUSTER", Shrink::Name), ("SERVICE", Shrink::Name), ("STATE", Shrink::Whole), ("IMAGE", Shrink::Image)];
+    let mut table = TextTable::new(0, &columns);
     for (cluster, result) in all.iter().filter_map(|search| Some((&search.name, search.found.as_ref().ok()?))) {
         for found in &result.found {
             let cluster = if all.len() > 1 { cluster } else { "" };
@@ -132,14 +133,14 @@ fn text(out: &Printer, subject: &SearchSubject, all: &[ClusterSearch]) {
     document.table(table);
     document.gap();
     undecided(&mut document, all);
-    for one in all {
-        if let Err(failure) = &one.found {
-            document.paragraph(Tone::Bad.of("✖ "), format!("cluster {}: {}", one.name, failure.message));
+    for searched in all {
+        if let Err(failure) = &searched.found {
+            document.paragraph(Tone::Bad.of("✖ "), format!("cluster {}: {}", searched.name, failure.message));
             document.hint(2, &failure.hint);
-        } else if let Some(gap) = &one.gap {
+        } else if let Some(gap) = &searched.gap {
             let text = format!(
                 "cluster {}: the history of earlier images, and of who deployed them, is incomplete: {gap}",
-                one.name
+                searched.name
             );
             document.paragraph(Tone::Warning.of("! "), text);
         }
@@ -219,9 +220,10 @@ fn details(found: &ImageUse) -> String {
 fn undecided(document: &mut Document, all: &[ClusterSearch]) {
     let mut reasons: BTreeMap<(bool, &str), BTreeSet<String>> = BTreeMap::new();
     for (cluster, result) in all.iter().filter_map(|search| Some((&search.name, search.found.as_ref().ok()?))) {
-        for one in &result.undecided {
-            let service = if all.len() > 1 { format!("{cluster}/{}", one.service) } else { one.service.clone() };
-            reasons.entry((one.is_earlier, &one.reason)).or_default().insert(service);
+        for unknown in &result.undecided {
+            let service =
+                if all.len() > 1 { format!("{cluster}/{}", unknown.service) } else { unknown.service.clone() };
+            reasons.entry((unknown.is_earlier, &unknown.reason)).or_default().insert(service);
         }
     }
     for ((is_earlier, reason), services) in reasons {

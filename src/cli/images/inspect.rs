@@ -15,7 +15,7 @@ use pinnace_core::report::inspect;
 use pinnace_core::report::inspect::{ContractVerdict, InspectionInput, MissingInfo};
 use pinnace_core::text::size::size;
 use pinnace_engine::registry::RegistrySettings;
-use pinnace_engine::text_files::{FileKind, read_text};
+use pinnace_engine::text_files::{InputFileKind, read_text};
 
 use super::{short_forms, tag_list};
 use crate::cli::args::InspectArgs;
@@ -73,8 +73,8 @@ pub async fn run(cli: &CliContext, asked: &InspectArgs) -> Result<Exit, Failure>
     let view = InspectionInput { files: &files, ..view };
     let now = session.cluster.docker.clock().now();
     let files = view.shown().ok().and_then(|about| view.files.get(&about.manifest));
-    let told = view.wire(asked.files);
-    match &told {
+    let output = view.wire(asked.files);
+    match &output {
         Ok(wire) if asked.json => session.out.json(wire),
         Ok(_) => {
             let mut all = view.sections(now, offset());
@@ -89,7 +89,7 @@ pub async fn run(cli: &CliContext, asked: &InspectArgs) -> Result<Exit, Failure>
         Err(_) if !asked.json && view.named().is_ok() => session.out.sections(&view.sections(now, offset())),
         Err(_) => {}
     }
-    if let Err(lack) = told {
+    if let Err(lack) = output {
         return Err(lacking(&view, &lack));
     }
     if let Some(ImageFilesState::Failed(why)) = files {
@@ -109,9 +109,9 @@ pub async fn run(cli: &CliContext, asked: &InspectArgs) -> Result<Exit, Failure>
 fn lacking(view: &InspectionInput<'_>, lack: &MissingInfo) -> Failure {
     match lack {
         MissingInfo::Failed(why) => {
-            let said = failure(view.image, why, false);
+            let finding = failure(view.image, why, false);
             let hint = format!("add `--plain-http {}` to allow plain HTTP for this command", view.image.host);
-            trouble(said.message, if why.is_plain_http() { hint } else { said.hint.into() })
+            trouble(finding.message, if why.is_plain_http() { hint } else { finding.hint.into() })
         }
         MissingInfo::OtherPlatforms(platform, made) => {
             let made: Vec<String> = made.iter().map(ToString::to_string).collect();
@@ -142,12 +142,13 @@ fn contract_of(session: &Session, name: &str) -> Result<Contract, Failure> {
     if !is_file {
         return session.config.contracts.get(name).map_err(|problem| usage(problem.why, problem.hint));
     }
-    let text = read_text(Path::new(name), FileKind::Configuration)
+    let text = read_text(Path::new(name), InputFileKind::Configuration)
         .map_err(|error| usage(format!("cannot read the contract {name}: {error}"), "specify a readable TOML file"))?;
     let stem = Path::new(name).file_stem().map(|stem| stem.to_string_lossy().into_owned()).unwrap_or_default();
     contract::read(&stem, &text).map_err(|mistakes| {
         let all: Vec<String> = mistakes.iter().map(ContractError::to_string).collect();
-        let hint = mistakes.iter().map(|it| it.hint.as_str()).find(|hint| !hint.is_empty()).unwrap_or_default();
+        let hint =
+            mistakes.iter().map(|mistake| mistake.hint.as_str()).find(|hint| !hint.is_empty()).unwrap_or_default();
         usage(format!("the contract {name} cannot be used: {}", all.join("; ")), hint)
     })
 }

@@ -8,7 +8,7 @@ use pinnace_core::image::registry::Facts;
 use pinnace_core::image::registry::tags::DateReach;
 use pinnace_core::plan::Scope;
 use pinnace_core::reference::short_named;
-use pinnace_core::report::updates::{self, Level, Offer, Outdated, Survey};
+use pinnace_core::report::updates::{self, Level, Offer, Outdated, UpdateFinder};
 use pinnace_core::swarm::{GroupKey, Service};
 use pinnace_core::text::command::Command;
 use pinnace_core::text::command::Flag;
@@ -21,7 +21,7 @@ use crate::cli::args::SurveyArgs;
 use crate::cli::connect::session::{CliContext, Session};
 use crate::cli::service_table::ServiceTable;
 use crate::cli::{Exit, Failure};
-use crate::out::{Document, Fit, Text, Tone};
+use crate::out::{Document, Shrink, Text, Tone};
 
 /// Returns the services of the target `only`, or all services ordered by group.
 pub(super) fn services<'a>(world: &'a World, only: Option<(&GroupKey, &Scope)>) -> Vec<&'a Service> {
@@ -48,7 +48,7 @@ pub async fn survey(
     let groups: BTreeSet<GroupKey> = services(world, only).into_iter().map(GroupKey::of).collect();
     let records = groups.iter().flat_map(|group| RolledBack::queries(world, group)).collect();
     session.cluster.learn(&records, world, &mut facts).await?;
-    let (all, survey) = (services(world, only), Mutex::new(Survey::reaching(reach)));
+    let (all, survey) = (services(world, only), Mutex::new(UpdateFinder::reaching(reach)));
     session
         .cluster
         .learn_all(&mut facts, |facts| all.iter().flat_map(|service| updates::queries(service, world, facts)).collect())
@@ -104,7 +104,7 @@ fn print(session: &Session, rows: &[Outdated], world: &World) {
         let parts: Vec<String> = commit.cloned().into_iter().chain(built.map(|at| age(now.since(at)))).collect();
         if parts.is_empty() { text.to_owned() } else { format!("{text} ({})", parts.join(", ")) }
     };
-    let mut list = ServiceTable::new(out.naming(), "SERVICE", &[("RUNS", Fit::Image), ("AVAILABLE", Fit::Wrap)]);
+    let mut list = ServiceTable::new(out.naming(), "SERVICE", &[("RUNS", Shrink::Image), ("AVAILABLE", Shrink::Wrap)]);
     let mut unknown = Vec::new();
     for row in rows.iter().filter(|row| row.has_news()) {
         let Some(service) = world.services.get(&row.service) else { continue };
@@ -153,7 +153,7 @@ fn hints(session: &Session, rows: &[Outdated], target: Option<&str>) {
             &(Command::Plan(row.name.clone(), vec![Flag::Pin(offer.word())]) + " previews an update to a newer commit"),
         );
     }
-    if rows.iter().any(|row| row.unread.contains(&updates::Unread::Dates)) {
+    if rows.iter().any(|row| row.unread.contains(&updates::UnreadRegistryData::Dates)) {
         out.hint("`--details` reads the dates of all commits");
     }
 }

@@ -18,7 +18,7 @@ use crate::cli::args::PruneArgs;
 use crate::cli::connect::cluster_guard::admit_journal_write;
 use crate::cli::connect::session::{CliContext, Session};
 use crate::cli::{Exit, Failure};
-use crate::out::{Document, Fit, Table, Text, Tone};
+use crate::out::{Document, Shrink, Text, TextTable, Tone};
 
 /// A client for one node's engine, and all images on that node.
 struct Store {
@@ -174,9 +174,15 @@ fn name(image: &NodeImage) -> String {
 
 fn print_plan(session: &Session, nodes: &[PrunedNode]) {
     let now = session.cluster.docker.clock().now();
-    let mut table = Table::new(
+    let mut table = TextTable::new(
         2,
-        &[("NODE", Fit::Name), ("IMAGE", Fit::Image), ("ID", Fit::Whole), ("BUILT", Fit::Whole), ("SIZE", Fit::Whole)],
+        &[
+            ("NODE", Shrink::Name),
+            ("IMAGE", Shrink::Image),
+            ("ID", Shrink::Whole),
+            ("BUILT", Shrink::Whole),
+            ("SIZE", Shrink::Whole),
+        ],
     );
     for node in nodes {
         for PrunedImage { image, .. } in &node.images {

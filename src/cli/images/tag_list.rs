@@ -11,7 +11,7 @@ use pinnace_core::wire::v1::{TagEntry, TagsOutput};
 use crate::cli::args::InspectArgs;
 use crate::cli::connect::session::Session;
 use crate::cli::{Exit, Failure, trouble};
-use crate::out::{Fit, Table};
+use crate::out::{Shrink, TextTable};
 
 /// The number of tags whose digest and age are looked up. The remaining tags are listed by name only.
 const LOOKED_UP: usize = 30;
@@ -50,16 +50,18 @@ pub(super) async fn run(session: &Session, image: &ImageRef, asked: &InspectArgs
     let (all, now) = (tags_of(image, &facts), cluster.docker.clock().now());
     let is_cut = facts.tags(image.repository()).known().is_some_and(|tags| tags.cut);
     if asked.json {
-        let tags = all.iter().map(|one| TagEntry {
-            tag: &one.tag,
-            created: one.created(),
-            digest: one.digest.as_ref(),
-            also: &one.also,
+        let tags = all.iter().map(|entry| TagEntry {
+            tag: &entry.tag,
+            created: entry.created(),
+            digest: entry.digest.as_ref(),
+            also: &entry.also,
         });
         session.out.json(&TagsOutput { repository: image.repository(), tags: tags.collect(), is_complete: !is_cut });
     } else {
-        let mut table =
-            Table::new(0, &[("TAG", Fit::Name), ("AGE", Fit::Whole), ("DIGEST", Fit::Whole), ("ALSO", Fit::Wrap)]);
+        let mut table = TextTable::new(
+            0,
+            &[("TAG", Shrink::Name), ("AGE", Shrink::Whole), ("DIGEST", Shrink::Whole), ("ALSO", Shrink::Wrap)],
+        );
         for tag in &all {
             let created = tag.created().map(|at| age(now.since(at))).unwrap_or_default();
             let digest = tag.digest.as_ref().map(|digest| digest.short().to_owned()).unwrap_or_default();

@@ -1,7 +1,7 @@
 //! Reads the state of databases from Patroni or from pgEdge's control plane, for the commands that show databases.
 
 use pinnace_core::image::registry::{FactQuery, Facts};
-use pinnace_core::swarm::databases::patroni::Source;
+use pinnace_core::swarm::databases::patroni::SurveySource;
 use pinnace_core::swarm::databases::{DatabaseQuery, DatabaseReport, Effort};
 use pinnace_core::swarm::{GroupKey, Service};
 use pinnace_core::text::command::Command;
@@ -33,7 +33,9 @@ pub async fn read(
     for query in &queries {
         let why = match world.database_report(query) {
             Some(DatabaseReport::Silent(why) | DatabaseReport::Managed(Err(why))) => why.clone(),
-            Some(DatabaseReport::Patroni(survey)) if survey.source == Source::Log && !survey.clusters.is_empty() => {
+            Some(DatabaseReport::Patroni(survey))
+                if survey.source == SurveySource::Log && !survey.clusters.is_empty() =>
+            {
                 let instead = match effort {
                     _ if session.cluster.docker.is_read_only() => {
                         "read-only mode does not allow `docker exec` or a helper service"

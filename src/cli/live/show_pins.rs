@@ -13,7 +13,7 @@ use serde::Serialize;
 
 use crate::cli::connect::session::{CliContext, Session};
 use crate::cli::{Exit, Failure};
-use crate::out::{Document, Fit, Table, Tone};
+use crate::out::{Document, Shrink, TextTable, Tone};
 
 /// The value of the `from` field for a service without a pin.
 const UNPINNED: &str = "runs, no pin";
@@ -163,7 +163,8 @@ fn text(session: &Session, all: &[PinsReport]) {
     }
     for shown in all {
         document.title(&shown.group.to_string());
-        let mut table = Table::new(2, &[("SERVICE", Fit::Name), ("IMAGE", Fit::Image), ("ORIGIN", Fit::Cut)]);
+        let mut table =
+            TextTable::new(2, &[("SERVICE", Shrink::Name), ("IMAGE", Shrink::Image), ("ORIGIN", Shrink::Cut)]);
         for service in &shown.services {
             let name = out.naming().choose(&shown.group, &service.member, &service.name);
             let origin = if service.from == UNPINNED { Tone::Quiet } else { Tone::Plain };

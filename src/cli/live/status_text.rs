@@ -28,7 +28,7 @@ use super::diagnoses::{self, INDENT, tone};
 use crate::cli::connect::session::Session;
 use crate::cli::releases::tell_loss;
 use crate::cli::service_table::ServiceTable;
-use crate::out::{Document, Fit, Table, Text, Tone};
+use crate::out::{Document, Shrink, Text, TextTable, Tone};
 
 /// The maximum number of ports that are shown per service on a terminal.
 const PORTS: usize = 2;
@@ -121,9 +121,10 @@ pub(super) fn clock_difference(node: &str, seconds: i64) -> String {
     )
 }
 
-fn services(session: &Session, world: &World, rows: &[(&Service, &StatusService)], now: Time) -> Table {
+fn services(session: &Session, world: &World, rows: &[(&Service, &StatusService)], now: Time) -> TextTable {
     let naming = session.out.naming();
-    let columns = [("STATE", Fit::Whole), ("TASKS", Fit::Whole), ("IMAGE", Fit::Image), ("PORTS", Fit::Whole)];
+    let columns =
+        [("STATE", Shrink::Whole), ("TASKS", Shrink::Whole), ("IMAGE", Shrink::Image), ("PORTS", Shrink::Whole)];
     let mut list = ServiceTable::new(naming, "SERVICE", &columns);
     // The rows are sorted worst first, and grouping keeps that order.
     let by_group = rows.iter().map(|(service, row)| ((naming == Naming::Short).then_some(&row.group), (service, row)));
@@ -194,16 +195,16 @@ fn ports(service: &Service, tasks: &[Task], is_brief: bool) -> String {
 }
 
 /// Builds the table of nodes. Unless `lists_all` is set, the table has only the nodes that accept no tasks.
-fn nodes(world: &World, lists_all: bool) -> Table {
-    let mut table = Table::new(
+fn nodes(world: &World, lists_all: bool) -> TextTable {
+    let mut table = TextTable::new(
         0,
         &[
-            ("NODE", Fit::Name),
-            ("ROLE", Fit::Whole),
-            ("STATE", Fit::Whole),
-            ("AVAILABILITY", Fit::Whole),
-            ("MANAGER STATUS", Fit::Whole),
-            ("ENGINE", Fit::Whole),
+            ("NODE", Shrink::Name),
+            ("ROLE", Shrink::Whole),
+            ("STATE", Shrink::Whole),
+            ("AVAILABILITY", Shrink::Whole),
+            ("MANAGER STATUS", Shrink::Whole),
+            ("ENGINE", Shrink::Whole),
         ],
     );
     let mut listed: Vec<&Node> = world.nodes.values().filter(|node| lists_all || !node.takes_tasks()).collect();

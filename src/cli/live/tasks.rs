@@ -10,7 +10,7 @@ use pinnace_engine::docker::TaskFilter;
 use crate::cli::connect::session::{CliContext, Session};
 use crate::cli::service_table::ServiceTable;
 use crate::cli::{Exit, Failure};
-use crate::out::{Fit, Text, Tone};
+use crate::out::{Shrink, Text, Tone};
 
 pub async fn run(cli: &CliContext, target: Option<&str>) -> Result<Exit, Failure> {
     let session = Session::open(cli)?;
@@ -34,11 +34,11 @@ pub async fn run(cli: &CliContext, target: Option<&str>) -> Result<Exit, Failure
     tasks.sort_by_key(|(service, task)| (&service.name, task.slot, Reverse(task.created)));
     let now = session.cluster.docker.clock().now();
     let columns = [
-        ("NODE", Fit::Name),
-        ("STATE", Fit::Whole),
-        ("SINCE", Fit::Whole),
-        ("IMAGE", Fit::Image),
-        ("ERROR", Fit::Wrap),
+        ("NODE", Shrink::Name),
+        ("STATE", Shrink::Whole),
+        ("SINCE", Shrink::Whole),
+        ("IMAGE", Shrink::Image),
+        ("ERROR", Shrink::Wrap),
     ];
     let mut list = ServiceTable::new(session.out.naming(), "TASK", &columns);
     for (service, task) in tasks {

@@ -13,7 +13,7 @@ use super::{diagnoses, measure};
 use crate::cli::args::TopArgs;
 use crate::cli::connect::session::{CliContext, Session};
 use crate::cli::{Exit, Failure};
-use crate::out::{Document, Fit, Table, Text, Tone};
+use crate::out::{Document, Shrink, Text, TextTable, Tone};
 
 /// Prints the resource usage. High usage does not affect the exit code.
 pub async fn run(cli: &CliContext, args: &TopArgs) -> Result<Exit, Failure> {
@@ -85,9 +85,11 @@ fn cells<const N: usize>(gauges: Option<[Gauge; N]>) -> [Text; N] {
     }
 }
 
-fn service_table(list: &UsageList) -> Table {
-    let mut table =
-        Table::new(0, &[("SERVICE", Fit::Name), ("CPUS", Fit::Whole), ("MEMORY", Fit::Whole), ("", Fit::Wrap)]);
+fn service_table(list: &UsageList) -> TextTable {
+    let mut table = TextTable::new(
+        0,
+        &[("SERVICE", Shrink::Name), ("CPUS", Shrink::Whole), ("MEMORY", Shrink::Whole), ("", Shrink::Wrap)],
+    );
     for row in &list.services {
         let [cpu, memory] = cells(row.usage.map(|usage| row.gauges(usage)));
         let is_partial = row.usage.is_some() && row.tasks.iter().any(|task| task.usage.is_none());
@@ -100,9 +102,11 @@ fn service_table(list: &UsageList) -> Table {
     table
 }
 
-fn task_table(list: &UsageList) -> Table {
-    let mut table =
-        Table::new(0, &[("TASK", Fit::Name), ("NODE", Fit::Name), ("CPUS", Fit::Whole), ("MEMORY", Fit::Whole)]);
+fn task_table(list: &UsageList) -> TextTable {
+    let mut table = TextTable::new(
+        0,
+        &[("TASK", Shrink::Name), ("NODE", Shrink::Name), ("CPUS", Shrink::Whole), ("MEMORY", Shrink::Whole)],
+    );
     for row in &list.services {
         for task in &row.tasks {
             let slot = task.slot.map(|slot| format!(".{slot}")).unwrap_or_default();
@@ -114,9 +118,15 @@ fn task_table(list: &UsageList) -> Table {
 }
 
 pub(super) fn add_nodes(document: &mut Document, nodes: &[NodeRow]) {
-    let mut table = Table::new(
+    let mut table = TextTable::new(
         0,
-        &[("NODE", Fit::Name), ("CPU", Fit::Whole), ("MEMORY", Fit::Whole), ("DISK", Fit::Whole), ("", Fit::Wrap)],
+        &[
+            ("NODE", Shrink::Name),
+            ("CPU", Shrink::Whole),
+            ("MEMORY", Shrink::Whole),
+            ("DISK", Shrink::Whole),
+            ("", Shrink::Wrap),
+        ],
     );
     for node in nodes.iter().filter(|node| node.usage.is_some()) {
         let [cpu, memory, disk] = cells(node.gauges());

@@ -33,7 +33,7 @@ use super::stack_text::{self, Paragraphs};
 use super::{databases, diagnoses, measure, node_conditions, top};
 use crate::cli::connect::session::{CliContext, Session};
 use crate::cli::{Exit, Failure};
-use crate::out::{Document, Fit, Table, Text, Tone};
+use crate::out::{Document, Shrink, Text, TextTable, Tone};
 use pinnace_core::diagnosis::service_report::Attention;
 use pinnace_core::swarm::Availability;
 
@@ -306,10 +306,10 @@ fn add_placement(document: &mut Document, service: &Service, found: &PlacementDi
 }
 
 /// Builds the placement table, with a row for each node and a column for each placement condition.
-fn node_table(found: &PlacementDiagnosis) -> Table {
-    let mut columns = vec![("", Fit::Cut); found.conditions.len().max(1) + 1];
-    columns[0].1 = Fit::Name;
-    let mut table = Table::new(0, &columns);
+fn node_table(found: &PlacementDiagnosis) -> TextTable {
+    let mut columns = vec![("", Shrink::Cut); found.conditions.len().max(1) + 1];
+    columns[0].1 = Shrink::Name;
+    let mut table = TextTable::new(0, &columns);
     let conditions = found.conditions.iter().map(ToString::to_string);
     table.row(std::iter::once("NODE".to_owned()).chain(conditions).map(|heading| Tone::Strong.of(heading)));
     for node in found.nodes.iter().take(MOST) {

@@ -38,7 +38,7 @@ pub async fn run(cli: &CliContext, args: &EventsArgs) -> Result<Exit, Failure> {
         args.target.as_deref().map(|name| selector::subject(&world, name).or_else(selector::or_nodes)).transpose()?;
     if args.follow {
         // End the unwatched period now. Otherwise, its end would move forward each time the events are printed.
-        let unwatched = session.cluster.watch_on(&world.engine.swarm).await.unwrap_or_default();
+        let unwatched = session.cluster.record_watching(&world.engine.swarm).await.unwrap_or_default();
         world.apply(Observation::Unwatched(unwatched), now);
     }
     let mut printer = EventPrinter { out: session.out.clone(), json: args.json, only, since, ..Default::default() };

@@ -7,7 +7,7 @@ use pinnace_core::wire::v1::{HistoryChange, HistoryCommand, HistoryUnit};
 pub fn change(entry: &ChangeEntry) -> HistoryChange {
     let labels = &entry.ticket.labels;
     let units = entry.record.iter().flat_map(|record| record.plan.steps.iter().enumerate());
-    let units = units.map(|(at, one)| unit(one, entry.step_state(at)));
+    let units = units.map(|(at, step)| unit(step, entry.step_state(at)));
     HistoryChange {
         id: entry.ticket.change.clone(),
         group: labels.group.clone(),

@@ -10,10 +10,10 @@ use pinnace_core::wire::v1::{HistoryChange, HistoryOutput, HistoryUnit};
 
 use super::history_change::change;
 use crate::cli::connect::session::{Session, offset};
-use crate::out::{self, Document, Fit, Table, Text, Tone};
+use crate::out::{self, Document, Shrink, Text, TextTable, Tone};
 
-const COLUMNS: [(&str, Fit); 4] =
-    [("WHEN", Fit::Whole), ("CHANGE", Fit::Name), ("EVENT", Fit::Whole), ("WHAT", Fit::Wrap)];
+const COLUMNS: [(&str, Shrink); 4] =
+    [("WHEN", Shrink::Whole), ("CHANGE", Shrink::Name), ("EVENT", Shrink::Whole), ("WHAT", Shrink::Wrap)];
 
 /// Adds the history tables to `document`. Set `names_groups` if the entries span several groups. If `service` is given,
 /// the details about other services are omitted.
@@ -28,7 +28,7 @@ pub(super) fn add(
     if entries.is_empty() {
         document.say("no changes yet");
     }
-    let mut table = Table::new(0, &COLUMNS);
+    let mut table = TextTable::new(0, &COLUMNS);
     for entry in entries {
         let name = entry.change().map(|change| change.ticket.name()).unwrap_or_default();
         let is_in_full = session.out.naming() == Naming::Full || (names_groups && name.is_empty());
@@ -56,7 +56,7 @@ pub(super) fn add(
     }
     document.table(table);
 
-    let mut table = Table::new(0, &COLUMNS);
+    let mut table = TextTable::new(0, &COLUMNS);
     for change in &view.local_only {
         table.row([
             when(session, change.at).into(),
@@ -71,9 +71,9 @@ pub(super) fn add(
         document.table(table);
     }
 
-    let mut table = Table::new(
+    let mut table = TextTable::new(
         0,
-        &[("WHEN", Fit::Whole), ("SERVICE", Fit::Name), ("IMAGE", Fit::Image), ("RECORDED BY", Fit::Wrap)],
+        &[("WHEN", Shrink::Whole), ("SERVICE", Shrink::Name), ("IMAGE", Shrink::Image), ("RECORDED BY", Shrink::Wrap)],
     );
     for seen in &view.external {
         table.row([when(session, seen.at), seen.service.clone(), session.out.image(&seen.image), seen.by.clone()]);
@@ -106,7 +106,13 @@ pub(super) fn result(word: &str) -> Text {
 
 /// Adds the details of a change below its row. Set `is_in_row` if the row already describes the change, so that a
 /// single step is not repeated.
-fn add_details(table: &mut Table, session: &Session, change: &HistoryChange, service: Option<&str>, is_in_row: bool) {
+fn add_details(
+    table: &mut TextTable,
+    session: &Session,
+    change: &HistoryChange,
+    service: Option<&str>,
+    is_in_row: bool,
+) {
     if session.is_verbose {
         table.below(Tone::Quiet.of(format!("id: {}", change.id)));
     }

@@ -7,7 +7,7 @@ use pinnace_core::image::registry::Facts;
 use pinnace_core::journal::ExternalDeploy;
 use pinnace_core::plan::Scope;
 use pinnace_core::swarm::{GroupKey, Probe};
-use pinnace_core::wire::v1::KeptRelease;
+use pinnace_core::wire::v1::KeptReleaseEntry;
 use pinnace_core::wire::v1::{ExternalDeployEntry, ExternalDeployReport};
 use pinnace_core::world::{World, selector};
 use pinnace_engine::execute::StartRefusal;
@@ -78,7 +78,8 @@ pub async fn run(cli: &CliContext, group: Option<&str>, named: Option<&str>, jso
     }
     if json {
         report.unstable.append(&mut unprobed);
-        let kept = released.iter().map(|(group, number)| KeptRelease { group: group.to_string(), number: *number });
+        let kept =
+            released.iter().map(|(group, number)| KeptReleaseEntry { group: group.to_string(), number: *number });
         report.releases = stores_releases.then(|| kept.collect());
         session.out.json(&report);
         return Ok(Exit::Done);

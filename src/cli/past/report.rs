@@ -7,7 +7,7 @@ use pinnace_core::diagnosis::cause::witness;
 use pinnace_core::image::registry::{FactQuery, Facts};
 use pinnace_core::plan::Scope;
 use pinnace_core::report::handover::{
-    Handover, Period, charted_stacks, last_crash, restarted, services, services_needing_attention,
+    Handover, ReportPeriod, charted_stacks, last_crash, restarted, services, services_needing_attention,
     services_with_concerns,
 };
 use pinnace_core::swarm::databases::Effort;
@@ -51,7 +51,7 @@ pub async fn run(cli: &CliContext, args: &ReportArgs) -> Result<Exit, Failure> {
     for stack in charted_stacks(&world, only) {
         session.cluster.learn_chart(&stack, &mut world).await;
     }
-    let period = Period::until(clock.now(), since, offset());
+    let period = ReportPeriod::until(clock.now(), since, offset());
     let mut report = Handover::new(&session.name, &world, &facts, only, period, args.logs);
     if args.logs {
         report.logs = logs(&session, &mut world, only, period).await?;
@@ -72,7 +72,7 @@ async fn logs(
     session: &Session,
     world: &mut World,
     only: Option<(&GroupKey, &Scope)>,
-    period: Period,
+    period: ReportPeriod,
 ) -> Result<BTreeMap<String, Vec<String>>, Failure> {
     let unread =
         restarted(world, only, period).into_iter().take(RESTARTED).filter(|service| !world.knows_history(&service.id));

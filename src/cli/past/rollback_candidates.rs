@@ -20,7 +20,7 @@ use pinnace_core::world::World;
 
 use crate::cli::Failure;
 use crate::cli::connect::session::Session;
-use crate::out::{self, Document, Fit, Table, Text, Tone};
+use crate::out::{self, Document, Shrink, Text, TextTable, Tone};
 use pinnace_core::text::name_list::join_names;
 
 /// The number of candidates, newest first, that are looked up in their registry.
@@ -57,14 +57,14 @@ impl Candidates {
         for most in [FEW_PULLS, LOOKED_UP] {
             let asked = |facts: &Facts| {
                 let rows = list(world, facts).into_iter().take(most).enumerate();
-                let rows = rows.filter(|(at, one)| *at < FEW_PULLS || !facts.counts_pulls(&one.editable_fields.image));
+                let rows = rows.filter(|(at, row)| *at < FEW_PULLS || !facts.counts_pulls(&row.editable_fields.image));
                 // Commit tags that the service never had are shown only with `--verbose`, and are not worth a pull.
                 let is_wanted = |candidate: &RollbackCandidate| {
                     let is_commit = ImageRef::parse(&candidate.editable_fields.image)
                         .is_ok_and(|image| commit_in(image.tag_or_latest()).is_some());
                     candidate.source != CandidateSource::Registry || !is_commit
                 };
-                rows.filter(|(_, one)| is_wanted(one)).flat_map(|(_, one)| wants_of(&one, facts)).collect()
+                rows.filter(|(_, row)| is_wanted(row)).flat_map(|(_, row)| wants_of(&row, facts)).collect()
             };
             session.cluster.learn_all(&mut facts, asked).await;
         }
@@ -91,7 +91,7 @@ impl Candidates {
                 image: SpecImage::new(&row.editable_fields.image),
                 is_now: row.is_now,
                 last: row.last,
-                result: row.fared.label().to_owned(),
+                result: row.run_outcome.label().to_owned(),
                 difference: Some(difference).filter(|words| !words.is_empty()),
                 has_other_parts: other_parts.is_some(),
             })
@@ -107,15 +107,15 @@ impl Candidates {
         let has_revisions =
             self.rows.iter().any(|row| row.copy.revision().is_some_and(|revision| revision.other_parts.is_some()));
         let columns = [
-            ("IMAGE", Fit::Image),
-            ("REVISION", Fit::Whole),
-            ("COMMIT", Fit::Whole),
-            ("BUILT", Fit::Whole),
-            ("LAST USED", Fit::Whole),
-            ("RESULT", Fit::Whole),
-            ("NOTES", Fit::Wrap),
+            ("IMAGE", Shrink::Image),
+            ("REVISION", Shrink::Whole),
+            ("COMMIT", Shrink::Whole),
+            ("BUILT", Shrink::Whole),
+            ("LAST USED", Shrink::Whole),
+            ("RESULT", Shrink::Whole),
+            ("NOTES", Shrink::Wrap),
         ];
-        let mut table = Table::new(0, &columns);
+        let mut table = TextTable::new(0, &columns);
         let ago = |at: Option<Time>| at.map(|at| format!("{} ago", age(now.since(at)))).unwrap_or_default();
         for row in newest_first(self.rows.clone()).iter().filter(is_listed) {
             let HistoryCandidate { commit, built, .. } = self.image(row);
@@ -151,20 +151,21 @@ impl Candidates {
         }
     }
 
-    fn image(&self, one: &RollbackCandidate) -> HistoryCandidate {
-        let pullable = Pullable::of(&self.facts, &one.editable_fields.image);
-        let build = one.build(&self.builds);
-        let tag = ImageRef::parse(&one.editable_fields.image).ok().and_then(|image| image.tag).unwrap_or_default();
+    fn image(&self, candidate: &RollbackCandidate) -> HistoryCandidate {
+        let pullable = Pullable::of(&self.facts, &candidate.editable_fields.image);
+        let build = candidate.build(&self.builds);
+        let tag =
+            ImageRef::parse(&candidate.editable_fields.image).ok().and_then(|image| image.tag).unwrap_or_default();
         HistoryCandidate {
-            image: SpecImage::new(&one.editable_fields.image),
-            is_now: one.is_now,
-            last: one.last,
-            result: one.fared.label().to_owned(),
-            ran_seconds: one.fared.span().map(|span| span.as_secs()),
+            image: SpecImage::new(&candidate.editable_fields.image),
+            is_now: candidate.is_now,
+            last: candidate.last,
+            result: candidate.run_outcome.label().to_owned(),
+            ran_seconds: candidate.run_outcome.span().map(|span| span.as_secs()),
             available: if pullable == Pullable::Pending { "unknown".to_owned() } else { pullable.label().to_owned() },
-            nodes: one.nodes.clone(),
-            source: one.source.label().to_owned(),
-            change: one.source.change().cloned(),
+            nodes: candidate.nodes.clone(),
+            source: candidate.source.label().to_owned(),
+            change: candidate.source.change().cloned(),
             built: build.and_then(|build| build.time),
             commit: build.and_then(|build| build.commit_beside(&tag)).map(str::to_owned),
         }
@@ -215,13 +216,13 @@ impl Candidates {
 }
 
 fn result(row: &RollbackCandidate) -> Text {
-    if row.is_rolled_back || row.fared == ImageRunOutcome::Never {
-        return if row.fared.has_failed() { Tone::Bad } else { Tone::Plain }.of(row.describe_outcome());
+    if row.is_rolled_back || row.run_outcome == ImageRunOutcome::Never {
+        return if row.run_outcome.has_failed() { Tone::Bad } else { Tone::Plain }.of(row.describe_outcome());
     }
-    if row.fared == ImageRunOutcome::Unknown {
+    if row.run_outcome == ImageRunOutcome::Unknown {
         return Text::from("unknown");
     }
-    let ran = row.fared.span().map(|span| format!(" {}+", age(span))).unwrap_or_default();
-    let tone = if row.fared.has_failed() { Tone::Bad } else { Tone::Plain };
-    tone.of(format!("{}{ran}", row.fared.label().replace('-', " ")))
+    let ran = row.run_outcome.span().map(|span| format!(" {}+", age(span))).unwrap_or_default();
+    let tone = if row.run_outcome.has_failed() { Tone::Bad } else { Tone::Plain };
+    tone.of(format!("{}{ran}", row.run_outcome.label().replace('-', " ")))
 }

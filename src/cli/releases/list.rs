@@ -10,7 +10,7 @@ use super::switch::enable_hint;
 use super::{tell_loss, warn_of_loss};
 use crate::cli::connect::session::Session;
 use crate::cli::failure::{Exit, Failure};
-use crate::out::{Document, Fit, Table, Text, Tone};
+use crate::out::{Document, Shrink, Text, TextTable, Tone};
 
 pub(super) async fn run(session: &Session, world: &World, name: Option<&str>, json: bool) -> Result<Exit, Failure> {
     let docker = &session.cluster.docker;
@@ -36,9 +36,9 @@ pub(super) async fn run(session: &Session, world: &World, name: Option<&str>, js
         if name.is_none() {
             document.title(&entries[0].group.to_string());
         }
-        let mut table = Table::new(
+        let mut table = TextTable::new(
             0,
-            &[("RELEASE", Fit::Whole), ("WHEN", Fit::Whole), ("BY", Fit::Cut), ("WHAT CHANGED", Fit::Wrap)],
+            &[("RELEASE", Shrink::Whole), ("WHEN", Shrink::Whole), ("BY", Shrink::Cut), ("WHAT CHANGED", Shrink::Wrap)],
         );
         for entry in entries {
             let when = entry.at.map(|at| format!("{} ago", age(now.since(at)))).unwrap_or_default();

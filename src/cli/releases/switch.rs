@@ -5,7 +5,7 @@ use pinnace_core::text::command::Command;
 use pinnace_core::text::hint::Hint;
 use pinnace_core::text::name_list::{counted, join_names};
 use pinnace_core::text::sanitize::clean;
-use pinnace_core::wire::v1::{KeptRelease, ReleasesEnabled, ReleasesRemoved};
+use pinnace_core::wire::v1::{KeptReleaseEntry, ReleasesEnabled, ReleasesRemoved};
 use pinnace_core::world::World;
 use pinnace_engine::docker::KEY_SERVICE;
 
@@ -59,7 +59,7 @@ pub(super) async fn enable(
     let mut waiting = Vec::new();
     for (group, _) in world.groups() {
         match super::probe_and_keep(session, &world, group).await {
-            Some(release) if json => kept.push(KeptRelease { group: group.to_string(), number: release.number }),
+            Some(release) if json => kept.push(KeptReleaseEntry { group: group.to_string(), number: release.number }),
             Some(release) => session.out.success(&clean(&format!("{group}: stored as release {}", release.number))),
             None => waiting.push(group.to_string()),
         }

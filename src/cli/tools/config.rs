@@ -14,7 +14,7 @@ use crate::cli::connect::clusters::ClusterEndpoint;
 use crate::cli::connect::config_files::{config_file, config_folder, settings};
 use crate::cli::connect::session::{CliContext, state_folder, versions};
 use crate::cli::{Exit, Failure, usage};
-use crate::out::{Document, Fit, Table, Text, Tone};
+use crate::out::{Document, Shrink, Text, TextTable, Tone};
 
 fn no_home() -> Failure {
     usage("cannot find the configuration folder: HOME is not set", "set HOME, or specify a file with `--config`")
@@ -161,7 +161,7 @@ pub fn keys(cli: &CliContext, name: Option<&str>, json: bool) -> Result<Exit, Fa
         cli.out.json(&table.collect::<Vec<_>>());
         return Ok(Exit::Done);
     }
-    let mut list = Table::new(0, &[("KEYS", Fit::Name), ("ACTION", Fit::Whole), ("WHAT", Fit::Wrap)]);
+    let mut list = TextTable::new(0, &[("KEYS", Shrink::Name), ("ACTION", Shrink::Whole), ("WHAT", Shrink::Wrap)]);
     for row in table {
         let contexts = Tone::Quiet.of(format!(" ({})", row.contexts.join(", ")));
         list.row([Tone::Command.of(row.keys.join(" ")), row.action.into(), Text::from(row.help) + contexts]);

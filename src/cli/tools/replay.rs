@@ -9,14 +9,14 @@ use crate::console::screen_recording::ScreenRecording;
 use crate::out::Printer;
 use pinnace_core::text::name_list::plural;
 use pinnace_core::text::saved_text::decode_lossy;
-use pinnace_engine::text_files::{FileKind, name_of, read_file};
+use pinnace_engine::text_files::{InputFileKind, name_of, read_file};
 
 /// Plays a recording. Unreadable lines are skipped with a warning.
 pub async fn run(out: &Printer, file: &Path) -> Result<Exit, Failure> {
     let name = name_of(file);
     let refused =
         |why: String| usage(format!("cannot play {name}: {why}"), "create a recording with `pinnace --record FILE`");
-    let bytes = read_file(file, FileKind::Recording).map_err(|error| refused(error.to_string()))?;
+    let bytes = read_file(file, InputFileKind::Recording).map_err(|error| refused(error.to_string()))?;
     // If the console was killed, the last line may end in the middle of a character.
     let recording = ScreenRecording::read(&decode_lossy(bytes)).map_err(refused)?;
     let (count, first) = (recording.unreadable.len(), recording.unreadable.first().copied().unwrap_or_default());

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use pinnace_core::change::{
-    ChangeEvent, ChangeRecord, ChangeState, Concern, OnFailure, OpenQuestion, PolicyChoice, Progress, Question,
+    ChangeEvent, ChangeRecord, ChangeRisk, ChangeState, OnFailure, OpenQuestion, PolicyChoice, Progress, Question,
 };
 use pinnace_core::journal::local_log::{self, TicketPresence, fold};
 use pinnace_core::journal::{
@@ -216,9 +216,9 @@ fn the_sentences_of_earlier_releases_are_read_as_concerns() {
     let mut labels = ticket(TICKET).labels;
     labels.units = vec![StepState::Done, StepState::Untouched, StepState::Untouched];
     for (sentence, concern) in [
-        ("change 0199 of swarm/nodes by ann is not finished (running)", Some(Concern::OtherChange("0199".into()))),
-        ("node-2 no longer runs tasks of web: it is down", Some(Concern::AbsentHost("node-2".into()))),
-        ("Patroni cannot be reached (authorization denied by plu", Some(Concern::WithoutPatroni(1))),
+        ("change 0199 of swarm/nodes by ann is not finished (running)", Some(ChangeRisk::OtherChange("0199".into()))),
+        ("node-2 no longer runs tasks of web: it is down", Some(ChangeRisk::AbsentHost("node-2".into()))),
+        ("Patroni cannot be reached (authorization denied by plu", Some(ChangeRisk::WithoutPatroni(1))),
         ("web failed", None),
     ] {
         labels.summary = format!("waits for an answer: {sentence}");

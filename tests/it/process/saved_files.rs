@@ -1,6 +1,6 @@
 //! Input files that have unusual encodings or line endings, are of the wrong kind, or exceed their size limit.
 
-use pinnace_core::text::saved_text::FileKind;
+use pinnace_core::text::saved_text::InputFileKind;
 use pinnace_core::text::size::size;
 
 use super::machine::Machine;
@@ -120,25 +120,25 @@ fn what_is_beyond_its_limit_is_refused_within_two_gigabytes() {
     let machine = Machine::start();
     machine.write("manifest.toml", "[manifest]\nfile = \"/dev/zero\"\n");
     for (kind, code, command) in [
-        (FileKind::Pins, 2, "pinnace plan shop --pins - </dev/zero"),
-        (FileKind::StackFile, 2, "pinnace check shop --stack-file /dev/zero"),
-        (FileKind::Plan, 2, "pinnace apply /dev/zero"),
-        (FileKind::Configuration, 1, "pinnace --config /dev/zero config check"),
-        (FileKind::Configuration, 2, "pinnace inspect $A:1 --contract /dev/zero"),
-        (FileKind::VersionManifest, 1, "pinnace --config manifest.toml config check"),
-        (FileKind::Recording, 2, "truncate -s 3G big; pinnace replay big"),
-        (FileKind::Scenario, 2, "pinnace sim --socket w.sock --scenario /dev/zero"),
+        (InputFileKind::Pins, 2, "pinnace plan shop --pins - </dev/zero"),
+        (InputFileKind::StackFile, 2, "pinnace check shop --stack-file /dev/zero"),
+        (InputFileKind::Plan, 2, "pinnace apply /dev/zero"),
+        (InputFileKind::Configuration, 1, "pinnace --config /dev/zero config check"),
+        (InputFileKind::Configuration, 2, "pinnace inspect $A:1 --contract /dev/zero"),
+        (InputFileKind::VersionManifest, 1, "pinnace --config manifest.toml config check"),
+        (InputFileKind::Recording, 2, "truncate -s 3G big; pinnace replay big"),
+        (InputFileKind::Scenario, 2, "pinnace sim --socket w.sock --scenario /dev/zero"),
         (
-            FileKind::Certificates,
+            InputFileKind::Certificates,
             4,
             "truncate -s 3G ca.pem; DOCKER_TLS_VERIFY=1 DOCKER_CERT_PATH=. pinnace -H :1 status",
         ),
-        (FileKind::Docker, 2, "truncate -s 3G config.json; unset DOCKER_HOST; DOCKER_CONFIG=. pinnace status"),
+        (InputFileKind::Docker, 2, "truncate -s 3G config.json; unset DOCKER_HOST; DOCKER_CONFIG=. pinnace status"),
     ] {
         machine.says(&format!("ulimit -v 2000000; {command}"), code, &kind.too_large());
     }
     // A list of tiny objects is the JSON that needs the most memory per byte.
-    let objects = usize::try_from(FileKind::Plan.limit()).unwrap() / 7 - 1;
+    let objects = usize::try_from(InputFileKind::Plan.limit()).unwrap() / 7 - 1;
     machine.write("full.plan", format!("[{}0]", "{\"\":0},".repeat(objects)));
     machine.says("ulimit -v 2000000; pinnace apply full.plan", 2, "the file is not a saved plan");
 }
@@ -146,7 +146,7 @@ fn what_is_beyond_its_limit_is_refused_within_two_gigabytes() {
 #[test]
 fn the_manual_has_each_limit() {
     let manual = crate::sources::read("docs/reference/limits.md").unwrap();
-    for (kind, name) in FileKind::ALL {
+    for (kind, name) in InputFileKind::ALL {
         let row = format!("| {name} | {} |", size(kind.limit()));
         assert!(manual.contains(&row), "{row}");
     }

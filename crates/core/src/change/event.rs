@@ -211,7 +211,7 @@ pub enum ChangeEventKind {
     /// not logged.
     Compared {
         unit: usize,
-        comparison: crate::swarm::Comparison,
+        comparison: crate::swarm::CanaryComparison,
     },
     /// The step replaces tasks that were crashing. `watch` is how long the new tasks are watched for further crashes.
     Repairs {

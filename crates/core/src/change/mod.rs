@@ -41,7 +41,7 @@ pub(crate) use next::failed_members;
 pub use next::{Decision, next, next_to_provide, taken_with};
 pub use policy::{ExecutionPolicy, OnFailure, PolicyChoice, default_policy};
 pub use progress::{Progress, StepProgress};
-pub use question::{Concern, OpenQuestion, OperatorCommand, Question, SentCommand};
+pub use question::{ChangeRisk, OpenQuestion, OperatorCommand, Question, SentCommand};
 pub use record::ChangeRecord;
 pub use state::{ChangeState, HoldState, StepMark};
 pub(crate) use wait::{NAMED, SilentNode, Successor};

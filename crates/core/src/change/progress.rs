@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use super::{
-    ChangeEvent, ChangeEventKind, ChangeState, Concern, HoldState, OpenQuestion, OperatorCommand, Question,
+    ChangeEvent, ChangeEventKind, ChangeRisk, ChangeState, HoldState, OpenQuestion, OperatorCommand, Question,
     ServiceEffect, StepMark, StepPhase, TaskLine, Wait,
 };
 use crate::plan::{Direction, Inverse, NoWayBack, Plan, PlannedGate, Step, StepState};
@@ -51,7 +51,7 @@ pub struct StepProgress {
     pub log: Vec<String>,
     pub hold: HoldState,
     /// The latest comparison of the canary tasks with the old tasks.
-    pub comparison: Option<crate::swarm::Comparison>,
+    pub comparison: Option<crate::swarm::CanaryComparison>,
     /// Describes the checks that the step passed before it was marked as done.
     pub checked: Option<String>,
     /// How long the new tasks are watched. Set only if they replace tasks that were crashing.
@@ -136,7 +136,7 @@ pub struct Progress {
     left_open: Option<Question>,
     /// Why the change halted on its own. Cleared when an operator's command answers the question.
     pub halt: Option<OpenQuestion>,
-    pub answered: BTreeSet<Concern>,
+    pub answered: BTreeSet<ChangeRisk>,
     /// The index of a step that must run before all others.
     pub(super) preferred: Option<usize>,
     /// The problem that delays the change; empty if there is none.

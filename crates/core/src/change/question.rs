@@ -70,7 +70,7 @@ impl Question {
 /// asked again.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub enum Concern {
+pub enum ChangeRisk {
     /// Another unfinished change touches the same tasks.
     OtherChange(ChangeId),
     /// The node with this host name can no longer run tasks, because it was drained, is down or left the swarm.
@@ -94,7 +94,7 @@ pub enum Concern {
 pub struct OpenQuestion {
     pub question: Question,
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub concern: Option<Concern>,
+    pub concern: Option<ChangeRisk>,
     /// The wording of the question, for display only.
     pub text: String,
 }
@@ -103,7 +103,7 @@ impl OpenQuestion {
     /// When a long question is shortened, this many bytes are kept at each end of the text.
     const KEPT: usize = 400;
 
-    pub fn new(question: Question, concern: Option<Concern>, text: &str) -> Self {
+    pub fn new(question: Question, concern: Option<ChangeRisk>, text: &str) -> Self {
         let mut text = clean(text);
         if text.len() > 2 * Self::KEPT {
             text.replace_range(

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 
 use super::contract::{CommandRule, Contract, FileRules, Glob, MetadataRule, UserRule};
-use crate::image::registry::{BASE_NAME, FileEntry, FileKind, ImageInfo, named_base};
+use crate::image::registry::{BASE_NAME, FileEntry, ImageFileKind, ImageInfo, named_base};
 use crate::reference::tag::guess_mutability;
 use crate::reference::{ImageRef, Platform};
 use crate::text::name_list::join_names;
@@ -191,7 +191,7 @@ fn check_metadata(
 
 fn about_files(rules: &FileRules, files: &[FileEntry]) -> Vec<ContractViolation> {
     let files: Vec<&str> =
-        files.iter().filter(|file| file.kind != FileKind::Dir).map(|file| file.path.as_str()).collect();
+        files.iter().filter(|file| file.kind != ImageFileKind::Dir).map(|file| file.path.as_str()).collect();
     let mut found = Vec::new();
     for glob in &rules.required {
         if !files.iter().any(|file| glob.matches(file)) {

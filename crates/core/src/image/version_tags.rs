@@ -6,7 +6,7 @@ use std::ops::Range;
 
 use crate::image::registry::{FactQuery, Facts};
 use crate::reference::product::{Product, VERSION_LABEL};
-use crate::reference::release::Release;
+use crate::reference::release::ReleaseTag;
 use crate::reference::tag::TagScheme;
 use crate::reference::{Digest, ImageRef};
 use crate::text::clean;
@@ -22,9 +22,9 @@ const LONGEST_VERSION: usize = 64;
 /// Returns the version of the build that has `digest`, such as `1.31.2` for the moving tag `latest`. The most precise
 /// version tag with the same digest is preferred to the image's own metadata.
 pub(crate) fn version_of(moving: &ImageRef, digest: &Digest, facts: &Facts) -> Option<String> {
-    let own = Release::parse(moving.tag_or_latest()).map(|release| release.version);
+    let own = ReleaseTag::parse(moving.tag_or_latest()).map(|release| release.version);
     let precision = |text: &str| {
-        let release = Release::parse(text).filter(|_| text != moving.tag_or_latest())?;
+        let release = ReleaseTag::parse(text).filter(|_| text != moving.tag_or_latest())?;
         let is_of_line = own.as_ref().is_none_or(|line| release.version.has_prefix(line));
         is_of_line.then(|| (release.scheme != TagScheme::Date, release.version.numbers().len()))
     };
@@ -59,10 +59,10 @@ pub(crate) struct VersionTags {
 impl VersionTags {
     pub(crate) fn of(moving: &ImageRef, tags: &[String]) -> Self {
         let own = moving.tag_or_latest();
-        let line = Release::parse(own).map(|release| release.version);
+        let line = ReleaseTag::parse(own).map(|release| release.version);
         let mut found = Vec::new();
         for tag in tags.iter().filter(|tag| *tag != own) {
-            let Some(release) = Release::parse(tag).filter(Release::is_final) else { continue };
+            let Some(release) = ReleaseTag::parse(tag).filter(ReleaseTag::is_final) else { continue };
             if line.as_ref().is_none_or(|line| release.version.has_prefix(line)) {
                 let shared = release.variant.iter().filter(|word| own.split('-').any(|own| own == *word)).count();
                 let likeness = (shared, shared == release.variant.len(), release.scheme != TagScheme::Date);

@@ -180,16 +180,16 @@ pub fn audit(
 ) -> Vec<FaultyEntry> {
     let (changes, numbers) = (BTreeSet::new(), BTreeMap::new());
     let mut audit = Audit { tickets: BTreeMap::new(), records: BTreeMap::new(), changes, numbers, place, known };
-    for one in stored {
-        if let AuditedContent::Ticket(ticket) = &one.content {
-            audit.tickets.entry(&ticket.group_hash).or_default().insert(ticket.seq, (one, ticket));
+    for audited in stored {
+        if let AuditedContent::Ticket(ticket) = &audited.content {
+            audit.tickets.entry(&ticket.group_hash).or_default().insert(ticket.seq, (audited, ticket));
         }
-        if let AuditedContent::Ticket(ticket) | AuditedContent::Newer(Some(ticket)) = &one.content {
+        if let AuditedContent::Ticket(ticket) | AuditedContent::Newer(Some(ticket)) = &audited.content {
             audit.changes.insert(&ticket.change);
             let newest = audit.numbers.entry(&ticket.group_hash).or_default();
             *newest = ticket.seq.max(*newest);
-        } else if let Some(change) = one.name.strip_prefix(RECORD) {
-            audit.records.insert(change, one);
+        } else if let Some(change) = audited.name.strip_prefix(RECORD) {
+            audit.records.insert(change, audited);
         }
     }
 
@@ -197,7 +197,7 @@ pub fn audit(
     found.extend(
         audit.tickets.values().flat_map(BTreeMap::values).filter_map(|(_, ticket)| audit.without_record(ticket)),
     );
-    found.sort_by(|one, other| one.config.cmp(&other.config));
+    found.sort_by(|audited, other| audited.config.cmp(&other.config));
     found
 }
 
@@ -238,8 +238,8 @@ impl<'a, F: Fn(&str) -> Option<ChangeRecord>> Audit<'a, F> {
             .is_some_and(|newest| newest.seq == ticket.seq)
     }
 
-    fn fault(&self, one: &AuditedConfig) -> Option<FaultyEntry> {
-        let (why, harm, repair) = match &one.content {
+    fn fault(&self, audited: &AuditedConfig) -> Option<FaultyEntry> {
+        let (why, harm, repair) = match &audited.content {
             AuditedContent::Newer(_) => (
                 "a newer version of pinnace wrote this entry".to_owned(),
                 "this version cannot read the entry".to_owned(),
@@ -255,7 +255,7 @@ impl<'a, F: Fn(&str) -> Option<ChangeRecord>> Audit<'a, F> {
                 (why.clone(), harm.to_owned(), JournalRepair::Remove)
             }
             AuditedContent::Ticket(ticket) => self.misplaced(ticket)?,
-            AuditedContent::BadRecord(why) => self.bad_record(one, why),
+            AuditedContent::BadRecord(why) => self.bad_record(audited, why),
             AuditedContent::Record(record) => {
                 // A record whose claim was refused is pruned after the next change. Nothing prunes a record that no
                 // change could claim.
@@ -266,14 +266,14 @@ impl<'a, F: Fn(&str) -> Option<ChangeRecord>> Audit<'a, F> {
                 }
                 ("the record belongs to no change".to_owned(), NO_HARM.to_owned(), JournalRepair::Remove)
             }
-            AuditedContent::Log if one.bytes > LARGE_LOG => {
-                let why = format!("the entry has {} bytes, which is too large for a log", one.bytes);
+            AuditedContent::Log if audited.bytes > LARGE_LOG => {
+                let why = format!("the entry has {} bytes, which is too large for a log", audited.bytes);
                 (why, "the entry takes up space that other entries need".to_owned(), JournalRepair::Remove)
             }
             AuditedContent::Log => return None,
         };
-        let stored = Some((one.id.clone(), one.index));
-        Some(FaultyEntry { config: one.name.clone(), stored, why, harm, repair })
+        let stored = Some((audited.id.clone(), audited.index));
+        Some(FaultyEntry { config: audited.name.clone(), stored, why, harm, repair })
     }
 
     /// Returns the reason, harm and repair for a ticket that points to the record of another change.
@@ -296,8 +296,8 @@ impl<'a, F: Fn(&str) -> Option<ChangeRecord>> Audit<'a, F> {
         })
     }
 
-    fn bad_record(&self, one: &AuditedConfig, why: &str) -> (String, String, JournalRepair) {
-        let change = one.name.trim_start_matches(RECORD);
+    fn bad_record(&self, audited: &AuditedConfig, why: &str) -> (String, String, JournalRepair) {
+        let change = audited.name.trim_start_matches(RECORD);
         let why = format!("the record cannot be read: {why}");
         // If several tickets refer to the record, the most important ticket decides.
         let weight = |ticket: &&ChangeTicket| (!ticket.labels.state.is_terminal(), self.is_in_force(ticket));
@@ -311,11 +311,11 @@ impl<'a, F: Fn(&str) -> Option<ChangeRecord>> Audit<'a, F> {
         let repair = match (self.known)(change).filter(|record| ticket.is_described_by(record)) {
             Some(record) => JournalRepair::Restore(Box::new(record)),
             None if !ticket.labels.state.is_terminal() => {
-                self.place.by_hand(&one.name, "the record's change may still be running")
+                self.place.by_hand(&audited.name, "the record's change may still be running")
             }
-            None if is_in_force => {
-                self.place.by_hand(&one.name, "the record contains the current pins, which are lost if you remove it")
-            }
+            None if is_in_force => self
+                .place
+                .by_hand(&audited.name, "the record contains the current pins, which are lost if you remove it"),
             None => JournalRepair::Remove,
         };
         (why, harm, repair)

@@ -7,7 +7,7 @@
 
 use std::collections::BTreeSet;
 
-use crate::change::{ChangeRecord, Concern};
+use crate::change::{ChangeRecord, ChangeRisk};
 use crate::finding::Code;
 use crate::journal::{ChangeTicket, TicketContent};
 use crate::plan::{Plan, Step};
@@ -18,7 +18,7 @@ use crate::text::clean;
 /// asked about the event before the next update is posted.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Interference {
-    pub concern: Concern,
+    pub concern: ChangeRisk,
     pub text: String,
 }
 
@@ -44,7 +44,7 @@ impl Interference {
         let TicketContent { by, state, .. } = &ticket.labels;
         let text =
             format!("change {} by {by} is not finished ({}), and touches the same tasks", ticket.name(), state.label());
-        Some(Self { concern: Concern::OtherChange(ticket.change.clone()), text: clean(&text) })
+        Some(Self { concern: ChangeRisk::OtherChange(ticket.change.clone()), text: clean(&text) })
     }
 
     /// Returns an interference for each of the step's nodes that can no longer run tasks, because it was drained, is
@@ -59,7 +59,7 @@ impl Interference {
                 Some(_) => continue,
             };
             let text = clean(&format!("{host} no longer runs tasks of {}: {why}", step.name));
-            found.push(Self { concern: Concern::AbsentHost(host.to_owned()), text });
+            found.push(Self { concern: ChangeRisk::AbsentHost(host.to_owned()), text });
         }
         found
     }

@@ -49,7 +49,7 @@ impl ExternalDeploy {
         }
         extra.extend(self.template.iter().map(|hash| ("template".to_owned(), hash.0.as_str().into())));
         let mut step = ImageStep::new(self.service_id.clone(), image.clone(), image, self.rest.clone());
-        step.fared.is_job = self.is_job;
+        step.track_record.is_job = self.is_job;
         let (member, hosts) = (self.member.clone(), self.node.clone());
         Step { member, hosts, extra, ..Step::new(&self.service, StepAction::None, StepKind::Image(step)) }
     }
@@ -73,7 +73,7 @@ impl ExternalDeploy {
             digest: image.to.digest.clone(),
             rest: image.rest.clone(),
             template: step.extra.get("template").and_then(Value::as_str).map(|hash| UntouchedHash(hash.to_owned())),
-            is_job: image.fared.is_job,
+            is_job: image.track_record.is_job,
             at: Some(record.plan.created),
             by: record.extra.get("by").and_then(Value::as_str).unwrap_or_default().to_owned(),
         })

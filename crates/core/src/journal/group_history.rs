@@ -169,7 +169,7 @@ impl GroupHistory {
     pub(crate) fn knows_as_job(&self, service: &ServiceId) -> bool {
         let step = self.newest_first().find_map(|entry| entry.record.as_ref()?.plan.image_step(service));
         let seen = self.sightings().find(|seen| seen.service_id == *service);
-        step.is_some_and(|step| step.image.fared.is_job) || seen.is_some_and(|seen| seen.is_job)
+        step.is_some_and(|step| step.image.track_record.is_job) || seen.is_some_and(|seen| seen.is_job)
     }
 
     /// Adds or replaces a ticket that was read at `now`. A record that is already known for the same change is kept.

@@ -115,16 +115,16 @@ struct StoreIndex<'a> {
 /// a ticket newer than the record's parent. No rule depends on a wall clock.
 pub fn configs_to_prune(stored: &[StoredConfig]) -> Vec<Vec<String>> {
     let mut store = StoreIndex::default();
-    for one in stored {
-        match &one.part {
+    for stored_config in stored {
+        match &stored_config.part {
             JournalEntryContent::ChangeTicket(ticket) => {
-                store.tickets.entry(&ticket.group_hash).or_default().insert(ticket.seq, (one, ticket));
+                store.tickets.entry(&ticket.group_hash).or_default().insert(ticket.seq, (stored_config, ticket));
             }
             JournalEntryContent::DamagedTicket { group_hash } => _ = store.damaged.insert(group_hash),
             JournalEntryContent::Record { change, record } => {
-                store.records.insert(change, (one, record.as_deref()));
+                store.records.insert(change, (stored_config, record.as_deref()));
             }
-            JournalEntryContent::Log { change } => store.logs.entry(change).or_default().push(one),
+            JournalEntryContent::Log { change } => store.logs.entry(change).or_default().push(stored_config),
         }
     }
 
@@ -183,7 +183,9 @@ impl<'a> StoreIndex<'a> {
             let stays = self.stays(tickets);
             let chains: Vec<(bool, DeletionChain)> = tickets
                 .iter()
-                .map(|(seq, (one, ticket))| (stays.contains(seq), self.chain(Some(one), &ticket.change)))
+                .map(|(seq, (stored_config, ticket))| {
+                    (stays.contains(seq), self.chain(Some(stored_config), &ticket.change))
+                })
                 .collect();
             let all = GroupUsage { count: chains.len(), bytes: chains.iter().map(|(_, chain)| chain.bytes).sum() };
             (all, chains.into_iter().filter(|(stays, _)| !stays).map(|(_, chain)| chain).collect())

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use serde::{Deserialize, Serialize};
 
 use super::{ChangeTicket, TicketContent, sentences};
-use crate::change::{Concern, OpenQuestion, Question};
+use crate::change::{ChangeRisk, OpenQuestion, Question};
 use crate::plan::{Plan, StepState};
 use crate::text::hash::sorted_hash;
 use crate::text::sanitize::clean;
@@ -42,17 +42,17 @@ impl TicketContent {
         self.set_json(QUESTION, open.map(|open| StoredQuestion { open, beside: self.summary_hash() }));
     }
 
-    /// Returns the open question if it asks the operator to accept a `Concern`, such as a conflicting change or an
+    /// Returns the open question if it asks the operator to accept a `ChangeRisk`, such as a conflicting change or an
     /// absent node.
     pub fn halt(&self, plan: &Plan) -> Option<OpenQuestion> {
         self.stored_question().or_else(|| sentences::halt(self, plan)).filter(|open| open.concern.is_some())
     }
 
-    pub fn answered(&self) -> BTreeSet<Concern> {
+    pub fn answered(&self) -> BTreeSet<ChangeRisk> {
         self.json(ANSWERED).unwrap_or_default()
     }
 
-    pub fn set_answered(&mut self, concerns: &BTreeSet<Concern>) {
+    pub fn set_answered(&mut self, concerns: &BTreeSet<ChangeRisk>) {
         self.set_json(ANSWERED, (!concerns.is_empty()).then_some(concerns));
     }
 }

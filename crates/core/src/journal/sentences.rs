@@ -2,7 +2,7 @@
 //! versions wrote, so do not update them when the product's wording changes.
 
 use super::{ChangeTicket, TicketContent};
-use crate::change::{Concern, OpenQuestion, Question};
+use crate::change::{ChangeRisk, OpenQuestion, Question};
 use crate::finding::Code;
 use crate::plan::{Plan, StepState};
 use crate::swarm::{ChangeId, GroupKey};
@@ -28,11 +28,11 @@ pub(super) fn halt(labels: &TicketContent, plan: &Plan) -> Option<OpenQuestion> 
             step.members().next().is_some()
                 && matches!(labels.units.get(*at), Some(StepState::Untouched | StepState::Updating))
         })?;
-        Concern::WithoutPatroni(step)
+        ChangeRisk::WithoutPatroni(step)
     } else if let Some((host, _)) = open.text.split_once(" no longer runs tasks") {
-        Concern::AbsentHost(host.to_owned())
+        ChangeRisk::AbsentHost(host.to_owned())
     } else {
-        Concern::OtherChange(named_change(&open.text)?)
+        ChangeRisk::OtherChange(named_change(&open.text)?)
     };
     Some(OpenQuestion { concern: Some(concern), ..open })
 }

@@ -31,22 +31,22 @@ pub struct UnwatchedTime {
 pub fn unwatched(mut watched: Vec<WatchedTime>, now: Time) -> Vec<UnwatchedTime> {
     // A time in the future means that the clock was ahead or has been set back, so the end of that period is unknown.
     watched.retain(|time| time.from <= now);
-    for one in &mut watched {
-        if one.until.since(now) >= SILENT {
-            one.until = one.from;
-        } else if !one.is_ended && now.since(one.until) < SILENT {
+    for entry in &mut watched {
+        if entry.until.since(now) >= SILENT {
+            entry.until = entry.from;
+        } else if !entry.is_ended && now.since(entry.until) < SILENT {
             // The watcher may still be running.
-            one.until = now;
+            entry.until = now;
         }
     }
     watched.sort();
     watched.push(WatchedTime { from: now, until: now, is_ended: false });
     let (mut gaps, mut covered) = (Vec::new(), None::<Time>);
-    for one in watched {
-        if covered.is_none_or(|covered| one.from > covered) {
-            gaps.push(UnwatchedTime { from: covered, until: one.from });
+    for entry in watched {
+        if covered.is_none_or(|covered| entry.from > covered) {
+            gaps.push(UnwatchedTime { from: covered, until: entry.from });
         }
-        covered = covered.max(Some(one.until));
+        covered = covered.max(Some(entry.until));
     }
     gaps
 }

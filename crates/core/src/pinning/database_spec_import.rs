@@ -67,11 +67,11 @@ pub fn is_json(text: &str) -> bool {
 /// Fails if the group is not a database, or if the text is not a database spec.
 pub fn import(text: &str, group: &GroupKey, world: &World) -> Result<PinImport, ImportError> {
     let value = serde_json::from_str::<Value>(text).map_err(|error| ImportError::Syntax(error.to_string()));
-    let said = |value: &Value| {
+    let as_text = |value: &Value| {
         ["/message", "/error", "/errors/0/message"].iter().find_map(|at| value.pointer(at)?.as_str().map(clean))
     };
     if let Some(words) =
-        value.as_ref().ok().filter(|value| value.get("spec").or(value.get("nodes")).is_none()).and_then(said)
+        value.as_ref().ok().filter(|value| value.get("spec").or(value.get("nodes")).is_none()).and_then(as_text)
     {
         return Err(ImportError::ErrorAnswer(crate::text::sanitize::cut(words, 200)));
     }
@@ -187,8 +187,8 @@ impl DatabaseSpecReader<'_> {
         // A pin document has one version for the whole database. Use the version of the db nodes if they all agree.
         let mut all: Vec<&Option<String>> = versions.iter().map(|(_, version)| version).collect();
         all.dedup();
-        if let (None, [Some(one)]) = (&read.postgres, all.as_slice()) {
-            read.postgres = Some(one.clone());
+        if let (None, [Some(only)]) = (&read.postgres, all.as_slice()) {
+            read.postgres = Some(only.clone());
         }
         for (name, version) in &versions {
             if let Some(own) = version.as_ref().filter(|_| *version != read.postgres) {
@@ -294,8 +294,8 @@ impl DatabaseSpecReader<'_> {
         found.unwrap_or_default()
     }
 
-    fn named(&mut self, one: &Map<String, Value>, key: &str, path: &str, at: usize) -> Option<String> {
-        let name = one.get(key).and_then(Value::as_str).map(str::trim).filter(|name| !name.is_empty());
+    fn named(&mut self, object: &Map<String, Value>, key: &str, path: &str, at: usize) -> Option<String> {
+        let name = object.get(key).and_then(Value::as_str).map(str::trim).filter(|name| !name.is_empty());
         if name.is_none() {
             self.remark(format!("`{path}[{at}]` is not imported: it has no `{key}`"), FIX_SPEC);
         }

@@ -121,17 +121,17 @@ impl PinDoc {
     ///
     /// Group-wide options apply to every service of the group, including services that a group-wide pin does not cover.
     pub fn rules_for(&self, group: &GroupKey, service: &Service) -> PinOptions {
-        let mut said = PinOptions::default();
+        let mut options = PinOptions::default();
         if self.rules.is_empty() {
-            return said;
+            return options;
         }
         let keys = keys_of(group, service).into_iter().filter(|key| *key != PinScope::Group).chain([PinScope::Group]);
         for rules in keys.filter_map(|key| self.rules.get(&key)) {
-            said.floating = said.floating.or(rules.floating);
-            said.base = said.base.or_else(|| rules.base.clone());
-            said.contract = said.contract.or_else(|| rules.contract.clone());
+            options.floating = options.floating.or(rules.floating);
+            options.base = options.base.or_else(|| rules.base.clone());
+            options.contract = options.contract.or_else(|| rules.contract.clone());
         }
-        said
+        options
     }
 
     /// True if both documents have the same pins, versions and options, regardless of formatting.
@@ -142,8 +142,8 @@ impl PinDoc {
     /// True if both documents have the same versions and options. Pins are not compared.
     pub(crate) fn has_same_options(&self, other: &Self) -> bool {
         let rules = |doc: &Self| -> Vec<(PinScope, PinOptions)> {
-            let said = doc.rules.iter().filter(|(_, rules)| **rules != PinOptions::default());
-            said.map(|(key, rules)| (key.clone(), rules.clone())).collect()
+            let chosen = doc.rules.iter().filter(|(_, rules)| **rules != PinOptions::default());
+            chosen.map(|(key, rules)| (key.clone(), rules.clone())).collect()
         };
         let versions = |doc: &Self| (doc.postgres_version.clone(), doc.spock_version.clone());
         versions(self) == versions(other) && rules(self) == rules(other)

@@ -244,7 +244,7 @@ impl Plan {
     /// True if the service that `step` updates was already failing. Only applies to pin edits, deploys and hotfixes.
     /// Always false for a database member, whose rollback only counts as complete once the member works.
     pub fn was_failing(&self, step: &Step) -> bool {
-        let failed = step.image().is_some_and(|image| image.fared.failed)
+        let failed = step.image().is_some_and(|image| image.track_record.failed)
             || step.rewrite().is_some_and(|rewrite| rewrite.origin_worked == Some(false))
             || self.finds(Code::AlreadyFailing, &step.name);
         failed && self.kind == PlanKind::Pin && !step.is_member()

@@ -19,13 +19,13 @@ impl Plan {
         let is_same = |one: &Finding, other: &Finding| (&one.subject, &one.message) == (&other.subject, &other.message);
         for before in earlier.iter().filter(|before| before.kind == PlanKind::Pin) {
             plan.findings.retain(|finding| {
-                finding.is(Code::WritesStop) || !before.findings.iter().any(|told| is_same(finding, told))
+                finding.is(Code::WritesStop) || !before.findings.iter().any(|known| is_same(finding, known))
             });
             for step in plan.steps.iter_mut().filter(|step| step.action.is_active()) {
                 let is_down = step.impact() == Some(Impact::Down);
-                for (_, told) in before.active().filter(|(_, told)| told.name == step.name) {
+                for (_, known) in before.active().filter(|(_, known)| known.name == step.name) {
                     step.notes.retain(|note| {
-                        (is_down && note.rank == Rank::Risk) || !told.notes.iter().any(|told| told.text == note.text)
+                        (is_down && note.rank == Rank::Risk) || !known.notes.iter().any(|known| known.text == note.text)
                     });
                 }
             }

@@ -49,7 +49,7 @@ fn interrupted_by<'a>(input: &Inputs<'a>, draft: &Draft<'_>, at: usize, step: &S
     let mut ids = step.touched();
     ids.sort();
     ids.dedup();
-    let one = |service: &'a Service| {
+    let order_of = |service: &'a Service| {
         // If a step both restarts tasks and changes the replica count, treat it as a restart.
         let resized = step.rewrite().and_then(Rewrite::replicas).filter(|_| step.effect.restarts == 0);
         let (how, at_once) = match step.replicas().or(resized) {
@@ -73,5 +73,5 @@ fn interrupted_by<'a>(input: &Inputs<'a>, draft: &Draft<'_>, at: usize, step: &S
         };
         Some(Interruption { at, service, how, at_once })
     };
-    ids.into_iter().filter_map(|id| one(input.world.services.get(id)?)).collect()
+    ids.into_iter().filter_map(|id| order_of(input.world.services.get(id)?)).collect()
 }

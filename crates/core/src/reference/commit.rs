@@ -1,7 +1,7 @@
 //! Recognizes commit ids in tags, and abbreviates them as git does.
 
 use super::is_hex;
-use super::release::Release;
+use super::release::ReleaseTag;
 use super::tag::TagScheme;
 
 /// The length of an abbreviated commit id, as git shows it.
@@ -110,15 +110,15 @@ pub fn may_be_shortened(tag: &str) -> bool {
 /// True if the tag has a version that orders it among other tags. A single number next to a commit id, such as a date
 /// or a counter, is not a version, because a higher number may come from another branch.
 pub(crate) fn names_version(tag: &str) -> bool {
-    Release::parse(tag).is_some_and(|release| release.version.numbers().len() > 1 || commit_in(tag).is_none())
+    ReleaseTag::parse(tag).is_some_and(|release| release.version.numbers().len() > 1 || commit_in(tag).is_none())
 }
 
 /// The pattern shared by the tags that a CI pipeline gives to commits, such as `sha-…` or `main-20261225-…`.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct CommitForm(Vec<Word>);
+pub(crate) struct CommitForm(Vec<TagWord>);
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-enum Word {
+enum TagWord {
     Commit,
     Number,
     Text(String),
@@ -141,24 +141,24 @@ impl CommitForm {
     fn own(tag: &str) -> Option<Self> {
         let commit = commit_in(tag).filter(|_| !names_version(tag))?;
         let word = |word: &str| match word {
-            _ if word.ends_with(commit) => Word::Commit,
-            _ if is_number(word) => Word::Number,
-            _ => Word::Text(word.to_owned()),
+            _ if word.ends_with(commit) => TagWord::Commit,
+            _ if is_number(word) => TagWord::Number,
+            _ => TagWord::Text(word.to_owned()),
         };
         Some(Self(tag.split(SEPARATORS).map(word).collect()))
     }
 
     pub(crate) fn fits(&self, tag: &str) -> bool {
         // A fast path for the usual case, because this runs for every tag in a list.
-        if self.0 == [Word::Commit] && is_id(tag) {
+        if self.0 == [TagWord::Commit] && is_id(tag) {
             return !is_date(tag);
         }
         let mut words = tag.split(SEPARATORS);
-        let mut fits_next = |own: &Word| {
+        let mut fits_next = |own: &TagWord| {
             words.next().is_some_and(|word| match own {
-                Word::Commit => ids_in(word).any(|id| !is_date(id)),
-                Word::Number => is_number(word),
-                Word::Text(text) => text == word,
+                TagWord::Commit => ids_in(word).any(|id| !is_date(id)),
+                TagWord::Number => is_number(word),
+                TagWord::Text(text) => text == word,
             })
         };
         self.0.iter().all(&mut fits_next) && words.next().is_none()

@@ -300,7 +300,7 @@ pub fn is_named(text: &str, reported: &str) -> bool {
 /// True if two references have the same repository, tag and digest, however each is spelled. Changing `nginx:1` to
 /// `docker.io/nginx:1` would restart tasks for nothing.
 pub fn is_equivalent(one: &str, other: &str) -> bool {
-    let parts = |text: &str| ImageRef::parse(text).map(|it| (it.host, it.path, it.tag, it.digest));
+    let parts = |text: &str| ImageRef::parse(text).map(|image| (image.host, image.path, image.tag, image.digest));
     one == other || matches!((parts(one), parts(other)), (Ok(one), Ok(other)) if one == other)
 }
 
@@ -331,7 +331,7 @@ pub fn image_at(image: &str) -> String {
 const LONGEST_PATH: usize = 255;
 const LONGEST_TAG: usize = 128;
 
-type Check = Result<(), (usize, &'static str)>;
+type SyntaxResult = Result<(), (usize, &'static str)>;
 
 fn split_tag(name: &str) -> (&str, Option<&str>) {
     match name.rsplit_once(':') {
@@ -354,7 +354,7 @@ pub(crate) fn split_host(name: &str) -> (Option<&str>, &str, usize) {
     }
 }
 
-fn check_host(host: &str) -> Check {
+fn check_host(host: &str) -> SyntaxResult {
     let (name, port) = match host.strip_prefix('[').map(|rest| rest.split_once(']')) {
         Some(Some((address, port))) => {
             if address.is_empty() || !address.bytes().all(|b| b.is_ascii_hexdigit() || b == b':') {
@@ -395,7 +395,7 @@ fn check_host(host: &str) -> Check {
     Ok(())
 }
 
-fn check_path(path: &str) -> Check {
+fn check_path(path: &str) -> SyntaxResult {
     let mut start = 0;
     for part in path.split('/') {
         if part.is_empty() {
@@ -465,7 +465,7 @@ fn check_pasted(text: &str) -> Result<(), (usize, String)> {
     }
 }
 
-fn check_tag(tag: &str) -> Check {
+fn check_tag(tag: &str) -> SyntaxResult {
     if tag.is_empty() {
         return Err((0, "the tag after `:` is empty"));
     }

@@ -1,6 +1,6 @@
 //! Parses a tag into version, prerelease stage, variant and build numbers, and decides which of two tags is older.
 //!
-//! Start at [`Release::parse`] and [`is_older`].
+//! Start at [`ReleaseTag::parse`] and [`is_older`].
 
 use std::cmp::Ordering;
 
@@ -8,7 +8,7 @@ use crate::reference::tag::{PgEdgeTag, TagScheme, Version};
 
 /// The prerelease stage of a version, from earliest to final.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-enum Stage {
+enum PrereleaseStage {
     Development(u64),
     Alpha(u64),
     Beta(u64),
@@ -48,20 +48,20 @@ pub(crate) struct Shape {
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Place {
     pub version: Vec<u64>,
-    stage: Stage,
+    stage: PrereleaseStage,
     pub builds: Vec<Vec<u64>>,
 }
 
 /// A tag parsed into version, stage, variant and build counters. Examples are `RELEASE.2025-04-22T22-12-26Z`,
 /// `v3.5.0-rc2` and `16.4.0-debian-12-r28`.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Release {
+pub(crate) struct ReleaseTag {
     /// The letters before the version, without a `v`.
     pub prefix: String,
     has_v: bool,
     pub version: Version,
     pub scheme: TagScheme,
-    stage: Stage,
+    stage: PrereleaseStage,
     /// The words that name the variant, such as `debian`, `12` or `php8.2`. A smaller number here does not mean an
     /// older release.
     pub variant: Vec<String>,
@@ -69,7 +69,7 @@ pub(crate) struct Release {
     builds: Vec<(String, Version)>,
 }
 
-impl Release {
+impl ReleaseTag {
     /// Parses a tag. `None` if the tag has no version or date, as with `latest`, `pr-12` or a commit id.
     pub fn parse(tag: &str) -> Option<Self> {
         let tag = tag.to_ascii_lowercase();
@@ -87,7 +87,7 @@ impl Release {
             has_v,
             version: numbers,
             scheme,
-            stage: Stage::Final,
+            stage: PrereleaseStage::Final,
             variant: Vec::new(),
             builds: Vec::new(),
         };
@@ -106,8 +106,12 @@ impl Release {
             (_, Some(("u", Some(update)))) => {
                 self.version = Version::parse(&format!("{}.0.{update}", self.version.major()))?;
             }
-            (_, Some(("a", Some(number)))) if self.version.numbers().len() > 1 => self.stage = Stage::Alpha(number),
-            (_, Some(("b", Some(number)))) if self.version.numbers().len() > 1 => self.stage = Stage::Beta(number),
+            (_, Some(("a", Some(number)))) if self.version.numbers().len() > 1 => {
+                self.stage = PrereleaseStage::Alpha(number);
+            }
+            (_, Some(("b", Some(number)))) if self.version.numbers().len() > 1 => {
+                self.stage = PrereleaseStage::Beta(number);
+            }
             _ if stage(text).is_some() || self.version.numbers().len() > 1 => self.take_word(text),
             _ => return None,
         }
@@ -136,7 +140,7 @@ impl Release {
     }
 
     pub(crate) fn is_final(&self) -> bool {
-        self.stage == Stage::Final
+        self.stage == PrereleaseStage::Final
     }
 
     pub(crate) fn may_be_preview(&self) -> bool {
@@ -205,7 +209,9 @@ impl Release {
         match self.version.compare(&other.version) {
             Ordering::Equal if self.version != other.version => {
                 // `18.1` comes after `18rc1`, but a moving `3.5` may be older or newer than `3.5.1-rc1`.
-                other.version.has_prefix(&self.version) && self.stage < Stage::Final && other.stage == Stage::Final
+                other.version.has_prefix(&self.version)
+                    && self.stage < PrereleaseStage::Final
+                    && other.stage == PrereleaseStage::Final
             }
             Ordering::Equal if self.stage != other.stage => self.stage < other.stage,
             Ordering::Equal => {
@@ -226,7 +232,7 @@ pub(crate) fn is_older(tag: &str, other: &str) -> bool {
         let by_build = builds.map_or(Ordering::Equal, |(ours, theirs)| ours.cmp(&theirs));
         return ours.postgres.compare(&theirs.postgres).then(ours.spock.compare(&theirs.spock)).then(by_build).is_lt();
     }
-    Release::parse(tag).zip(Release::parse(other)).is_some_and(|(ours, theirs)| ours.is_before(&theirs))
+    ReleaseTag::parse(tag).zip(ReleaseTag::parse(other)).is_some_and(|(ours, theirs)| ours.is_before(&theirs))
 }
 
 /// Compiles a regular expression that must match a whole tag.
@@ -269,18 +275,18 @@ fn counted(word: &str) -> Option<(&str, Option<u64>)> {
     Some((letters, Some(rest.trim_start_matches('.').parse().ok()?)))
 }
 
-fn stage(word: &str) -> Option<Stage> {
+fn stage(word: &str) -> Option<PrereleaseStage> {
     Some(match counted(word)? {
         // Without a number, `dev` names a variant with tools.
-        ("dev", Some(number)) => Stage::Development(number),
+        ("dev", Some(number)) => PrereleaseStage::Development(number),
         // Without the dot, `b08` counts builds.
-        ("a", Some(number)) if word.contains('.') => Stage::Alpha(number),
-        ("b", Some(number)) if word.contains('.') => Stage::Beta(number),
-        ("alpha", number) => Stage::Alpha(number.unwrap_or(0)),
-        ("beta", number) => Stage::Beta(number.unwrap_or(0)),
-        ("m" | "milestone", Some(number)) => Stage::Milestone(number),
-        ("pre" | "preview" | "snapshot", number) => Stage::Development(number.unwrap_or(0)),
-        ("rc", number) => Stage::Candidate(number.unwrap_or(0)),
+        ("a", Some(number)) if word.contains('.') => PrereleaseStage::Alpha(number),
+        ("b", Some(number)) if word.contains('.') => PrereleaseStage::Beta(number),
+        ("alpha", number) => PrereleaseStage::Alpha(number.unwrap_or(0)),
+        ("beta", number) => PrereleaseStage::Beta(number.unwrap_or(0)),
+        ("m" | "milestone", Some(number)) => PrereleaseStage::Milestone(number),
+        ("pre" | "preview" | "snapshot", number) => PrereleaseStage::Development(number.unwrap_or(0)),
+        ("rc", number) => PrereleaseStage::Candidate(number.unwrap_or(0)),
         _ => return None,
     })
 }

@@ -21,7 +21,7 @@ mod vetting;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-pub use self::remark::{Remark, RemarkKind, Urgency};
+pub use self::remark::{Remark, RemarkFrequency, RemarkKind};
 pub use self::undo::{RefreshUndo, began, last_refresh};
 pub use self::units::goals;
 use self::units::units;
@@ -31,7 +31,7 @@ use crate::image::registry::{Build, FactQuery, Facts, is_answered};
 use crate::plan::{Plan, Step};
 use crate::planner::check::running_image_checks;
 use crate::reference::{ImageRef, digest_of, short, without_digest};
-use crate::report::updates::{self, Level, Obstacle, Offer, Outdated, Survey, UpdateRule};
+use crate::report::updates::{self, Level, Obstacle, Offer, Outdated, UpdateFinder, UpdateRule};
 use crate::swarm::{GroupKey, GroupKind, HealthState, Service, ServiceId};
 use crate::text::command::{Command, Flag};
 use crate::text::hint::Hint;
@@ -71,7 +71,13 @@ struct Chooser<'a> {
 
 impl Refresh {
     /// Chooses the updates for `services`, up to the given `level`. The services must be sorted by group.
-    pub fn choose(services: &[&Service], level: Level, survey: &mut Survey, world: &World, facts: &Facts) -> Self {
+    pub fn choose(
+        services: &[&Service],
+        level: Level,
+        survey: &mut UpdateFinder,
+        world: &World,
+        facts: &Facts,
+    ) -> Self {
         survey.most = Some(level);
         let (failed_builds, spent, found) = Default::default();
         let mut chooser = Chooser { world, facts, level, failed_builds, spent, found };

@@ -45,21 +45,21 @@ pub struct Remark {
 
 /// How often a quiet refresh mentions a remark.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Urgency {
+pub enum RemarkFrequency {
     Never,
     Once,
     EveryRun,
 }
 
 impl Remark {
-    pub fn urgency(&self) -> Urgency {
+    pub fn urgency(&self) -> RemarkFrequency {
         match self.kind {
-            _ if self.is_reminder => Urgency::Never,
-            RemarkKind::Down | RemarkKind::Failed => Urgency::EveryRun,
-            RemarkKind::LeftOut | RemarkKind::Base => Urgency::Once,
+            _ if self.is_reminder => RemarkFrequency::Never,
+            RemarkKind::Down | RemarkKind::Failed => RemarkFrequency::EveryRun,
+            RemarkKind::LeftOut | RemarkKind::Base => RemarkFrequency::Once,
             // A remark without a hint needs no decision: either no update is withheld, or a later refresh applies it.
-            RemarkKind::Held | RemarkKind::Waits if !self.hint.is_empty() => Urgency::Once,
-            RemarkKind::Held | RemarkKind::Waits | RemarkKind::Note => Urgency::Never,
+            RemarkKind::Held | RemarkKind::Waits if !self.hint.is_empty() => RemarkFrequency::Once,
+            RemarkKind::Held | RemarkKind::Waits | RemarkKind::Note => RemarkFrequency::Never,
         }
     }
 
@@ -70,7 +70,9 @@ impl Remark {
 
     /// Merges remarks that differ only in their services, and sorts the result by kind.
     pub fn gathered(remarks: Vec<Self>) -> Vec<Self> {
-        let alike = grouped_as_met(remarks.into_iter().map(|it| ((it.kind, it.text.clone(), it.hint.to_string()), it)));
+        let alike = grouped_as_met(
+            remarks.into_iter().map(|remark| ((remark.kind, remark.text.clone(), remark.hint.to_string()), remark)),
+        );
         let join = |mut first: Self, other: Self| {
             first.services.extend(other.services);
             first

@@ -46,14 +46,14 @@ const CHART_WIDTH: usize = 80;
 const CHART_EVENTS: usize = 12;
 
 #[derive(Clone, Copy, Debug)]
-pub struct Period {
+pub struct ReportPeriod {
     since: Time,
     now: Time,
     /// The offset of the local time zone, in seconds east of UTC.
     offset: i32,
 }
 
-impl Period {
+impl ReportPeriod {
     pub fn until(now: Time, since: Option<Time>, offset: i32) -> Self {
         let shift = i64::try_from(SHIFT.as_millis()).unwrap_or(0);
         Self { since: since.unwrap_or(Time(now.0.saturating_sub(shift))), now, offset }
@@ -81,7 +81,7 @@ pub struct Handover {
     pub changed: Vec<String>,
     /// The weight of each item in `changed`. `None` marks an item that is also listed in `rolled_back`.
     #[serde(skip)]
-    weights: Vec<Option<Weight>>,
+    weights: Vec<Option<Importance>>,
     pub rolled_back: Vec<String>,
     /// Unfinished changes, drained or paused nodes, services scaled to 0, and temporary edits.
     pub open: Vec<String>,
@@ -93,7 +93,7 @@ pub struct Handover {
 
 /// The importance of an event in a report. If there are too many events, the lowest weights are left out first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-enum Weight {
+enum Importance {
     /// A service or a registry had a problem.
     Trouble,
     /// A node or a service was changed outside pinnace.
@@ -114,7 +114,7 @@ pub fn services<'a>(world: &'a World, only: Only<'a>) -> impl Iterator<Item = &'
 
 /// Returns the queries for the journal records of the changes in `period`. Until a change's record is read, only the
 /// change's summary is known.
-pub fn queries(world: &World, period: Period) -> BTreeSet<FactQuery> {
+pub fn queries(world: &World, period: ReportPeriod) -> BTreeSet<FactQuery> {
     let is_recent = |entry: &&ChangeEntry| HistoryEntry::Change(entry).at() >= Some(period.since);
     world.histories().flat_map(|history| unread(history, history.newest_first().filter(is_recent))).collect()
 }
@@ -155,7 +155,7 @@ pub fn charted_stacks(world: &World, only: Only<'_>) -> Vec<GroupKey> {
 
 /// Lists the services that look fine but may have crashed during `period`, because they got new tasks or a new spec.
 /// The most recently restarted service comes first.
-pub fn restarted<'a>(world: &'a World, only: Only<'a>, period: Period) -> Vec<&'a Service> {
+pub fn restarted<'a>(world: &'a World, only: Only<'a>, period: ReportPeriod) -> Vec<&'a Service> {
     let last =
         |service: &Service| world.running_tasks(&service.id).map(|task| task.created).fold(service.updated, Ord::max);
     let mut all: Vec<_> = services(world, only)
@@ -166,13 +166,20 @@ pub fn restarted<'a>(world: &'a World, only: Only<'a>, period: Period) -> Vec<&'
 }
 
 /// Returns the service's last task that crashed during `period`, if Docker still lists the task.
-pub fn last_crash<'a>(world: &'a World, service: &'a Service, period: Period) -> Option<&'a Task> {
+pub fn last_crash<'a>(world: &'a World, service: &'a Service, period: ReportPeriod) -> Option<&'a Task> {
     let crashed = world.timeline(service).runs.into_iter().filter(Run::has_crashed).map(|run| run.task);
     crashed.filter(|task| task.since >= Some(period.since)).max_by_key(|task| task.since)
 }
 
 impl Handover {
-    pub fn new(cluster: &str, world: &World, facts: &Facts, only: Only<'_>, period: Period, quotes: bool) -> Self {
+    pub fn new(
+        cluster: &str,
+        world: &World,
+        facts: &Facts,
+        only: Only<'_>,
+        period: ReportPeriod,
+        quotes: bool,
+    ) -> Self {
         let subject = match only {
             None => cluster.to_owned(),
             Some((_, Scope::Service(name))) => format!("{name} in {cluster}"),
@@ -225,9 +232,9 @@ impl Handover {
                     times.push(entry.at());
                     all.weights.push(match entry {
                         _ if went_back(&entry) => None,
-                        HistoryEntry::Change(_) => Some(Weight::Change),
-                        HistoryEntry::Event(event) if !event.is_incident() => Some(Weight::Event),
-                        _ => Some(Weight::Trouble),
+                        HistoryEntry::Change(_) => Some(Importance::Change),
+                        HistoryEntry::Event(event) if !event.is_incident() => Some(Importance::Event),
+                        _ => Some(Importance::Trouble),
                     });
                 }
             }
@@ -241,7 +248,7 @@ impl Handover {
                 let place = times.partition_point(|at| *at <= Some(absence.at));
                 times.insert(place, Some(absence.at));
                 all.changed.insert(place, line);
-                all.weights.insert(place, Some(Weight::Event));
+                all.weights.insert(place, Some(Importance::Event));
             }
         }
         all
@@ -250,7 +257,7 @@ impl Handover {
     /// Selects at most `ITEMS` items of `changed`, in chronological order. Higher weights are preferred, and then newer
     /// items.
     fn weightiest(&self) -> Vec<String> {
-        let mut ranked: Vec<(Weight, usize)> =
+        let mut ranked: Vec<(Importance, usize)> =
             self.weights.iter().zip(0..).filter_map(|(weight, at)| Some(((*weight)?, at))).collect();
         ranked.sort_unstable();
         let kept: BTreeSet<usize> = ranked.into_iter().rev().take(ITEMS).map(|(_, at)| at).collect();
@@ -349,7 +356,7 @@ fn conditions(world: &World, node: &Node, now: Time) -> String {
     format!("node {}: {}", node.hostname, all.join("; "))
 }
 
-fn wrong(world: &World, facts: &Facts, only: Only<'_>, period: Period, quotes: bool) -> Vec<String> {
+fn wrong(world: &World, facts: &Facts, only: Only<'_>, period: ReportPeriod, quotes: bool) -> Vec<String> {
     let mut all = Vec::new();
     if let ConnectionState::Lost { why, .. } = &world.link {
         all.push(format!("the cluster is not responding, so this report may be out of date: {why}"));
@@ -390,7 +397,7 @@ fn describe_incident(
     world: &World,
     facts: &Facts,
     incident: &Incident<'_, '_>,
-    period: Period,
+    period: ReportPeriod,
     quotes: bool,
     has_chart: bool,
 ) -> String {
@@ -426,7 +433,7 @@ fn error_of<'a>(world: &'a World, report: &'a ServiceReport<'_>) -> Option<&'a S
     crash.or(world.recurring_error(&report.service.id).map(|error| &error.words.message))
 }
 
-fn describe_service(world: &World, report: &ServiceReport<'_>, period: Period) -> String {
+fn describe_service(world: &World, report: &ServiceReport<'_>, period: ReportPeriod) -> String {
     let ServiceReport { service, diagnosis, concerns, .. } = report;
     let state = Status::of(world, service).word;
     let Some((diagnosis, health)) = diagnosis.as_ref().filter(|_| report.fails()).zip(world.health(&service.id)) else {
@@ -451,7 +458,7 @@ fn describe_service(world: &World, report: &ServiceReport<'_>, period: Period) -
     format!("{}: {state}{since}, {tasks}: {}{cause}", service.name, diagnosis.symptom)
 }
 
-fn open(world: &World, only: Only<'_>, period: Period) -> Vec<String> {
+fn open(world: &World, only: Only<'_>, period: ReportPeriod) -> Vec<String> {
     let mut all = Vec::new();
     for entry in world.unfinished() {
         let (labels, id) = (&entry.ticket.labels, entry.ticket.name());
@@ -482,7 +489,8 @@ fn went_back(entry: &HistoryEntry<'_>) -> bool {
     match entry {
         HistoryEntry::Change(change) => {
             let labels = &change.ticket.labels;
-            let is_rollback = change.record.as_ref().map_or(change.ticket.may_be_rollback(), |it| it.plan.goes_back());
+            let is_rollback =
+                change.record.as_ref().map_or(change.ticket.may_be_rollback(), |record| record.plan.goes_back());
             is_rollback
                 || labels.state == ChangeState::RolledBackByUser
                 || (0..labels.units.len()).any(|at| change.went_back(at))
@@ -519,7 +527,7 @@ fn describe_replaced_images(entry: &HistoryEntry<'_>) -> String {
     }
 }
 
-fn happened(episode: &Episode<'_>, period: Period) -> String {
+fn happened(episode: &Episode<'_>, period: ReportPeriod) -> String {
     let entry = &episode.entry;
     let when = entry.at().map(|at| format!("{} ", period.clock(at))).unwrap_or_default();
     let by = if entry.change().is_some() { operator_name(&entry.by()) } else { entry.by() };

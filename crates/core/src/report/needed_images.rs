@@ -36,7 +36,7 @@ pub fn needed_images(world: &World, services: &[&Service], released: &[SpecOutli
     for service in services {
         let had = earlier(world, service, &Facts::default(), world.heard.unwrap_or_default());
         let had = had.iter().filter(|candidate| {
-            candidate.source != CandidateSource::Registry && candidate.fared != ImageRunOutcome::Failed
+            candidate.source != CandidateSource::Registry && candidate.run_outcome != ImageRunOutcome::Failed
         });
         let tasks = world.tasks(&service.id).iter().filter(|task| task.state == TaskState::Running);
         let now = tasks.map(|task| task.image.as_str()).chain([service.image()]).map(|image| (image, true));

@@ -23,7 +23,7 @@ pub enum UsageOrder {
 pub struct UsageList {
     pub nodes: Vec<NodeRow>,
     /// Only services with running tasks are listed.
-    pub services: Vec<ServiceRow>,
+    pub services: Vec<ServiceUsageRow>,
 }
 
 #[derive(Clone, Debug, Serialize)]
@@ -35,7 +35,7 @@ pub struct NodeRow {
 }
 
 #[derive(Clone, Debug, Serialize)]
-pub struct ServiceRow {
+pub struct ServiceUsageRow {
     #[serde(skip)]
     pub id: ServiceId,
     pub name: String,
@@ -65,7 +65,7 @@ impl UsageList {
         has_node_host: bool,
     ) -> Self {
         let nodes = world.nodes.values().filter(|node| on.is_none_or(|on| on.id == node.id));
-        let services = services.into_iter().map(|service| ServiceRow::of(world, service, on, has_node_host));
+        let services = services.into_iter().map(|service| ServiceUsageRow::of(world, service, on, has_node_host));
         Self {
             nodes: nodes.map(|node| NodeRow::of(world, node)).collect(),
             services: services.filter(|row| !row.tasks.is_empty()).collect(),
@@ -122,7 +122,7 @@ impl NodeRow {
     }
 }
 
-impl ServiceRow {
+impl ServiceUsageRow {
     fn of(world: &World, service: &Service, on: Option<&Node>, has_node_host: bool) -> Self {
         let mut tasks = Vec::new();
         for task in world.running_tasks(&service.id) {

@@ -42,10 +42,10 @@ pub struct AwaitedDeploy {
     /// The time of the deploy's first service update. `None` if the deploy updated only one service, and so cannot have
     /// restarted that service's dependencies.
     first_write: Option<Time>,
-    services: BTreeMap<ServiceId, Awaited>,
+    services: BTreeMap<ServiceId, AwaitedService>,
 }
 
-struct Awaited {
+struct AwaitedService {
     /// The ids of the tasks to ignore: they ended before the deploy, or the service recovered from them before the wait
     /// began.
     known: BTreeSet<String>,
@@ -83,7 +83,10 @@ impl AwaitedDeploy {
             };
             let known = timeline.runs.iter().filter(is_earlier).map(|run| run.task.id.clone()).collect();
             let earlier_rollback = service.last_update().filter(|_| !is_meant);
-            (service.id.clone(), Awaited { known, earlier_rollback, is_starting: true, repair: RepairWatch::default() })
+            (
+                service.id.clone(),
+                AwaitedService { known, earlier_rollback, is_starting: true, repair: RepairWatch::default() },
+            )
         };
         let of_deploy: Vec<Time> =
             writes().filter(|at| Together::of_writes(*at, newest, writes()) != Together::No).collect();

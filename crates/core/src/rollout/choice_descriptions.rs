@@ -206,14 +206,18 @@ fn listed(direction: Direction, steps: &[&Step], offered: CommandContext<'_>) ->
         } else if let Some(step) = unit.image() {
             let image = step.toward(direction);
             let has_run = || offered.progress.with_changed_data(offered.plan).contains(unit);
-            let fared = if !is_forward && has_run() {
+            let track_record = if !is_forward && has_run() {
                 Some("may not be able to read the newer version's data".to_owned())
-            } else if !is_forward && step.fared.failed {
+            } else if !is_forward && step.track_record.failed {
                 Some("was failing".to_owned())
             } else {
                 describe_track_record(offered.history, offered.progress.seq, &step.service, image, offered.offset)
             };
-            format!("{}{}", image_at(image), fared.map(|fared| format!(" ({fared})")).unwrap_or_default())
+            format!(
+                "{}{}",
+                image_at(image),
+                track_record.map(|track_record| format!(" ({track_record})")).unwrap_or_default()
+            )
         } else {
             let Values { from, to } = unit.values(image_at);
             if is_forward { to } else { from }
@@ -365,7 +369,7 @@ mod tests {
         ] {
             let mut progress = Progress::new(2);
             let mut plan = plan.clone();
-            plan.steps[0].image_mut().unwrap().fared.failed = units == "dp";
+            plan.steps[0].image_mut().unwrap().track_record.failed = units == "dp";
             for (unit, letter) in progress.steps.iter_mut().zip(units.chars()) {
                 unit.state = StepState::from_letter(letter).unwrap();
             }

@@ -9,7 +9,7 @@
 use std::time::Duration;
 
 use super::ServiceObservation;
-use super::parts::{Parts, Readiness};
+use super::parts::{DeployState, Readiness};
 use super::start::TRIES;
 use crate::plan::{Plan, Step};
 use crate::swarm::host_names::HostName;
@@ -22,7 +22,7 @@ use crate::timeline::limits::DEFAULT_WAIT;
 /// A step's failed task, with the context that is needed to decide whether to wait for a retry.
 #[derive(Clone, Copy)]
 pub struct Crash<'a> {
-    pub parts: Parts<'a>,
+    pub parts: DeployState<'a>,
     pub step: &'a Step,
     pub look: &'a ServiceObservation<'a>,
     pub task: &'a Task,
@@ -72,7 +72,7 @@ impl Excuse {
 
 /// What a crashed task complained about, as far as that shows whether another service could be the cause.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Complaint {
+enum CrashTopic {
     /// The failure is the task's own: no other service can be the cause.
     Own,
     Password,
@@ -85,13 +85,13 @@ enum Complaint {
 ///
 /// `readiness` and `is_job` describe the other step. `is_used` is true if the crashed task's spec names the other
 /// step's service.
-fn waits(complaint: Complaint, readiness: Readiness, is_job: bool, is_used: bool) -> bool {
+fn waits(complaint: CrashTopic, readiness: Readiness, is_job: bool, is_used: bool) -> bool {
     match (complaint, readiness) {
-        (Complaint::Own, _) | (_, Readiness::Ready) => false,
+        (CrashTopic::Own, _) | (_, Readiness::Ready) => false,
         // A job may create the account.
-        (Complaint::Password, _) => is_job,
-        (_, Readiness::Starting) | (Complaint::Schema, _) | (Complaint::Peer, Readiness::MayBeStarting) => true,
-        (Complaint::Other, Readiness::MayBeStarting) => is_used,
+        (CrashTopic::Password, _) => is_job,
+        (_, Readiness::Starting) | (CrashTopic::Schema, _) | (CrashTopic::Peer, Readiness::MayBeStarting) => true,
+        (CrashTopic::Other, Readiness::MayBeStarting) => is_used,
         (_, Readiness::MayMigrate) => false,
     }
 }
@@ -128,7 +128,7 @@ impl Crash<'_> {
 
     /// Finds the step that the crashed task is most likely waiting for.
     fn missing_part(&self) -> Option<Excuse> {
-        let (complaint, created) = (Complaint::of(self.task, self.last_words), self.task.created?);
+        let (complaint, created) = (CrashTopic::of(self.task, self.last_words), self.task.created?);
         let mut found = Vec::new();
         for (at, other) in self.parts.plan.active() {
             let (readiness, is_used) = (self.parts.readiness(at, self.step, created), self.step.needs(other));
@@ -151,7 +151,7 @@ impl Crash<'_> {
     }
 }
 
-impl Complaint {
+impl CrashTopic {
     fn of(task: &Task, last_words: Option<&LastWords>) -> Self {
         let has_run = matches!(task.reason(), Reason::Exited | Reason::Unhealthy) || task.error.is_empty();
         let lacks_command = matches!(task.exit_code, Some(126 | 127));
@@ -190,11 +190,11 @@ mod tests {
             (MayMigrate, false, false),
         ];
         for (complaint, expected) in [
-            (Complaint::Own, [false, false, false, false, false]),
-            (Complaint::Password, [true, false, false, false, false]),
-            (Complaint::Other, [true, true, true, false, false]),
-            (Complaint::Peer, [true, true, true, true, false]),
-            (Complaint::Schema, [true, true, true, true, true]),
+            (CrashTopic::Own, [false, false, false, false, false]),
+            (CrashTopic::Password, [true, false, false, false, false]),
+            (CrashTopic::Other, [true, true, true, false, false]),
+            (CrashTopic::Peer, [true, true, true, true, false]),
+            (CrashTopic::Schema, [true, true, true, true, true]),
         ] {
             let found = parts.map(|(readiness, is_job, is_used)| waits(complaint, readiness, is_job, is_used));
             assert_eq!(found, expected, "{complaint:?}");
@@ -204,7 +204,7 @@ mod tests {
 
     #[test]
     fn only_a_plain_error_is_the_fault_of_the_task() {
-        use Complaint::{Other, Own, Password, Peer, Schema};
+        use CrashTopic::{Other, Own, Password, Peer, Schema};
         for (exit, line, expected) in [
             (1, "ModuleNotFoundError: No module named 'yaml'", Own),
             (1, "Error: Cannot find module 'express'", Own),
@@ -228,7 +228,7 @@ mod tests {
             task.exit_code = Some(exit);
             task.error = format!("task: non-zero exit ({exit})").into();
             let words = LogTail::read(vec![line], &[], &[]).last_words();
-            assert_eq!(Complaint::of(&task, words.as_ref()), expected, "{line}");
+            assert_eq!(CrashTopic::of(&task, words.as_ref()), expected, "{line}");
         }
     }
 }

@@ -193,7 +193,7 @@ mod tests {
     use crate::sample;
     use crate::swarm::{Availability, Node, NodeState, RestartCondition, Service, ServiceMode, UpdateStatus};
     use crate::time::Time;
-    use crate::timeline::Setting;
+    use crate::timeline::TimelineContext;
 
     const NEW: &str = "r/pg:2";
     const OLD: &str = "r/pg:1";
@@ -240,7 +240,7 @@ mod tests {
             assess_image(&ServiceObservation {
                 service: &self.service,
                 tasks: &self.tasks,
-                setting: Setting::at(sample::NOW, &nodes),
+                setting: TimelineContext::at(sample::NOW, &nodes),
                 spot: self.spot,
                 direction: self.direction,
                 target: NEW,

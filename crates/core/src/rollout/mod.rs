@@ -37,7 +37,7 @@ pub use excuse::{Crash, Excuse};
 pub use external_edits::{contradicted, edited_by_others, has_target};
 pub use image::{assess_canary, assess_image, assess_recovery};
 pub use node::{NodeObservation, assess_node};
-pub use parts::{CrashedSteps, Parts};
+pub use parts::{CrashedSteps, DeployState};
 pub use pull_diagnosis::{AssignedNode, ImageLookups, cause};
 pub use scale::assess_scale;
 pub use service_observation::{EditedFieldsState, ReplicaChange, ServiceObservation};

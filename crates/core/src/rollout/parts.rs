@@ -32,14 +32,14 @@ pub(super) enum Readiness {
 
 /// The state of a running deploy, from which the readiness of each step is determined.
 #[derive(Clone, Copy)]
-pub struct Parts<'a> {
+pub struct DeployState<'a> {
     pub plan: &'a Plan,
     pub progress: &'a Progress,
     pub crashed: &'a CrashedSteps,
     pub stuck: Duration,
 }
 
-impl Parts<'_> {
+impl DeployState<'_> {
     /// Returns how ready the step at `at` was at the time `created`, from the viewpoint of a task of the step `own`.
     pub(super) fn readiness(&self, at: usize, own: &Step, created: Time) -> Readiness {
         let other = &self.plan.steps[at];

@@ -67,7 +67,7 @@ mod tests {
     use crate::rollout::{Convergence, EditedFieldsState, ReplicaChange, ServiceObservation};
     use crate::sample;
     use crate::swarm::{Node, NodeState, Service, ServiceMode};
-    use crate::timeline::Setting;
+    use crate::timeline::TimelineContext;
 
     const IMAGE: &str = "r/web:1";
 
@@ -92,7 +92,7 @@ mod tests {
         let look = ServiceObservation {
             service: &service,
             tasks: &tasks,
-            setting: Setting::at(sample::NOW, &nodes),
+            setting: TimelineContext::at(sample::NOW, &nodes),
             spot,
             direction: Direction::Forward,
             target: IMAGE,

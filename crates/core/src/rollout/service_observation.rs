@@ -18,7 +18,7 @@ use crate::text::Problem;
 use crate::text::quoted;
 use crate::time::{Time, span};
 use crate::timeline::limits::SLACK;
-use crate::timeline::{Run, RunState, Setting, Timeline, Workload};
+use crate::timeline::{Run, RunState, Timeline, TimelineContext, Workload};
 
 /// Which values the fields that a step edits currently have. During a rollback, target and origin are swapped.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -53,7 +53,7 @@ pub struct ServiceObservation<'a> {
     pub service: &'a Service,
     /// All tasks that Docker lists for the service, including past tasks.
     pub tasks: &'a [Task],
-    pub setting: Setting<'a>,
+    pub setting: TimelineContext<'a>,
     pub spot: EditedFieldsState,
     pub direction: Direction,
     /// The image reference that is being applied. For a scale step, this is the current image.

@@ -304,11 +304,11 @@ impl Settings {
     /// Parses the `[[cluster]]` tables. Any mistake in a table makes the settings read-only, because guards find their
     /// cluster by name, address and swarm id.
     fn clusters(&mut self, entry: &TomlEntry<'_>, mistakes: &mut Mistakes) {
-        for one in entry.tables(&mut mistakes.other) {
-            match cluster(&one, &mut mistakes.locking) {
+        for table in entry.tables(&mut mistakes.other) {
+            match cluster(&table, &mut mistakes.locking) {
                 Ok(cluster) if self.clusters.iter().any(|known| known.name == cluster.name) => {
                     let message = format!("cluster `{}` is defined twice; pinnace uses the first", cluster.name);
-                    mistakes.locking.push(one.warning(message));
+                    mistakes.locking.push(table.warning(message));
                 }
                 Ok(cluster) => self.clusters.push(cluster),
                 Err(warning) => mistakes.locking.push(warning),
@@ -378,7 +378,7 @@ fn tag_pattern(entry: &TomlEntry<'_>) -> Result<(String, String), ConfigWarning>
 /// Returns the canonical name of a repository, including the registry. `None` if `name` is invalid, or has a tag or a
 /// digest.
 fn repository(name: &str) -> Option<String> {
-    let image = ImageRef::parse(name).ok().filter(|it| it.tag.is_none() && it.digest.is_none())?;
+    let image = ImageRef::parse(name).ok().filter(|image| image.tag.is_none() && image.digest.is_none())?;
     Some(image.canonical_repository())
 }
 

@@ -23,7 +23,7 @@ pub fn describe_spread(new: u64, planned: u64) -> String {
 
 /// A table that compares the canary tasks with the old tasks, and the last log lines of a canary.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Comparison {
+pub struct CanaryComparison {
     /// Each row has a heading, the value for the new tasks, and the value for the old tasks.
     pub rows: Vec<[String; 3]>,
     pub last_lines: Vec<String>,
@@ -106,7 +106,7 @@ impl Side {
     }
 }
 
-impl Comparison {
+impl CanaryComparison {
     /// Builds the table from the new side and the old side. Running tasks count as healthy, because Docker reports
     /// `running` only after the health check has passed.
     pub fn of(sides: &[Side; 2], asked: &ComparisonQuery, last_lines: Vec<String>) -> Self {

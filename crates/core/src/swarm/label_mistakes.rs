@@ -6,7 +6,7 @@
 
 use strsim::osa_distance;
 
-use super::databases::patroni::Access;
+use super::databases::patroni::PatroniAccess;
 use super::safety_labels::{
     BACKUP_LABEL, BACKUP_TIMEOUT_LABEL, DATA_LABEL, DISPOSABLE, MIN_AGE_LABEL, PATRONI_LABEL, PROBE_LABEL, READY_LABEL,
     SHARED, STEP_DOWN_LABEL, UPDATE_LABEL, UPDATE_LIMITS, WORKLOAD_LABEL, letters,
@@ -166,7 +166,7 @@ fn unreadable_limits(service: &Service) -> Vec<Problem> {
 /// for the mistake.
 fn unreadable_addresses(service: &Service) -> Vec<Problem> {
     let probe = service.safety_label(PROBE_LABEL).and_then(|value| Probe::read(value).err());
-    let patroni = service.safety_label(PATRONI_LABEL).and_then(|value| Access::read(value).err());
+    let patroni = service.safety_label(PATRONI_LABEL).and_then(|value| PatroniAccess::read(value).err());
     let problem =
         |label: &str, why: String, hint: &str| Problem::new(clean(&format!("`{label}` is ignored: {why}")), hint);
     let probe = probe.map(|why| problem(PROBE_LABEL, why, "write `http://:PORT/PATH`, `tcp://:PORT` or `off`"));

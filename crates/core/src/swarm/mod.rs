@@ -54,7 +54,7 @@ use std::time::Duration;
 pub use api_enums::{Availability, FailureAction, NodeState, RestartCondition, Role, TaskState, UpdateState};
 pub(crate) use checkup::CheckFault;
 pub use checkup::Checkup;
-pub use comparison::{Comparison, ComparisonQuery, LogCount, Side, describe_spread};
+pub use comparison::{CanaryComparison, ComparisonQuery, LogCount, Side, describe_spread};
 pub(crate) use database::{Database, MemberRole};
 pub use database::{TaskPair, WritableMount, shared_database};
 pub use databases::control_plane::settings::ControlPlaneSettings;
@@ -70,7 +70,7 @@ pub use health_state::HealthState;
 pub(crate) use id::{ChangeId, NodeId, ServiceId};
 pub(crate) use manager_votes::ManagerVotes;
 pub use naming::Naming;
-pub use placement::{NodeLoads, OwnTasks, Refusal, candidates};
+pub use placement::{NodeLoads, OwnTasks, SchedulerRefusal, candidates};
 pub(crate) use placement::{
     admits, admitted_platforms, compared_value, demanded_label, listed, satisfies, unsatisfiable_constraints,
 };

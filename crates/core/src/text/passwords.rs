@@ -40,7 +40,7 @@ const LOGINS: [&str; 4] = [
 /// How many levels of nested shell scripts are searched for passwords.
 const DEEPEST: usize = 4;
 
-struct Patterns {
+struct CommandPatterns {
     /// Matches one word of a shell script, including quotes. A real shell parser would lose the positions of the words.
     word: Regex,
     /// Matches a word that is followed by a password, such as `--password`.
@@ -51,7 +51,7 @@ struct Patterns {
     places: Vec<Regex>,
 }
 
-static PATTERNS: LazyLock<Option<Patterns>> = LazyLock::new(|| {
+static PATTERNS: LazyLock<Option<CommandPatterns>> = LazyLock::new(|| {
     let places = [
         format!(r"(?s)^{NAME}(?:=|:\s*)(.+)"),
         format!(r"(?s)^(?:--header=|-H)[[:punct:]]?{NAME}:\s*(.+)"),
@@ -63,7 +63,7 @@ static PATTERNS: LazyLock<Option<Patterns>> = LazyLock::new(|| {
         r#"\b(?:AUTH|Bearer|Basic|^auth)\s+([^"'\\\r\n]+)"#.to_owned(),
         r"(?i-u:auth)=?\([^,)]*,\s*([^)]+)".to_owned(),
     ];
-    Some(Patterns {
+    Some(CommandPatterns {
         word: Regex::new(r#"(?:"(?:\\.|[^"\\])*"|'[^']*'|\\.|[^\s;|&])+"#).ok()?,
         announcement: Regex::new(&format!("^(?:-{NAME}|AUTH|auth)$")).ok()?,
         reference: Regex::new(r"^(?:\$[A-Z_][A-Z0-9_]*|\$\{[[:word:]]+\}|(?:\$\(|`)cat(?: [^)`]*[)`])?)$").ok()?,
@@ -110,7 +110,7 @@ pub(crate) fn replace_passwords(words: &[String], replace: &mut dyn FnMut(&str) 
 }
 
 struct CommandReader<'a> {
-    patterns: &'static Patterns,
+    patterns: &'static CommandPatterns,
     replace: &'a mut dyn FnMut(&str) -> String,
     /// The two words before the current word, the earlier one first.
     before: [String; 2],

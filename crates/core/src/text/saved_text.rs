@@ -5,7 +5,7 @@ use crate::text::size::size;
 
 /// A kind of input file. The kind determines the file's size limit.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum FileKind {
+pub enum InputFileKind {
     /// The configuration file, a keymap, a theme or a contract.
     Configuration,
     /// A pin document, or the spec of a database that is converted to one.
@@ -25,7 +25,7 @@ pub enum FileKind {
     Scenario,
 }
 
-impl FileKind {
+impl InputFileKind {
     /// Every kind of file, with the name that the manual uses for the kind.
     pub const ALL: [(Self, &'static str); 11] = [
         (Self::Configuration, "configuration, keymap, theme, contract"),

@@ -14,7 +14,7 @@ use arcstr::ArcStr;
 use super::endangered::{ENDANGERED_KEPT, endangered_task, has_failed_since};
 use super::limits::{SLACK, UNATTENDED, USUAL_START};
 use super::standing::Sign;
-use super::{Clue, CrashCount, Setting, Timeline};
+use super::{Clue, CrashCount, Timeline, TimelineContext};
 use crate::swarm::{Service, Task, TaskState, UntouchedHash, tasks_by_slot};
 use crate::time::Time;
 use crate::timeline::activity::EarlierRun;
@@ -63,11 +63,11 @@ impl RememberedClue {
 }
 
 impl TaskLog {
-    pub fn timeline<'a>(&'a self, service: &'a Service, setting: Setting<'a>) -> Timeline<'a> {
+    pub fn timeline<'a>(&'a self, service: &'a Service, setting: TimelineContext<'a>) -> Timeline<'a> {
         Timeline::new(
             service,
             &self.tasks,
-            Setting { listed_at: self.listed_at, has_history: self.history_at.is_some(), ..setting },
+            TimelineContext { listed_at: self.listed_at, has_history: self.history_at.is_some(), ..setting },
         )
     }
 
@@ -80,7 +80,12 @@ impl TaskLog {
     }
 
     /// Stores a complete task history. Returns true if the history continues the previous history without a gap.
-    pub(crate) fn put_history(&mut self, service: &Service, mut listed: Vec<Task>, setting: Setting<'_>) -> bool {
+    pub(crate) fn put_history(
+        &mut self,
+        service: &Service,
+        mut listed: Vec<Task>,
+        setting: TimelineContext<'_>,
+    ) -> bool {
         // Select before `complete` corrects the times, because the engine client selects by the times as listed.
         self.keep_endangered(&listed, setting.now);
         self.complete(service, &mut listed);
@@ -99,7 +104,12 @@ impl TaskLog {
     }
 
     /// Stores the list of tasks that should be running. Returns true if those tasks have changed.
-    pub(crate) fn put_running(&mut self, service: &Service, mut listed: Vec<Task>, setting: Setting<'_>) -> bool {
+    pub(crate) fn put_running(
+        &mut self,
+        service: &Service,
+        mut listed: Vec<Task>,
+        setting: TimelineContext<'_>,
+    ) -> bool {
         // A task that is being removed never appears in this list. While that task runs, the history is read again.
         let is_kept = |task: &&Task| match task.desired {
             TaskState::Running => false,
@@ -148,7 +158,7 @@ impl TaskLog {
     }
 
     /// Replaces the task list, and remembers the clues and crashes of the tasks that have disappeared or stopped.
-    fn replace(&mut self, service: &Service, mut next: Vec<Task>, setting: Setting<'_>) {
+    fn replace(&mut self, service: &Service, mut next: Vec<Task>, setting: TimelineContext<'_>) {
         next.shrink_to_fit();
         let before = std::mem::replace(&mut self.tasks, next);
         let listed_at = std::mem::replace(&mut self.listed_at, setting.now);
@@ -160,7 +170,7 @@ impl TaskLog {
         if !before.iter().any(is_gone) {
             return;
         }
-        let timeline = Timeline::new(service, &before, Setting { listed_at, ..setting });
+        let timeline = Timeline::new(service, &before, TimelineContext { listed_at, ..setting });
         for (task, clue) in timeline.clues().into_iter().filter(|(task, _)| is_gone(task)) {
             remember(&mut self.remembered, task, clue);
         }
@@ -333,7 +343,7 @@ mod tests {
 
     fn last_hour(service: &Service, lists: &[&[Task]]) -> u64 {
         let (mut log, nodes) = (TaskLog::default(), BTreeMap::new());
-        let setting = Setting::at(sample::NOW, &nodes);
+        let setting = TimelineContext::at(sample::NOW, &nodes);
         for tasks in lists {
             log.put_history(service, tasks.to_vec(), setting);
         }

@@ -68,7 +68,7 @@ pub struct NodeReturn {
 
 /// The context needed to interpret a service's tasks, such as the nodes and the current time.
 #[derive(Clone, Copy, Debug)]
-pub struct Setting<'a> {
+pub struct TimelineContext<'a> {
     pub nodes: &'a BTreeMap<NodeId, Node>,
     pub node_returns: &'a [NodeReturn],
     /// True if the journal records the service as a job.
@@ -82,7 +82,7 @@ pub struct Setting<'a> {
     pub listed_at: Time,
 }
 
-impl<'a> Setting<'a> {
+impl<'a> TimelineContext<'a> {
     /// Creates the context for tasks that were listed at `now`.
     pub fn at(now: Time, nodes: &'a BTreeMap<NodeId, Node>) -> Self {
         Self { nodes, node_returns: &[], was_job: false, has_history: false, planned: None, now, listed_at: now }
@@ -104,13 +104,13 @@ pub struct Timeline<'a> {
     /// The runs, grouped by slot, and newest first within each slot.
     pub runs: Vec<Run<'a>>,
     tasks: &'a [Task],
-    setting: Setting<'a>,
+    setting: TimelineContext<'a>,
 }
 
 impl<'a> Timeline<'a> {
     /// Interprets a service's tasks. If the task history has not been read, `tasks` may contain only the running tasks,
     /// or none.
-    pub fn new(service: &'a Service, tasks: &'a [Task], setting: Setting<'a>) -> Self {
+    pub fn new(service: &'a Service, tasks: &'a [Task], setting: TimelineContext<'a>) -> Self {
         let workload = Workload::of(service, tasks, setting);
         let empty = Self { service, workload, runs: Vec::new(), tasks, setting };
         let mut runs = Vec::with_capacity(tasks.len());
@@ -146,7 +146,7 @@ impl<'a> Timeline<'a> {
         Self::new(
             service,
             tasks,
-            Setting::at(tasks.iter().filter_map(|task| task.since).max().unwrap_or_default(), &NODES),
+            TimelineContext::at(tasks.iter().filter_map(|task| task.since).max().unwrap_or_default(), &NODES),
         )
     }
 

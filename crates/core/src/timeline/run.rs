@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use super::limits::{KEPT_TASKS, RECENT, SETTLED, SLACK, USUAL_START};
-use super::{Setting, Timeline, Workload};
+use super::{Timeline, TimelineContext, Workload};
 use crate::swarm::reason::{Fault, Reason, reports_out_of_memory};
 use crate::swarm::{NodeState, RestartCondition, Service, Task, TaskState};
 use crate::time::Time;
@@ -114,7 +114,7 @@ fn was_killed(task: &Task) -> bool {
 
 /// True if the task was killed, and a restart of its node cannot be ruled out, because Docker updated the node at about
 /// that time or later.
-pub(super) fn may_have_died_with_its_node(task: &Task, setting: Setting<'_>) -> bool {
+pub(super) fn may_have_died_with_its_node(task: &Task, setting: TimelineContext<'_>) -> bool {
     was_killed(task) && setting.node(task).and_then(|node| node.written) >= task.since.map(|end| end.before(SETTLED))
 }
 
@@ -122,7 +122,7 @@ pub(super) fn may_have_died_with_its_node(task: &Task, setting: Setting<'_>) -> 
 ///
 /// If another task was killed shortly before, the program is the more likely cause, because it may be exhausting the
 /// memory of its nodes.
-fn died_with_its_node(task: &Task, tasks: &[Task], setting: Setting<'_>) -> bool {
+fn died_with_its_node(task: &Task, tasks: &[Task], setting: TimelineContext<'_>) -> bool {
     if !was_killed(task) {
         return false;
     }
@@ -239,8 +239,11 @@ mod tests {
                 left: None,
             }];
             let tasks = sample::story(&service, story);
-            let timeline =
-                Timeline::new(&service, &tasks, Setting { node_returns, ..Setting::at(sample::NOW, &nodes) });
+            let timeline = Timeline::new(
+                &service,
+                &tasks,
+                TimelineContext { node_returns, ..TimelineContext::at(sample::NOW, &nodes) },
+            );
             assert_eq!(timeline.runs[0].is_displaced(), is_displaced, "{story}, {returned} s");
         }
     }

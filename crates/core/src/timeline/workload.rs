@@ -7,7 +7,7 @@
 
 use std::time::Duration;
 
-use super::Setting;
+use super::TimelineContext;
 use super::limits::{DEFAULT_WAIT, LONGEST_JOB, SETTLED, SHORTEST_PERIOD, UNATTENDED, USUAL_START};
 use crate::reference::ImageRef;
 use crate::reference::product::Product;
@@ -28,8 +28,8 @@ pub enum Workload {
 }
 
 impl Workload {
-    pub(super) fn of(service: &Service, tasks: &[Task], setting: Setting<'_>) -> Self {
-        let Setting { was_job, planned, now, .. } = setting;
+    pub(super) fn of(service: &Service, tasks: &[Task], setting: TimelineContext<'_>) -> Self {
+        let TimelineContext { was_job, planned, now, .. } = setting;
         if let Some(workload) = planned.or_else(|| Self::of_spec(service)) {
             return workload;
         }
@@ -103,7 +103,7 @@ fn has_served_beside(service: &Service, completed: &Task, tasks: &[Task], now: T
 
 /// True if a task that exited with code 0 ran for too long to be a job. The limit is higher if other signs point to a
 /// job.
-fn ran_too_long(service: &Service, ended: &Task, life: Duration, setting: Setting<'_>) -> bool {
+fn ran_too_long(service: &Service, ended: &Task, life: Duration, setting: TimelineContext<'_>) -> bool {
     let has_job_name = service.name.rsplit(['_', '-', '.']).next().is_some_and(|word| JOB_NAMES.contains(&word));
     match service.restart {
         // Only a service with a long restart delay gets here, and Docker restarts that service anyway.
@@ -119,7 +119,7 @@ pub(super) fn long_running_reason(
     service: &Service,
     ended: &Task,
     tasks: &[Task],
-    setting: Setting<'_>,
+    setting: TimelineContext<'_>,
 ) -> Option<String> {
     // The engine reports no error when it stops an unhealthy container that then exits with 0 (seen on Docker 28.5).
     let is_restarted = service.restart == RestartCondition::Any;
@@ -235,7 +235,7 @@ mod tests {
     #[test]
     fn what_tells_a_server_from_a_one_shot() {
         let nodes = BTreeMap::new();
-        let setting = Setting::at(sample::NOW, &nodes);
+        let setting = TimelineContext::at(sample::NOW, &nodes);
         let plain = Service { restart: RestartCondition::OnFailure, ..sample::service("web", "r/web:1") };
         let health_check = HealthCheck::Defined { fails_after: Duration::from_secs(90) };
         let checked = Service { health_check, ..plain.clone() };

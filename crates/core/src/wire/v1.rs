@@ -16,8 +16,8 @@ mod tools;
 mod wait;
 
 pub use changes::{
-    ChangeOutput, Choice, DeployOutput, EndedChangeOutput, NewErrorEntry, RepairEntry, ResumeOffer, StepCheck,
-    StepFailure, StepNote, StepTime, UnstartedOutput, UpdateOffer,
+    ChangeOutput, DeployOutput, EndedChangeOutput, NewErrorEntry, RepairEntry, ResumeChoiceEntry, ResumeOffer,
+    StepCheck, StepFailure, StepNoteEntry, StepTime, UnstartedOutput, UpdateOffer,
 };
 pub use image_search::{FoundImage, SearchedCluster, UndecidedServiceImage, WhereOutput};
 pub use images::{
@@ -31,7 +31,7 @@ pub use pending::{
 };
 pub use refresh::{RefreshOutput, RefreshRemark, RefreshUpdate, RefreshedService};
 pub use releases::{
-    KeptRelease, ReleaseEntry, ReleaseEntryService, ReleasesEnabled, ReleasesOutput, ReleasesRemoved, SkippedEntry,
+    KeptReleaseEntry, ReleaseEntry, ReleaseEntryService, ReleasesEnabled, ReleasesOutput, ReleasesRemoved, SkippedEntry,
 };
 use serde::{Deserialize, Serialize};
 pub use tools::{
@@ -455,7 +455,7 @@ pub struct ExternalDeployReport {
     pub unstable: Vec<String>,
     /// The releases that this command stored. Absent unless releases are enabled for the swarm.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub releases: Option<Vec<KeptRelease>>,
+    pub releases: Option<Vec<KeptReleaseEntry>>,
 }
 
 /// The output of `pinnace journal check --json` and `pinnace journal repair --json`.

@@ -29,7 +29,8 @@ pub struct Causes {
 impl Causes {
     /// Iterates over every service that causes a failure, or is affected by another service or a node.
     pub fn services(&self) -> impl Iterator<Item = &ServiceId> {
-        let of_roots = self.roots.iter().flat_map(|(id, root)| root.victims.iter().chain(&root.erring).chain([id]));
+        let of_roots =
+            self.roots.iter().flat_map(|(id, root)| root.victims.iter().chain(&root.logging_errors).chain([id]));
         of_roots.chain(self.nodes.values().flatten())
     }
 }
@@ -40,7 +41,7 @@ pub struct Root {
     /// The services that are failing because of the root cause.
     pub victims: Vec<ServiceId>,
     /// The services that keep running, but log errors because of the root cause.
-    pub erring: Vec<ServiceId>,
+    pub logging_errors: Vec<ServiceId>,
     pub undo: Option<Undo>,
 }
 

@@ -7,7 +7,7 @@ use std::time::Duration;
 use super::World;
 use crate::image::registry::{FactQuery, Facts};
 use crate::swarm::databases::control_plane::{ManagedDatabase, is_control_plane};
-use crate::swarm::databases::patroni::{self, MemberService, Source, Survey};
+use crate::swarm::databases::patroni::{self, MemberService, Survey, SurveySource};
 use crate::swarm::databases::{DatabaseQuery, DatabaseReport, Effort, Respondent};
 use crate::swarm::{GroupKey, GroupKind, Service, ServiceId};
 use crate::time::Time;
@@ -72,8 +72,8 @@ impl World {
     /// Stores a database report, and returns the services whose health it may change.
     pub(super) fn take_report(&mut self, group: GroupKey, report: Arc<DatabaseReport>) -> Vec<ServiceId> {
         let is_worth_more = |(known, new): (&Survey, &Survey)| {
-            new.source == Source::Log
-                && matches!(known.source, Source::Exec | Source::Job)
+            new.source == SurveySource::Log
+                && matches!(known.source, SurveySource::Exec | SurveySource::Job)
                 && new.at.since(known.at) < KEPT
                 && known.agrees_with(new)
         };

@@ -286,7 +286,7 @@ mod tests {
         let observe = |world: &mut World, seen| drop(world.apply(seen, sample::NOW));
         observe(&mut world, Observation::Nodes(vec![sample::node("a")]));
         observe(&mut world, Observation::Services(vec![web.clone()]));
-        for (state, error, troubled, about_images) in [
+        for (state, error, unhealthy, about_images) in [
             (TaskState::Rejected, "No such image: reg/web:1", 1, 1),
             (TaskState::Rejected, "task: non-zero exit (1)", 1, 0),
             (TaskState::Running, "", 0, 0),
@@ -296,7 +296,7 @@ mod tests {
             observe(&mut world, Observation::Tasks { service: web.id.clone(), tasks: vec![task] });
             assert_eq!(
                 (world.count_needing_attention(), world.failed_images().count()),
-                (troubled, about_images),
+                (unhealthy, about_images),
                 "{error}"
             );
         }

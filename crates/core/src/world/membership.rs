@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use super::World;
 use crate::swarm::databases::control_plane::{InstanceTrouble, ManagedDatabase};
-use crate::swarm::databases::patroni::{MemberState, Source, Survey};
+use crate::swarm::databases::patroni::{MemberState, Survey, SurveySource};
 use crate::swarm::{GroupKey, Service, is_postgres, member_of};
 use crate::time::Time;
 
@@ -33,19 +33,19 @@ pub struct Membership {
     /// True if trouble is not reported yet, because the member's db node has only just restarted.
     pub(crate) is_starting: bool,
     /// How Patroni's view was obtained; `None` if the control plane reported the role.
-    source: Option<Source>,
+    source: Option<SurveySource>,
     pub at: Time,
 }
 
 impl Membership {
     pub fn source_label(&self) -> &'static str {
-        self.source.map_or("control plane", Source::label)
+        self.source.map_or("control plane", SurveySource::label)
     }
 
     /// True if the membership is worth showing. False if it comes only from a log that shows neither a role nor
     /// trouble.
     pub fn has_news(&self) -> bool {
-        self.role != "unknown" || self.trouble.is_some() || self.source != Some(Source::Log)
+        self.role != "unknown" || self.trouble.is_some() || self.source != Some(SurveySource::Log)
     }
 }
 
@@ -62,7 +62,7 @@ impl World {
         let patroni = self.survey(&group).and_then(|survey| self.by_patroni(survey, service));
         match (managed, patroni) {
             (Some(managed), Some(patroni)) if managed.at.since(patroni.at) < CATCHES_UP => {
-                let says_more = patroni.source != Some(Source::Log) || managed.role == "unknown";
+                let says_more = patroni.source != Some(SurveySource::Log) || managed.role == "unknown";
                 let (is_starting, is_down) = (managed.is_starting, managed.is_down || patroni.is_down);
                 let (first, second) = if says_more { (patroni, managed) } else { (managed, patroni) };
                 let worse = if first.trouble.is_some() { first.clone() } else { second };
@@ -116,7 +116,7 @@ impl World {
             is_about_replication: false,
             is_down: cluster.is_down(member),
             is_starting: false,
-            source: Some(if is_logged { Source::Log } else { survey.source }),
+            source: Some(if is_logged { SurveySource::Log } else { survey.source }),
             at: member.logged.filter(|_| is_logged).unwrap_or(survey.at),
         })
     }

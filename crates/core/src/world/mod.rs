@@ -358,7 +358,8 @@ impl World {
             // Use a binary search: a stack can have thousands of services, and each pin looks up its service.
             let short = name.strip_prefix(&group.name).and_then(|rest| rest.strip_prefix('_'));
             for member in short.into_iter().chain([name]).collect::<BTreeSet<_>>() {
-                let first = ids.partition_point(|id| self.services.get(id).is_some_and(|it| *member_of(it) < *member));
+                let first = ids
+                    .partition_point(|id| self.services.get(id).is_some_and(|service| *member_of(service) < *member));
                 let rest = ids[first..].iter().filter_map(|id| self.services.get(id));
                 found.extend(rest.take_while(|service| member_of(service) == member));
             }

@@ -13,11 +13,11 @@ struct NodeUse {
     /// The creation time of the newest task that was seen on the node.
     newest_task: Option<Time>,
     /// The images from which the node created containers, by digest.
-    images: BTreeMap<String, ImageUse>,
+    images: BTreeMap<String, NodeImageUse>,
 }
 
 #[derive(Clone, Copy, Debug, Default)]
-pub(crate) struct ImageUse {
+pub(crate) struct NodeImageUse {
     /// When a container of the image was last seen on the node.
     pub last: Time,
     pub has_run: bool,
@@ -40,7 +40,7 @@ impl NodeUses {
         self.0.get(node)?.newest_task
     }
 
-    pub(crate) fn image(&self, node: &NodeId, digest: &str) -> Option<ImageUse> {
+    pub(crate) fn image(&self, node: &NodeId, digest: &str) -> Option<NodeImageUse> {
         self.0.get(node)?.images.get(digest).copied()
     }
 }

@@ -317,7 +317,7 @@ impl World {
 
     /// Lists one task of each earlier revision that kept logging errors, newest first, back to the last revision that
     /// worked.
-    pub(crate) fn earlier_erring_tasks(&self, service: &ServiceId) -> Vec<&Task> {
+    pub(crate) fn earlier_tasks_with_errors(&self, service: &ServiceId) -> Vec<&Task> {
         let runs = self.running_log(service).map_or(&[][..], RunningLog::earlier_runs);
         let ids =
             runs.iter().filter_map(|run| if let EarlierRun::Erred { task, .. } = run { Some(task) } else { None });

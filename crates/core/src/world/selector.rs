@@ -115,10 +115,11 @@ fn any_target(world: &World, name: &str) -> Result<(GroupKey, Scope), NameMatchE
     if let Some(spelled) = one(name, names.into_iter().collect(), String::clone) {
         return exact_target(world, &spelled?);
     }
-    let found =
-        one(name, world.services.values().filter(|service| has_id(service, name)).collect(), |it| it.name.clone());
+    let found = one(name, world.services.values().filter(|service| has_id(service, name)).collect(), |service| {
+        service.name.clone()
+    });
     match (found, exact) {
-        (Some(service), _) => service.map(|it| (GroupKey::of(it), Scope::Service(it.name.clone()))),
+        (Some(service), _) => service.map(|service| (GroupKey::of(service), Scope::Service(service.name.clone()))),
         (None, _) if name == GroupKey::nodes().name => Err(NameMatchError::Nodes),
         (None, Err(NameMatchError::Unknown { name, known, .. })) => {
             Err(NameMatchError::Unknown { nearest: nearest_name(world, &name), name, known })
@@ -188,7 +189,11 @@ pub fn scope(world: &World, group: &GroupKey, name: &str) -> Option<Scope> {
         let names = world.members(group).flat_map(|service| [service.name.clone(), member_of(service)]);
         let mut alike: BTreeSet<String> = names.filter(|known| is_alike(known, name)).collect();
         if alike.is_empty() {
-            alike = world.members(group).filter(|service| has_id(service, name)).map(|it| it.name.clone()).collect();
+            alike = world
+                .members(group)
+                .filter(|service| has_id(service, name))
+                .map(|service| service.name.clone())
+                .collect();
         }
         exact_scope(world, group, alike.first().filter(|_| alike.len() == 1)?)
     })

@@ -6,7 +6,7 @@ use std::sync::LazyLock;
 use super::{ApiList, Removal, ServiceEventKind, World};
 use crate::swarm::{GroupKey, NodeId, RestartCondition, Service, ServiceId, Task, member_of};
 use crate::time::Time;
-use crate::timeline::{Setting, TaskLog, Timeline};
+use crate::timeline::{TaskLog, Timeline, TimelineContext};
 
 impl World {
     /// Drops the services that are missing from `ids`, the complete list of services, and adds their groups to `left`.
@@ -111,7 +111,7 @@ impl World {
         if log.is_repeated_by(&tasks, now) {
             return None;
         }
-        let setting = Setting { node_returns: &self.node_returns, ..Setting::at(now, &self.nodes) };
+        let setting = TimelineContext { node_returns: &self.node_returns, ..TimelineContext::at(now, &self.nodes) };
         if !log.put_history(service, tasks, setting) {
             // The history has a gap, in which the service may have been healthy.
             self.health.remove(&id);
@@ -128,7 +128,7 @@ impl World {
         for task in tasks {
             by_service.entry(task.service.clone()).or_default().push(task);
         }
-        let setting = Setting { node_returns: &self.node_returns, ..Setting::at(now, &self.nodes) };
+        let setting = TimelineContext { node_returns: &self.node_returns, ..TimelineContext::at(now, &self.nodes) };
         let mut ids: Vec<ServiceId> = of.map_or_else(|| self.services.keys().cloned().collect(), <[ServiceId]>::to_vec);
         ids.retain(|id| {
             let Some(service) = self.services.get(id) else { return false };
@@ -164,10 +164,10 @@ impl World {
         self.task_log(&service.id).timeline(service, self.setting(service, self.heard.unwrap_or_default()))
     }
 
-    pub(crate) fn setting(&self, service: &Service, now: Time) -> Setting<'_> {
+    pub(crate) fn setting(&self, service: &Service, now: Time) -> TimelineContext<'_> {
         let was_job =
             service.restart != RestartCondition::Any && self.history(&GroupKey::of(service)).knows_as_job(&service.id);
-        Setting { node_returns: &self.node_returns, was_job, ..Setting::at(now, &self.nodes) }
+        TimelineContext { node_returns: &self.node_returns, was_job, ..TimelineContext::at(now, &self.nodes) }
     }
 }
 

@@ -66,8 +66,8 @@ pub(super) async fn ask(helper: &str, key: &str, path: Option<&OsStr>) -> Creden
     let (status, output) = done.map_err(|error| fail(error.to_string(), unlock()))?;
     if !status.success() {
         // The output of a failed helper is an error message. Truncate the message, because it can contain anything.
-        let said = String::from_utf8_lossy(&output);
-        let short: String = said.trim().chars().take(200).collect();
+        let text = String::from_utf8_lossy(&output);
+        let short: String = text.trim().chars().take(200).collect();
         return if short.starts_with(NOTHING) { Ok(None) } else { Err(fail(format!("{status}: {short}"), unlock())) };
     }
     let reply: HelperReply =

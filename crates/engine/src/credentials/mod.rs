@@ -29,7 +29,7 @@ use tokio::time::Instant;
 use tokio::time::error::Elapsed;
 
 use crate::lock;
-use crate::text_files::{FileKind, read_text};
+use crate::text_files::{InputFileKind, read_text};
 
 /// How old a credential helper's answer must be before the helper is run again. That happens when a registry refuses
 /// the credentials, and before they are attached to a service. Many lookups fail together, and should not each run the
@@ -164,7 +164,7 @@ impl CredentialStore {
         if let Some((_, config)) = stored.as_ref().filter(|(known, _)| *known == stamp) {
             return config.clone();
         }
-        let read = |path: &PathBuf| match read_text(path, FileKind::Docker) {
+        let read = |path: &PathBuf| match read_text(path, InputFileKind::Docker) {
             Ok(text) => DockerCredentialConfig::parse(text.as_bytes())
                 .map_err(|why| format!("{} is not a valid Docker configuration: {why}", path.display())),
             Err(error) if error.kind() == std::io::ErrorKind::NotFound => Ok(DockerCredentialConfig::default()),

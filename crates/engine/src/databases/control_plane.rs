@@ -9,8 +9,8 @@ use std::time::Duration;
 use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
 use pinnace_core::swarm::databases::Effort;
 use pinnace_core::swarm::databases::control_plane::{
-    Answers, DatabaseSpec, Delegation, ManagedDatabase, has_last_success, is_control_plane, is_open, keeps_secrets,
-    newest_update,
+    ControlPlaneResponses, DatabaseSpec, Delegation, ManagedDatabase, has_last_success, is_control_plane, is_open,
+    keeps_secrets, newest_update,
 };
 use pinnace_core::swarm::id::ServiceId;
 use pinnace_core::swarm::{ControlPlaneSettings, GroupKey, GroupKind, Service};
@@ -20,7 +20,7 @@ use serde_json::{Value, json};
 use super::certificates;
 use crate::cluster::Cluster;
 use crate::docker::{CertificatePaths, Docker, PortClient, base_url};
-use crate::text_files::{FileKind, read_text};
+use crate::text_files::{InputFileKind, read_text};
 
 /// The timeout for reads. It is short because a rollback may be waiting for the answer.
 const READ: Duration = Duration::from_secs(3);
@@ -53,7 +53,8 @@ fn encoded(text: &str) -> String {
 }
 
 fn read_spec(file: &str) -> Result<Value, String> {
-    let text = read_text(Path::new(file), FileKind::Spec).map_err(|error| format!("cannot read {file}: {error}"))?;
+    let text =
+        read_text(Path::new(file), InputFileKind::Spec).map_err(|error| format!("cannot read {file}: {error}"))?;
     // The parser's message may quote a secret.
     serde_json::from_str(text.trim_start_matches('\u{feff}'))
         .map_err(|error| format!("{file} is not JSON (line {}, column {})", error.line(), error.column()))
@@ -157,8 +158,13 @@ impl ControlPlane {
         let (database, tasks, hosts) = tokio::try_join!(self.get(&whole), tasks, self.get("hosts"))?;
         let services =
             if effort > Effort::Watch { self.limited(id, &DatabaseSpec::of(&database)?).await? } else { Vec::new() };
-        let answers =
-            Answers { version: &self.version, database: &database, tasks: &tasks, hosts: &hosts, services: &services };
+        let answers = ControlPlaneResponses {
+            version: &self.version,
+            database: &database,
+            tasks: &tasks,
+            hosts: &hosts,
+            services: &services,
+        };
         ManagedDatabase::read(answers, spec_file.map(read_spec), self.docker.clock().now())
     }
 

@@ -15,7 +15,7 @@ use std::time::Duration;
 use futures_util::future::join_all;
 use pinnace_core::swarm::databases::Effort;
 use pinnace_core::swarm::databases::patroni::{
-    LogLine, MemberService, Reply, Seen, ServerStarts, Source, Survey, survey,
+    MemberEvidence, MemberService, PatroniLogLine, PatroniReply, ServerStarts, Survey, SurveySource, survey,
 };
 use pinnace_core::swarm::id::{NodeId, ServiceId};
 use pinnace_core::swarm::{Node, NodeState, nodes_by_id};
@@ -23,7 +23,9 @@ use pinnace_core::text::sanitize::clean;
 use serde::Deserialize;
 use serde_json::{Value, json};
 
-use crate::docker::{CertificatePaths, Container, Docker, DockerError, Job, LogRange, LogTarget, PortClient, base_url};
+use crate::docker::{
+    CertificatePaths, Container, Docker, DockerError, HelperCommand, LogRange, LogTarget, PortClient, base_url,
+};
 
 const HELPER: &str = include_str!("helper.py");
 /// The timeout for a request to a published port, and for reading a log.
@@ -62,7 +64,7 @@ struct Live<'a> {
     nodes: BTreeMap<NodeId, Node>,
 }
 
-type Replies = BTreeMap<ServiceId, Reply>;
+type Replies = BTreeMap<ServiceId, PatroniReply>;
 
 impl Live<'_> {
     fn node_address(&self, container: &Container) -> Option<&str> {
@@ -113,13 +115,13 @@ impl<'a> Patroni<'a> {
     pub(crate) async fn survey(&self, effort: Effort) -> Result<Survey, DockerError> {
         let (live, at) = (self.live().await?, self.docker.clock().now());
         let (mut replies, is_complete) = self.at_ports(&live).await;
-        let mut seen: Vec<Seen> = self.services.iter().map(|service| seen(service, &live)).collect();
-        let (mut source, mut silence) = (Source::Port, None);
+        let mut seen: Vec<MemberEvidence> = self.services.iter().map(|service| seen(service, &live)).collect();
+        let (mut source, mut silence) = (SurveySource::Port, None);
         if !is_complete && effort > Effort::Watch && !self.docker.is_read_only() {
-            if !seen.iter().any(Seen::runs_patroni) {
+            if !seen.iter().any(MemberEvidence::runs_patroni) {
                 self.read_logs(&mut seen, |_| true).await;
             }
-            if !replies.is_empty() || seen.iter().any(Seen::runs_patroni) {
+            if !replies.is_empty() || seen.iter().any(MemberEvidence::runs_patroni) {
                 match self.by_helper(&live, effort).await {
                     Ok(Some(found)) => (replies, source) = found,
                     Ok(None) => {}
@@ -127,11 +129,11 @@ impl<'a> Patroni<'a> {
                 }
             }
         }
-        source = if replies.is_empty() { Source::Log } else { source };
-        for one in &mut seen {
-            one.reply = replies.remove(&one.service.id);
+        source = if replies.is_empty() { SurveySource::Log } else { source };
+        for member in &mut seen {
+            member.reply = replies.remove(&member.service.id);
         }
-        let leading = seen.iter().filter(|seen| seen.reply.as_ref().is_some_and(Reply::is_primary));
+        let leading = seen.iter().filter(|seen| seen.reply.as_ref().is_some_and(PatroniReply::is_primary));
         let with_primary: BTreeSet<Option<String>> = leading.map(|seen| seen.service.db_node.clone()).collect();
         self.read_logs(&mut seen, |seen| {
             let has_primary = with_primary.contains(&seen.service.db_node);
@@ -154,10 +156,11 @@ impl<'a> Patroni<'a> {
         let tls = CertificatePaths { skip_verify: true, ..CertificatePaths::default() };
         let Ok(client) = self.docker.port_client(Some(&tls)) else { return (Replies::new(), false) };
         let ask = async |id: &ServiceId| {
-            let reply = Reply { patroni: get(&client, &urls[id], "patroni").await, ..Reply::default() };
+            let reply = PatroniReply { patroni: get(&client, &urls[id], "patroni").await, ..PatroniReply::default() };
             reply.scope().is_some().then(|| (id.clone(), reply))
         };
-        let mut replies: Vec<(ServiceId, Reply)> = join_all(urls.keys().map(ask)).await.into_iter().flatten().collect();
+        let mut replies: Vec<(ServiceId, PatroniReply)> =
+            join_all(urls.keys().map(ask)).await.into_iter().flatten().collect();
         replies.sort_by_key(|(_, reply)| !reply.is_primary());
         let mut scopes = BTreeSet::new();
         for (id, reply) in &mut replies {
@@ -175,17 +178,17 @@ impl<'a> Patroni<'a> {
 
     /// Queries the members by running the helper script inside each of their networks. Returns `None` if `effort` does
     /// not allow this, and an error if no member answers.
-    async fn by_helper(&self, live: &Live<'_>, effort: Effort) -> Result<Option<(Replies, Source)>, String> {
-        let (mut replies, mut source, mut why) = (Replies::new(), Source::Exec, None);
+    async fn by_helper(&self, live: &Live<'_>, effort: Effort) -> Result<Option<(Replies, SurveySource)>, String> {
+        let (mut replies, mut source, mut why) = (Replies::new(), SurveySource::Exec, None);
         for group in live.by_network() {
             let members: Vec<Value> =
                 group.iter().map(|member| json!({ "id": member.0.id, "urls": live.urls(member) })).collect();
             let Some((answer, by)) = self.run(live, &group, json!({ "members": members }), None, effort).await? else {
                 return Ok(None);
             };
-            source = if by == Source::Job { by } else { source };
+            source = if by == SurveySource::Job { by } else { source };
             for (id, answer) in answer["replies"].as_object().into_iter().flatten() {
-                match Reply::deserialize(answer).ok().filter(|reply| reply.scope().is_some()) {
+                match PatroniReply::deserialize(answer).ok().filter(|reply| reply.scope().is_some()) {
                     Some(reply) => drop(replies.insert(id.as_str().into(), reply)),
                     None => {
                         why = Some(clean(
@@ -207,7 +210,7 @@ impl<'a> Patroni<'a> {
         mut order: Value,
         secret: Option<&String>,
         effort: Effort,
-    ) -> Result<Option<(Value, Source)>, String> {
+    ) -> Result<Option<(Value, SurveySource)>, String> {
         let is_switchover = order["leader"].is_object();
         let mut command = |host: &Container, file: Option<String>| {
             order["password_file"] = file.into();
@@ -224,7 +227,7 @@ impl<'a> Patroni<'a> {
             let output =
                 self.docker.exec(local, &command(local, secret.and_then(|name| local.secret_file(name)))).await;
             if let Ok(Ok(answer)) = output.as_deref().map(answer) {
-                return Ok(Some((answer, Source::Exec)));
+                return Ok(Some((answer, SurveySource::Exec)));
             }
         }
         if effort < Effort::Ask {
@@ -232,16 +235,16 @@ impl<'a> Patroni<'a> {
         }
         let host = containers().find(|container| live.nodes.get(&container.node).is_some_and(Node::takes_tasks));
         let host = host.ok_or("no member runs on the current node, or on a node that can run a helper service")?;
-        let job = Job {
+        let job = HelperCommand {
             name: self.job.name.clone(),
             change: self.job.change.clone(),
             command: command(host, secret.map(|name| format!("/run/secrets/{name}"))),
             secret: secret.cloned(),
             variables: if is_switchover { &LOGIN } else { &[] },
-            ..Job::default()
+            ..HelperCommand::default()
         };
         let output = self.docker.run_job(host, job).await.map_err(|fault| fault.why())?;
-        Ok(Some((answer(&output)?, Source::Job)))
+        Ok(Some((answer(&output)?, SurveySource::Job)))
     }
 
     /// Requests a switchover from `leader` to `candidate`, each given as a service id and a Patroni member name.
@@ -273,8 +276,8 @@ impl<'a> Patroni<'a> {
         Switchover { status, text: clean(&text) }
     }
 
-    async fn read_logs(&self, seen: &mut [Seen], is_wanted: impl Fn(&Seen) -> bool) {
-        let read = async |seen: &mut Seen| {
+    async fn read_logs(&self, seen: &mut [MemberEvidence], is_wanted: impl Fn(&MemberEvidence) -> bool) {
+        let read = async |seen: &mut MemberEvidence| {
             let range = LogRange { tail: Some(TAIL), ..LogRange::default() };
             let turn = self.docker.log_turn(range).await;
             // The log stream never ends if a node is unresponsive.
@@ -285,26 +288,26 @@ impl<'a> Patroni<'a> {
                     if piece.task == seen.task {
                         seen.starts.read(&text);
                     }
-                    let line = |at| LogLine::read(&text, at, piece.task);
+                    let line = |at| PatroniLogLine::read(&text, at, piece.task);
                     seen.log.extend(piece.at.and_then(line));
                 }
                 Some(())
             })
             .await;
         };
-        let wanted: Vec<&mut Seen> = seen.iter_mut().filter(|seen| is_wanted(seen)).collect();
+        let wanted: Vec<&mut MemberEvidence> = seen.iter_mut().filter(|seen| is_wanted(seen)).collect();
         join_all(wanted.into_iter().map(read)).await;
     }
 }
 
-fn seen(service: &MemberService, live: &Live<'_>) -> Seen {
-    let container = live.members.iter().find(|(one, _)| one.id == service.id).map(|(_, container)| container);
+fn seen(service: &MemberService, live: &Live<'_>) -> MemberEvidence {
+    let container = live.members.iter().find(|(member, _)| member.id == service.id).map(|(_, container)| container);
     let hosts = |container: &Container| {
         let addresses = container.addresses.iter().map(|(_, address)| address.as_str());
         let all = addresses.chain([container.hostname.as_str()]).chain(live.node_address(container));
         all.filter(|host| !host.is_empty()).map(str::to_owned).collect()
     };
-    Seen {
+    MemberEvidence {
         service: service.clone(),
         task: container.map(|container| container.task.clone()),
         node: container.map(|container| container.node.clone()),

@@ -52,7 +52,7 @@ pub struct Distribution {
 impl Docker {
     pub async fn version(&self) -> Result<EngineVersion, DockerError> {
         let what = "reading the Docker version";
-        let told = self
+        let response = self
             .at_own_api(|api| async move {
                 let client = self.bollard(what, &api, READ, None)?;
                 limited(what, READ, client.version()).await
@@ -60,10 +60,11 @@ impl Docker {
             .await?;
         let word = |text: Option<String>| text.map(|text| clean(&text)).unwrap_or_default();
         Ok(EngineVersion {
-            engine: word(told.version),
-            api: word(told.api_version),
-            min_api: word(told.min_api_version),
-            platform: Some(Platform::new(&word(told.os), &word(told.arch))).filter(|platform| !platform.is_unknown()),
+            engine: word(response.version),
+            api: word(response.api_version),
+            min_api: word(response.min_api_version),
+            platform: Some(Platform::new(&word(response.os), &word(response.arch)))
+                .filter(|platform| !platform.is_unknown()),
         })
     }
 
@@ -82,14 +83,14 @@ impl Docker {
         }
         let what = &what;
         let _turn = self.http().long_turn(LongRequest::Slow).await;
-        let told = self
+        let response = self
             .at_own_api(|api| async move {
                 let client = self.bollard(what, &api, LOOKUP, auth)?;
                 limited(what, LOOKUP, client.inspect_registry_image(reference, None)).await
             })
             .await?;
-        let digest = told.descriptor.digest.as_deref().and_then(Digest::parse);
-        let platforms: Vec<_> = told
+        let digest = response.descriptor.digest.as_deref().and_then(Digest::parse);
+        let platforms: Vec<_> = response
             .platforms
             .iter()
             .map(|platform| {
@@ -209,6 +210,6 @@ async fn limited<T>(
             Err(other) => DockerError::bad(what, other),
         }),
         Ok(Err(error)) => Err(DockerError::bad(what, error)),
-        Ok(Ok(told)) => Ok(told),
+        Ok(Ok(answer)) => Ok(answer),
     }
 }

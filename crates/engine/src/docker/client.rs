@@ -329,8 +329,8 @@ impl Docker {
     /// Drops the cached API version if a response header reports a different one, so that the next call pings. A write
     /// with an older version than the engine's would silently lose newer fields.
     pub(super) fn notice_api(&self, headers: &http::HeaderMap) {
-        let Some(told) = headers.get("api-version").and_then(|api| api.to_str().ok()) else { return };
-        lock(&self.inner.api).take_if(|known| known != told);
+        let Some(version) = headers.get("api-version").and_then(|api| api.to_str().ok()) else { return };
+        lock(&self.inner.api).take_if(|known| known != version);
     }
 
     /// Sends a GET, and parses the response as JSON. An HTTP error status becomes an error.
@@ -371,8 +371,8 @@ impl Docker {
             let sent = self.clock().now();
             let answer = manager.http.call(what, request, READ).await?;
             self.inner.calls.answered(sent, self.clock().now());
-            let told = answer.headers.get("api-version").and_then(|told| told.to_str().ok());
-            let own = told.filter(|told| is_version(told)).map_or(api, str::to_owned);
+            let version = answer.headers.get("api-version").and_then(|version| version.to_str().ok());
+            let own = version.filter(|version| is_version(version)).map_or(api, str::to_owned);
             let body = self.good(what, answer).map_err(|fault| fault.of_call(&Method::GET, path))?;
             Ok((body, own))
         })

@@ -8,7 +8,7 @@ use pinnace_core::text::sanitize::clean;
 use serde::Deserialize;
 
 use super::DockerError;
-use crate::text_files::{FileKind, read_text};
+use crate::text_files::{InputFileKind, read_text};
 
 #[derive(Default, Deserialize)]
 pub(super) struct ClientFile {
@@ -24,7 +24,7 @@ impl ClientFile {
         let Some(path) = folder.map(|folder| folder.join("config.json")) else {
             return Ok(Self::default());
         };
-        match read_text(&path, FileKind::Docker) {
+        match read_text(&path, InputFileKind::Docker) {
             Ok(text) if text.trim().is_empty() => Ok(Self::default()),
             Ok(text) => serde_json::from_str(&text).map_err(|error| {
                 DockerError::endpoint(

@@ -29,7 +29,7 @@ pub(crate) struct Container {
 
 /// A command that runs once in a helper service, on the node and networks of an existing container.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Job {
+pub(crate) struct HelperCommand {
     pub name: String,
     /// The id of the change that the job belongs to; empty if there is none.
     pub change: String,
@@ -100,7 +100,7 @@ impl Container {
     ///
     /// The job runs on the container's node, where the image is cached, so it needs no registry credentials. It has no
     /// mounts, and its command replaces the entrypoint.
-    pub(super) fn job_template(&self, job: &Job, secrets: &[Value]) -> Value {
+    pub(super) fn job_template(&self, job: &HelperCommand, secrets: &[Value]) -> Value {
         let own = &self.template["ContainerSpec"];
         let variables = job.variables.iter().filter_map(|name| Some(format!("{name}={}", self.setting(name)?)));
         let (image, user) = job
@@ -179,12 +179,12 @@ impl Docker {
 
     /// Runs a job next to a container, and removes the job afterwards. Returns the job's output, or the reason why its
     /// task did not complete.
-    pub(crate) async fn run_job(&self, beside: &Container, job: Job) -> Result<String, DockerError> {
+    pub(crate) async fn run_job(&self, beside: &Container, job: HelperCommand) -> Result<String, DockerError> {
         let (docker, beside, name) = (self.clone(), beside.clone(), job.name.clone());
         self.removing_job(name, COMMAND_TIMEOUT, async move { docker.follow_job(&beside, &job).await }).await
     }
 
-    async fn follow_job(&self, beside: &Container, job: &Job) -> Result<String, DockerError> {
+    async fn follow_job(&self, beside: &Container, job: &HelperCommand) -> Result<String, DockerError> {
         let mut secrets = Vec::new();
         if let Some(name) = &job.secret {
             let secret: Value = self.get("looking for a secret", &format!("/secrets/{}", encoded(name))).await?;

@@ -14,7 +14,7 @@ use super::client_file::ClientFile;
 use super::error::DockerError;
 use super::tls::CertificatePaths;
 use crate::http::{Connector, MemoryOpener, SshHost, SshTarget};
-use crate::text_files::{FileKind, read_text};
+use crate::text_files::{InputFileKind, read_text};
 
 /// The address to use when no flag, environment variable or context specifies one.
 const DEFAULT: &str = "unix:///var/run/docker.sock";
@@ -204,7 +204,7 @@ fn by_context(name: &str, given: &EndpointInputs) -> Result<Endpoint, DockerErro
     let dir = given.config_dir.as_ref().ok_or_else(|| missing("no configuration folder".to_owned()))?;
     let folder = hex(&Sha256::digest(name.as_bytes()));
     let meta = dir.join("contexts/meta").join(&folder).join("meta.json");
-    let text = read_text(&meta, FileKind::Docker).map_err(|error| match error.kind() {
+    let text = read_text(&meta, InputFileKind::Docker).map_err(|error| match error.kind() {
         std::io::ErrorKind::NotFound => missing("does not exist".to_owned()),
         _ => missing(format!("{} cannot be read: {error}", meta.display())),
     })?;
@@ -297,7 +297,7 @@ pub struct ContextList {
 /// Reads the name of a context from its `meta.json`. Returns `None` if the context has no Docker endpoint, or has just
 /// been removed.
 fn name_in(file: &Path) -> Result<Option<String>, String> {
-    let text = match read_text(file, FileKind::Docker) {
+    let text = match read_text(file, InputFileKind::Docker) {
         Ok(text) => text,
         Err(error) if error.kind() == std::io::ErrorKind::NotFound => return Ok(None),
         Err(error) => return Err(error.to_string()),

@@ -87,7 +87,7 @@ impl DockerError {
             message: String,
         }
         let message = match serde_json::from_slice::<ErrorJson>(body) {
-            Ok(told) => clean(&without_values(&told.message)),
+            Ok(error) => clean(&without_values(&error.message)),
             // Other JSON could be a normal response with an error status. It may contain specs with passwords, so it is
             // not shown.
             Err(_) if matches!(body.trim_ascii_start(), [b'{' | b'[', ..]) => String::new(),

@@ -19,7 +19,7 @@ const MOST: usize = 1 << 20;
 
 /// An event of a service, a node or a config. Tasks send no events.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Event {
+pub struct DockerEvent {
     /// The type of the object: `service`, `node` or `config`.
     pub kind: String,
     /// The action: `create`, `update` or `remove`.
@@ -62,11 +62,11 @@ struct EventActor {
     attributes: Option<BTreeMap<String, String>>,
 }
 
-pub(super) fn read(line: &[u8]) -> Option<Event> {
+pub(super) fn read(line: &[u8]) -> Option<DockerEvent> {
     let body: EventJson = serde_json::from_slice(line).ok()?;
     let attributes: BTreeMap<_, _> =
         body.actor.attributes.unwrap_or_default().iter().map(|(key, value)| (clean(key), clean(value))).collect();
-    Some(Event {
+    Some(DockerEvent {
         kind: clean(&body.kind),
         action: clean(&body.action),
         id: body.actor.id,
@@ -84,7 +84,7 @@ impl EventStream {
     /// # Errors
     /// Fails if the connection breaks. A broken or finished stream yields no more events, so open a new stream and list
     /// the objects again.
-    pub async fn next(&mut self) -> Option<Result<Event, DockerError>> {
+    pub async fn next(&mut self) -> Option<Result<DockerEvent, DockerError>> {
         loop {
             while let Some(end) = self.left.iter().position(|byte| *byte == b'\n') {
                 let line = self.left.split_to(end + 1);
@@ -114,7 +114,7 @@ impl EventStream {
 impl Docker {
     /// Learns from an event that has just arrived. The event proves that the managers accept writes, and its timestamp
     /// reveals the leader's clock.
-    pub(crate) fn hear(&self, event: &Event) {
+    pub(crate) fn hear(&self, event: &DockerEvent) {
         self.forget_failed_write();
         // The connected manager timestamps removals with its own clock, not the leader's (moby, `daemon/events.go`).
         if event.action != "remove" && event.time_nano > 0 {

@@ -90,11 +90,11 @@ impl Reply {
     }
 }
 
-type Answers = Box<dyn FnMut(&Call) -> Reply + Send>;
+type Responder = Box<dyn FnMut(&Call) -> Reply + Send>;
 type Body = Either<Full<Bytes>, StreamBody<BoxStream<'static, Result<Frame<Bytes>, Infallible>>>>;
 
-struct State {
-    answers: Answers,
+struct FakeEngineState {
+    answers: Responder,
     calls: Vec<Call>,
     feeds: Vec<mpsc::UnboundedSender<Bytes>>,
     connections: Vec<tokio::task::AbortHandle>,
@@ -104,12 +104,12 @@ struct State {
 
 /// An in-process engine with scripted responses. Clones share their state.
 #[derive(Clone)]
-pub(crate) struct FakeEngine(Arc<Mutex<State>>);
+pub(crate) struct FakeEngine(Arc<Mutex<FakeEngineState>>);
 
 impl FakeEngine {
     /// Creates an engine that responds by calling `answers`. `/_ping` and `/events` are built in.
     pub(crate) fn new(answers: impl FnMut(&Call) -> Reply + Send + 'static) -> Self {
-        Self(Arc::new(Mutex::new(State {
+        Self(Arc::new(Mutex::new(FakeEngineState {
             answers: Box::new(answers),
             calls: Vec::new(),
             feeds: Vec::new(),

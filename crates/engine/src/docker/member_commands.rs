@@ -18,7 +18,7 @@ use serde_json::{Value, json};
 use super::client::encoded;
 use super::http_client::EngineCallLimits;
 use super::jobs::{COMMAND_TIMEOUT, EVICTED};
-use super::{Container, Docker, DockerError, Job};
+use super::{Container, Docker, DockerError, HelperCommand};
 
 /// The environment variable that gives a label's command the IP address of the cluster member.
 const MEMBER: &str = "PINNACE_MEMBER";
@@ -48,7 +48,7 @@ fn address<'a>(container: &'a Container, all: &[Container]) -> Option<&'a str> {
 
 /// Builds the task template of a job on node `host` with the container's image, networks and settings, and one
 /// additional environment variable.
-fn job_beside(container: &Container, host: &NodeId, job: &Job, variable: &str) -> Value {
+fn job_beside(container: &Container, host: &NodeId, job: &HelperCommand, variable: &str) -> Value {
     let mut template = container.job_template(job, &[]);
     let own = &container.template["ContainerSpec"];
     for key in COPIED.into_iter().filter(|key| !own[key].is_null()) {
@@ -68,7 +68,7 @@ impl Docker {
         &self,
         (rule, label): (&LabelledMember, &str),
         asked: &[ServiceId],
-        job: &Job,
+        job: &HelperCommand,
     ) -> Result<Option<Vec<CommandAnswer>>, DockerError> {
         let ids: Vec<ServiceId> = rule.cluster.iter().map(|member| member.id.clone()).collect();
         let (command, mut containers, nodes, info) = tokio::try_join!(
@@ -93,7 +93,7 @@ impl Docker {
             let answer = match hosts.find(|id| nodes.get(*id).is_some_and(Node::takes_tasks)) {
                 _ if is_here => self.exec_to_end(container, &command, variable).await,
                 Some(host) => {
-                    let job = Job { name: format!("{}-{}", job.name, nth + 1), command, ..job.clone() };
+                    let job = HelperCommand { name: format!("{}-{}", job.name, nth + 1), command, ..job.clone() };
                     self.job_to_end(job_beside(container, host, &job, &variable), job, COMMAND_TIMEOUT).await
                 }
                 None => Ok(CommandAnswer::NotAsked("none of the members' nodes can run a helper service".to_owned())),
@@ -133,14 +133,19 @@ impl Docker {
 
     /// Runs a service's backup command once. The command runs inside a task if the task's engine is reachable, and
     /// otherwise in a helper job with the task's mounts.
-    pub(crate) async fn back_up(&self, service: &ServiceId, job: Job, timeout: Duration) -> CommandAnswer {
+    pub(crate) async fn back_up(&self, service: &ServiceId, job: HelperCommand, timeout: Duration) -> CommandAnswer {
         match tokio::time::timeout(timeout, Box::pin(self.run_backup(service, job, timeout))).await {
             Ok(answer) => answer.unwrap_or_else(|fault| CommandAnswer::NotAsked(fault.why())),
             Err(_) => CommandAnswer::TimedOut(timeout),
         }
     }
 
-    async fn run_backup(&self, service: &ServiceId, job: Job, timeout: Duration) -> Result<CommandAnswer, DockerError> {
+    async fn run_backup(
+        &self,
+        service: &ServiceId,
+        job: HelperCommand,
+        timeout: Duration,
+    ) -> Result<CommandAnswer, DockerError> {
         let (command, containers, info) = tokio::try_join!(
             self.member_command(service, safety_labels::BACKUP_LABEL),
             self.containers(std::slice::from_ref(service)),
@@ -162,7 +167,7 @@ impl Docker {
             return engine.exec_detached(container, &command, variable).await;
         }
 
-        let job = Job { command, ..job };
+        let job = HelperCommand { command, ..job };
         let mut template = job_beside(container, &container.node, &job, &variable);
         if let Some(mounts) = container.template["ContainerSpec"].get("Mounts") {
             // Docker would expand the template with the helper's name, and mount a new, empty volume.
@@ -194,7 +199,12 @@ impl Docker {
         }
     }
 
-    async fn job_to_end(&self, template: Value, job: Job, timeout: Duration) -> Result<CommandAnswer, DockerError> {
+    async fn job_to_end(
+        &self,
+        template: Value,
+        job: HelperCommand,
+        timeout: Duration,
+    ) -> Result<CommandAnswer, DockerError> {
         let docker = self.clone();
         let task = self.removing_job(job.name.clone(), timeout, async move {
             let made = docker.create_job(&job.name, &job.change, template, None).await?;

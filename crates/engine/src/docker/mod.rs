@@ -78,10 +78,10 @@ use std::hash::{BuildHasher as _, BuildHasherDefault, DefaultHasher, Hash};
 
 pub use client::Docker;
 pub(crate) use configs::ConfigObject;
-pub(crate) use containers::{Container, Job};
+pub(crate) use containers::{Container, HelperCommand};
 pub use endpoint::{ContextList, Endpoint, EndpointInputs, EngineAddress, SshEngine};
 pub use error::DockerError;
-pub(crate) use events::{Event, EventStream};
+pub(crate) use events::{DockerEvent, EventStream};
 pub use kept_builds::KeptBuild;
 pub(crate) use logs::{LogPiece, LogStream};
 pub use logs::{LogRange, LogTarget};

@@ -98,7 +98,7 @@ impl UndatedTask {
 
 /// One task's evidence about its node's clock: the node was between `least` and `most` milliseconds ahead of the
 /// leader.
-struct Sample<'a> {
+struct ClockSample<'a> {
     node: &'a NodeId,
     /// The earliest time, by the leader's clock, at which the node can have timestamped the task.
     at: SwarmTime,
@@ -106,7 +106,7 @@ struct Sample<'a> {
     most: i64,
 }
 
-impl Sample<'_> {
+impl ClockSample<'_> {
     fn is_exact(&self) -> bool {
         self.least == self.most
     }
@@ -218,7 +218,7 @@ impl NodeClocks {
     }
 
     /// Extracts clock samples from `tasks`, and skips samples that are older than their node's current estimate.
-    fn new_samples<'a>(&self, tasks: &'a [UndatedTask], trusts_nodes: bool) -> Vec<Sample<'a>> {
+    fn new_samples<'a>(&self, tasks: &'a [UndatedTask], trusts_nodes: bool) -> Vec<ClockSample<'a>> {
         let sample = |task: &'a UndatedTask| {
             let (node, stamped, created, updated) =
                 (task.reporting_node()?, task.stamped?, task.created?, task.updated?);
@@ -226,8 +226,12 @@ impl NodeClocks {
             let is_exact =
                 trusts_nodes && !self.may_have_reconnected(node, created) && task.is_unchanged_since_report();
             let at = if is_exact { updated } else { created.min(updated) };
-            let sample =
-                Sample { node, at, least: stamped.millis() - updated.millis(), most: stamped.millis() - at.millis() };
+            let sample = ClockSample {
+                node,
+                at,
+                least: stamped.millis() - updated.millis(),
+                most: stamped.millis() - at.millis(),
+            };
             (Some(at) > clock.and_then(|clock| clock.sampled)).then_some(sample)
         };
         tasks.iter().filter_map(sample).collect()

@@ -8,7 +8,7 @@ use pinnace_core::timeline::NodeReturn;
 use pinnace_core::world::{Observation, ServiceEvent, ServiceEventKind};
 
 use super::client::Docker;
-use super::events::Event;
+use super::events::DockerEvent;
 use super::http_client::LongRequest;
 use super::service_lists::is_own_name;
 
@@ -56,7 +56,7 @@ impl Docker {
     }
 }
 
-fn kinds(event: &Event) -> Vec<ServiceEventKind> {
+fn kinds(event: &DockerEvent) -> Vec<ServiceEventKind> {
     if event.kind != "service" || event.name.is_empty() || is_own_name(&event.name) {
         return Vec::new();
     }

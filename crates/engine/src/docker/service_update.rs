@@ -196,8 +196,8 @@ impl Docker {
             UpdateCredentials::Stored | UpdateCredentials::Previous => Vec::new(),
         };
         let answer = self.post_spec(what, &revision.api, &path, body, &headers).await?;
-        let told = serde_json::from_slice::<UpdateJson>(&answer).ok().and_then(|told| told.warnings);
-        Ok(UpdateReply { warnings: told.unwrap_or_default().iter().map(|warning| clean(warning)).collect() })
+        let response = serde_json::from_slice::<UpdateJson>(&answer).ok().and_then(|response| response.warnings);
+        Ok(UpdateReply { warnings: response.unwrap_or_default().iter().map(|warning| clean(warning)).collect() })
     }
     /// Posts a whole spec with `api`, the API version of the engine that the spec was read from.
     pub(super) async fn post_spec(

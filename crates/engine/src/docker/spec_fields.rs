@@ -235,13 +235,13 @@ pub(super) fn entries<'a>(value: Option<&'a Value>, member: &str) -> Entries<'a>
             entries.extend(members.iter().map(|(name, value)| ((name.as_str(), true), vec![value])));
         }
         Some(Value::Array(list)) => {
-            for one in list {
-                let name = match one.as_str() {
+            for item in list {
+                let name = match item.as_str() {
                     // An entry without `=` could be anything, including the remainder of a secret.
                     Some(text) => text.split_once('=').map_or((text, false), |(name, _)| (name, true)),
-                    None => (one.get(member).and_then(Value::as_str).unwrap_or_default(), true),
+                    None => (item.get(member).and_then(Value::as_str).unwrap_or_default(), true),
                 };
-                entries.entry(name).or_default().push(one);
+                entries.entry(name).or_default().push(item);
             }
         }
         _ => {}

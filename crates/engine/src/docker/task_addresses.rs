@@ -17,11 +17,11 @@ struct AttachedTask {
     #[serde(rename = "NodeID")]
     node: String,
     #[serde(rename = "NetworksAttachments")]
-    attachments: Vec<Attachment>,
+    attachments: Vec<NetworkAttachmentJson>,
 }
 
 #[derive(Deserialize)]
-struct Attachment {
+struct NetworkAttachmentJson {
     #[serde(rename = "Addresses")]
     addresses: Option<Vec<String>>,
 }

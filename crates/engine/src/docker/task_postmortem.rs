@@ -66,7 +66,8 @@ impl Docker {
                 // Connect to another node only if the container was killed, which may mean that it ran out of memory.
                 let was_killed = status["ContainerStatus"]["ExitCode"] == 137;
                 let container = if was_killed { self.container_of(&task, id).await } else { self.container(id).await };
-                found.was_out_of_memory = container.ok().and_then(|it| it["State"]["OOMKilled"].as_bool());
+                found.was_out_of_memory =
+                    container.ok().and_then(|container| container["State"]["OOMKilled"].as_bool());
             }
             found.stale_volume = self.stale_volume(&task).await;
         }

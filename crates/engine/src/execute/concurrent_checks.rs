@@ -2,7 +2,7 @@
 //!
 //! The checks run before a change is claimed, and again before each update.
 
-use pinnace_core::change::Concern;
+use pinnace_core::change::ChangeRisk;
 use pinnace_core::journal::{Interference, may_touch};
 use pinnace_core::plan::{Plan, Step};
 use pinnace_core::swarm::Node;
@@ -32,7 +32,7 @@ pub(super) async fn concurrent_changes(cluster: &Cluster, plan: &Plan) -> Result
 
 /// Returns a concern for each node of the plan's services that is already unavailable when a change starts or is taken
 /// over. The caller treats these concerns as accepted by the operator.
-pub(super) fn absent_nodes(plan: &Plan, nodes: &[Node]) -> Vec<Concern> {
+pub(super) fn absent_nodes(plan: &Plan, nodes: &[Node]) -> Vec<ChangeRisk> {
     plan.active()
         .flat_map(|(_, step)| Interference::of_nodes(step, nodes))
         .map(|interference| interference.concern)

@@ -139,7 +139,7 @@ impl ChangeRun {
             let is_asked_for = self.options.fails_on_errors && effect.is_broken();
             if !(plan.refresh
                 || is_asked_for
-                || (effect.crashes() && plan.is_update() && !self.has_gone_beyond_servers()))
+                || (effect.crashes() && plan.is_update() && !self.has_started_irreversible_step()))
             {
                 continue;
             }

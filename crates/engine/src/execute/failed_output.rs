@@ -37,12 +37,12 @@ impl ChangeRun {
             Direction::Forward => StepMark::Culprit,
             Direction::Back => turn.step.image().map(|_| StepMark::RollbackFailed)?,
         };
-        (!self.may_only_lack_server(turn.at).await).then_some(mark)
+        (!self.may_only_lack_dependency(turn.at).await).then_some(mark)
     }
 
     /// True if a new task crashed with a connection error after the change had restarted another service. The task may
     /// only be missing that service, in which case any other version would crash too.
-    async fn may_only_lack_server(&self, at: usize) -> bool {
+    async fn may_only_lack_dependency(&self, at: usize) -> bool {
         let crashed = self.progress.steps[at].tasks.iter().find(|task| task.fresh && task.has_crashed());
         let Some(task) = crashed.filter(|_| self.progress.disturbing_since(&self.record.plan, at).is_some()) else {
             return false;

@@ -5,7 +5,7 @@ use pinnace_core::change::{ChangeState, Decision};
 use pinnace_core::plan::StepState;
 use pinnace_core::swarm::nodes_by_id;
 use pinnace_core::timeline::limits::SLACK;
-use pinnace_core::timeline::{Setting, Timeline};
+use pinnace_core::timeline::{Timeline, TimelineContext};
 
 use super::lease::LeaseLost;
 use super::run::ChangeRun;
@@ -16,17 +16,17 @@ impl ChangeRun {
     pub(super) fn relies_on_servers(&self, decision: &Decision) -> bool {
         let plan = &self.record.plan;
         let is_due = match decision {
-            Decision::Forward(at) => plan.steps[*at].follows_servers(),
+            Decision::Forward(at) => plan.steps[*at].runs_after_services_work(),
             Decision::End(state) => *state == ChangeState::Done,
             _ => false,
         };
-        plan.deploys_file() && is_due && !self.has_gone_beyond_servers() && self.doubt.is_none()
+        plan.deploys_file() && is_due && !self.has_started_irreversible_step() && self.doubt.is_none()
     }
 
     /// True once a deploy has started a step that cannot be rolled back, such as removing a service.
-    pub(super) fn has_gone_beyond_servers(&self) -> bool {
+    pub(super) fn has_started_irreversible_step(&self) -> bool {
         let mut steps = self.record.plan.active();
-        steps.any(|(at, step)| step.follows_servers() && self.state_of(at) != StepState::Untouched)
+        steps.any(|(at, step)| step.runs_after_services_work() && self.state_of(at) != StepState::Untouched)
     }
 
     /// Reopens the finished steps whose tasks have failed since. Returns true if there were any.
@@ -45,7 +45,8 @@ impl ChangeRun {
                 continue;
             }
             let nodes = nodes_by_id(self.retry_read(|| docker.nodes()).await?);
-            let setting = Setting { planned: step.expects.known_workload(), ..Setting::at(now, &nodes) };
+            let setting =
+                TimelineContext { planned: step.expects.known_workload(), ..TimelineContext::at(now, &nodes) };
             relapses.extend(Timeline::new(&found.service, &tasks, setting).has_failed_since(ended).then_some(at));
         }
         for at in &relapses {

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use pinnace_core::change::{
-    ChangeEvent, ChangeEventKind, ChangeRecord, Concern, OpenQuestion, OperatorCommand, Progress, Question,
+    ChangeEvent, ChangeEventKind, ChangeRecord, ChangeRisk, OpenQuestion, OperatorCommand, Progress, Question,
     SentCommand, StepMark, TaskLine, Wait,
 };
 use pinnace_core::journal::local_log::{LocalEvent, LoggedEventKind};
@@ -163,7 +163,7 @@ impl ChangeRun {
 
     /// Stops the change before a step, with `text` as the reason. If the operator continues, `concern` counts as
     /// accepted.
-    pub(super) fn stop_for(&mut self, at: usize, concern: Option<Concern>, text: String) {
+    pub(super) fn stop_for(&mut self, at: usize, concern: Option<ChangeRisk>, text: String) {
         let open = OpenQuestion::new(Question::Stopped, concern, &text);
         self.note(at, text);
         self.halt(open, OperatorCommand::Stop);

@@ -124,7 +124,7 @@ struct ConnectTarget<'a> {
 
 impl<'a> ConnectTarget<'a> {
     fn of(uri: &'a Uri) -> Result<Self, ConnectError> {
-        let authority = uri.authority().map_or("", |it| it.as_str());
+        let authority = uri.authority().map_or("", |authority| authority.as_str());
         let host = uri.host().ok_or_else(|| {
             let source = io::Error::new(io::ErrorKind::InvalidInput, "the address has no host");
             ConnectError::Refused { address: uri.to_string(), source }

@@ -78,7 +78,7 @@ impl Proxies {
             let why = "is not of the form http://HOST:PORT, the only form that pinnace supports".to_owned();
             return Err(ConnectError::Proxy { proxy: origin, why });
         };
-        let name = format!("{} {origin}", found.uri().authority().map_or("", |it| it.as_str()));
+        let name = format!("{} {origin}", found.uri().authority().map_or("", |authority| authority.as_str()));
         Ok(Some(Proxy { uri: found.uri().clone(), login: found.basic_auth().cloned(), name }))
     }
 }

@@ -16,7 +16,7 @@ use rustls::server::ParsedCertificate;
 use rustls::sign::{CertifiedKey, SingleCertAndKey};
 use rustls::{CertificateError, ClientConfig, DigitallySignedStruct, RootCertStore, SignatureScheme};
 
-use crate::text_files::{FileKind, read_text};
+use crate::text_files::{InputFileKind, read_text};
 
 /// Supplies a connector with TLS settings, which may differ from host to host.
 pub(crate) trait TlsConfigProvider: Send + Sync {
@@ -75,7 +75,7 @@ impl Trust {
 /// Reads all certificates in a PEM file. The error message names the file.
 pub(crate) fn read_certificates(path: &Path) -> Result<Vec<CertificateDer<'static>>, String> {
     let unread = |why: &dyn Display| format!("the certificate {} cannot be read: {why}", path.display());
-    let text = read_text(path, FileKind::Certificates).map_err(|error| unread(&error))?;
+    let text = read_text(path, InputFileKind::Certificates).map_err(|error| unread(&error))?;
     let all: Vec<_> =
         CertificateDer::pem_slice_iter(text.as_bytes()).collect::<Result<_, _>>().map_err(|error| unread(&error))?;
     if all.is_empty() { Err(format!("{} contains no certificate in PEM format", path.display())) } else { Ok(all) }
@@ -85,7 +85,7 @@ pub(crate) fn read_certificates(path: &Path) -> Result<Vec<CertificateDer<'stati
 pub(crate) fn read_identity(certificate: &Path, key: &Path) -> Result<CertifiedKey, String> {
     let chain = read_certificates(certificate)?;
     let unread = |why: &dyn Display| format!("the key {} cannot be read: {why}", key.display());
-    let text = read_text(key, FileKind::Certificates).map_err(|error| unread(&error))?;
+    let text = read_text(key, InputFileKind::Certificates).map_err(|error| unread(&error))?;
     let secret = PrivateKeyDer::from_pem_slice(text.as_bytes()).map_err(|error| unread(&error))?;
     let identity =
         CertifiedKey::new(chain, provider().key_provider.load_private_key(secret).map_err(|error| unread(&error))?);

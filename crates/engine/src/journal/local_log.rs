@@ -129,9 +129,11 @@ impl LocalLog {
         let new = !self.path.exists();
         let mut file = private_file(&self.path).map_err(|cause| self.io("open", cause))?;
         self.lock(&file, false)?;
-        self.mend(&mut file)?;
+        self.set_torn_line_aside(&mut file)?;
         if new {
-            File::open(folder).and_then(|it| it.sync_all()).map_err(|cause| self.io("sync the folder of", cause))?;
+            File::open(folder)
+                .and_then(|folder| folder.sync_all())
+                .map_err(|cause| self.io("sync the folder of", cause))?;
         }
         Ok(file)
     }
@@ -191,9 +193,9 @@ impl LocalLog {
         };
         let mut file = open.map_err(|cause| self.io("open", cause))?;
         self.lock(&file, self.read_only)?;
-        let mended = if self.read_only { None } else { self.mend(&mut file)? };
+        let warning = if self.read_only { None } else { self.set_torn_line_aside(&mut file)? };
         let mut loaded = self.read_events(&mut file)?;
-        loaded.warnings.splice(..0, mended);
+        loaded.warnings.splice(..0, warning);
         Ok(loaded)
     }
 
@@ -217,7 +219,7 @@ impl LocalLog {
 
     /// Moves an incomplete last line to a `.torn` file, and returns a warning if there was one. The caller must hold
     /// the lock.
-    fn mend(&self, file: &mut File) -> Result<Option<String>, LocalLogError> {
+    fn set_torn_line_aside(&self, file: &mut File) -> Result<Option<String>, LocalLogError> {
         let length = file.metadata().map_err(|cause| self.io("read", cause))?.len();
         let whole = last_line(file, length).map_err(|cause| self.io("read", cause))?;
         if whole == length {

@@ -4,7 +4,7 @@
 //! older ones among them. So the readers here request a few lines first, estimate the rate of logging, and request more
 //! if needed.
 //!
-//! A *span* is the standard period over which requests and errors are counted (core's `SPAN`). Start at [`TaskLog`].
+//! A *span* is the standard period over which requests and errors are counted (core's `SPAN`). Start at [`TaskLogReader`].
 
 use std::time::Duration;
 
@@ -32,7 +32,7 @@ const MOST_SKIPPED: u32 = 2_000_000;
 
 /// Reads and counts the log of one task, until a deadline.
 #[derive(Clone, Copy)]
-pub(crate) struct TaskLog<'a> {
+pub(crate) struct TaskLogReader<'a> {
     pub docker: &'a Docker,
     pub task: &'a QueriedTask,
     /// When the task ended. `None` while it is running.
@@ -53,7 +53,7 @@ pub(crate) struct Counted {
     /// True if the read reached the end of the log.
     is_over: bool,
     has_start: bool,
-    /// Set by [`TaskLog::back_to`] if the allowance ran out before the read reached the requested time.
+    /// Set by [`TaskLogReader::back_to`] if the allowance ran out before the read reached the requested time.
     pub is_cut: bool,
 }
 
@@ -117,7 +117,7 @@ pub(crate) struct LogEnd {
     pub is_cut: bool,
 }
 
-impl TaskLog<'_> {
+impl TaskLogReader<'_> {
     /// Reads up to `lines` of the newest lines, skipping any that an earlier query covered. The result is marked as cut
     /// if the log may have more new lines.
     pub async fn sample(self, lines: u32) -> Result<LogEnd, Unread> {

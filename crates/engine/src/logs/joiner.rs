@@ -2,7 +2,7 @@
 //! streams arrive interleaved.
 
 use pinnace_core::swarm::id::NodeId;
-use pinnace_core::swarm::logs::{LogOrigin, StyledText};
+use pinnace_core::swarm::logs::{ColouredText, LogOrigin};
 use pinnace_core::text::size::size;
 use pinnace_core::time::Time;
 use tokio::time::Instant;
@@ -16,7 +16,7 @@ pub(super) struct LogLine {
     pub at: Option<Time>,
     pub task: Option<String>,
     pub node: Option<NodeId>,
-    pub text: StyledText,
+    pub text: ColouredText,
 }
 
 /// Joins log pieces into lines. It holds at most one unfinished line for each task and output stream.
@@ -73,7 +73,8 @@ impl OpenLine {
         let is_cut = self.length > self.kept.len();
         let received = String::from_utf8_lossy(&self.kept);
         // Truncation may have split a UTF-8 character.
-        let text = StyledText::read(received.trim_end_matches(if is_cut { char::REPLACEMENT_CHARACTER } else { '\r' }));
+        let text =
+            ColouredText::read(received.trim_end_matches(if is_cut { char::REPLACEMENT_CHARACTER } else { '\r' }));
         let (kept, length) = (self.kept.len() as u64, self.length as u64);
         let text = match (is_cut, has_ended) {
             (false, true) => text,

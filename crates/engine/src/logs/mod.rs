@@ -28,7 +28,7 @@ use tokio::time::{Instant, sleep, timeout, timeout_at};
 
 use crate::docker::{Docker, DockerError, LogPiece, LogRange, LogStream, LogTarget, TaskFilter};
 use pinnace_core::swarm::id::ServiceId;
-use pinnace_core::swarm::logs::{LONGEST_LINE, LogEntry, LogNews, LogOrigin, StyledText};
+use pinnace_core::swarm::logs::{ColouredText, LONGEST_LINE, LogEntry, LogNews, LogOrigin};
 use pinnace_core::time::Time;
 
 /// The maximum number of concurrent log streams. When following more services than this, the rest are polled in turn
@@ -283,7 +283,7 @@ impl<F: Fn(LogNews) + Send + Sync> LogReader<'_, F> {
         let mut lines = Vec::with_capacity(pieces.len());
         for piece in pieces {
             if piece.source == LogOrigin::Engine {
-                let report = StyledText::read(&String::from_utf8_lossy(&piece.text));
+                let report = ColouredText::read(&String::from_utf8_lossy(&piece.text));
                 if self.directory().read_engine_report(report.as_str()) {
                     self.report_gaps();
                 } else if !report.as_str().is_empty() {

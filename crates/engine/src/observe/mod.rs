@@ -27,7 +27,7 @@ use tokio::time::{Instant, sleep};
 
 use self::manager_contact::ManagerContact;
 pub(crate) use self::manager_contact::confirmed_nodes;
-use self::session::Session;
+use self::session::ObserverSession;
 use self::task_poll_selector::TaskPollSelector;
 use crate::cluster::Cluster;
 use crate::docker::{ApiListing, Docker, DockerError, TaskFilter};
@@ -80,7 +80,7 @@ pub async fn observe(cluster: Cluster, mut attention: watch::Receiver<OperatorAt
     loop {
         let began = Instant::now();
         let mut live = false;
-        let Err(ended) = Session::new(&cluster, &mut attention, &mut contact, &out).run(&mut live).await;
+        let Err(ended) = ObserverSession::new(&cluster, &mut attention, &mut contact, &out).run(&mut live).await;
         if live {
             failures = 0;
         }

@@ -1,7 +1,7 @@
 //! Observes a swarm over one connection: loads the initial state, follows Docker's events, and polls what sends no
 //! events.
 //!
-//! Start at [`Session::run`]. Events and timers queue reads, `launch` starts the queued reads, and `pass_on` turns
+//! Start at [`ObserverSession::run`]. Events and timers queue reads, `launch` starts the queued reads, and `pass_on` turns
 //! their results into observations.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -24,7 +24,9 @@ use super::{
     unreadable,
 };
 use crate::cluster::Cluster;
-use crate::docker::{ApiListing, Docker, DockerError, Event, EventStream, ServiceList, TaskFilter, released_group};
+use crate::docker::{
+    ApiListing, Docker, DockerError, DockerEvent, EventStream, ServiceList, TaskFilter, released_group,
+};
 use crate::journal::Journal;
 
 /// How long to collect Docker events before reading all the affected objects in one request.
@@ -84,7 +86,7 @@ struct QueuedReads {
 }
 
 #[expect(clippy::struct_excessive_bools, reason = "the flags are independent")]
-pub(super) struct Session<'a, F> {
+pub(super) struct ObserverSession<'a, F> {
     docker: &'a Docker,
     journal: &'a Journal,
     attention: &'a mut watch::Receiver<OperatorAttention>,
@@ -101,7 +103,7 @@ pub(super) struct Session<'a, F> {
     due: QueuedReads,
     /// When to process the collected Docker events. `None` if no events are waiting.
     gather: Option<Instant>,
-    events: Vec<Event>,
+    events: Vec<DockerEvent>,
     services_at: Instant,
     running_at: Instant,
     painted: (bool, bool),
@@ -121,7 +123,7 @@ pub(super) struct Session<'a, F> {
     failed: BTreeSet<CallKind>,
 }
 
-impl<'a, F: Fn(Observation)> Session<'a, F> {
+impl<'a, F: Fn(Observation)> ObserverSession<'a, F> {
     pub(super) fn new(
         cluster: &'a Cluster,
         attention: &'a mut watch::Receiver<OperatorAttention>,

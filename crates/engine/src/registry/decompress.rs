@@ -7,7 +7,7 @@ use std::io::{self, BufRead, BufReader, Read};
 
 use bytes::Bytes;
 use flate2::bufread::MultiGzDecoder;
-use pinnace_core::image::registry::FileKind;
+use pinnace_core::image::registry::ImageFileKind;
 use pinnace_core::reference::Digest;
 use pinnace_core::text::hash::hex;
 use pinnace_core::text::sanitize::clean;
@@ -153,36 +153,36 @@ struct TarExtendedHeader {
 /// read long names of any size into memory.
 fn archive(from: impl Read, tree: &mut FileTree) -> Result<(), String> {
     let mut archive = tar::Archive::new(from);
-    let mut told = TarExtendedHeader::default();
+    let mut extended = TarExtendedHeader::default();
     for entry in archive.entries().map_err(|error| cause(&error))?.raw(true) {
         let mut entry = entry.map_err(|error| cause(&error))?;
         let kind = entry.header().entry_type();
         if kind.is_gnu_longname() || kind.is_gnu_longlink() || kind.is_pax_local_extensions() {
             let header = header(&mut entry)?;
             if kind.is_pax_local_extensions() {
-                told.pax(&header);
+                extended.pax(&header);
             } else if kind.is_gnu_longname() {
-                told.path = Some(header);
+                extended.path = Some(header);
             }
             continue;
         }
-        let told = std::mem::take(&mut told);
+        let extended = std::mem::take(&mut extended);
         let what = match kind {
             kind if kind.is_pax_global_extensions() => continue,
-            kind if kind.is_dir() => FileKind::Dir,
-            kind if kind.is_symlink() => FileKind::Link,
-            kind if kind.is_character_special() || kind.is_block_special() || kind.is_fifo() => FileKind::Special,
+            kind if kind.is_dir() => ImageFileKind::Dir,
+            kind if kind.is_symlink() => ImageFileKind::Link,
+            kind if kind.is_character_special() || kind.is_block_special() || kind.is_fifo() => ImageFileKind::Special,
             kind if kind.is_gnu_sparse() => {
                 return Err("it has files in an old sparse format, which is not supported".into());
             }
-            _ => FileKind::File,
+            _ => ImageFileKind::File,
         };
-        let path = told.path.unwrap_or_else(|| entry.header().path_bytes().into_owned());
+        let path = extended.path.unwrap_or_else(|| entry.header().path_bytes().into_owned());
         let in_header = entry.header().entry_size().map_err(|error| cause(&error))?;
-        if told.size.is_some_and(|size| size != in_header) {
+        if extended.size.is_some_and(|size| size != in_header) {
             return Err("it has a file of more than 8 GB, which is not supported".to_owned());
         }
-        let size = if what == FileKind::File && !kind.is_hard_link() { in_header } else { 0 };
+        let size = if what == ImageFileKind::File && !kind.is_hard_link() { in_header } else { 0 };
         tree.add(&path, what, size)?;
     }
     Ok(())
@@ -219,6 +219,6 @@ fn cause(error: &io::Error) -> String {
     }
     // The libraries' messages can quote the bad input, so sanitize and truncate them. Our own size limit message is a
     // whole sentence, and needs no prefix.
-    let said: String = clean(&error.to_string()).chars().take(SAID).collect();
-    if error.kind() == io::ErrorKind::FileTooLarge { said } else { format!("it cannot be unpacked: {said}") }
+    let text: String = clean(&error.to_string()).chars().take(SAID).collect();
+    if error.kind() == io::ErrorKind::FileTooLarge { text } else { format!("it cannot be unpacked: {text}") }
 }

@@ -136,8 +136,8 @@ pub(super) fn refusal(status: StatusCode, body: &[u8]) -> LookupError {
 
 /// Formats an error response as `HTTP 503 Service Unavailable: <the server's message>`.
 pub(super) fn status_line(status: StatusCode, body: &[u8]) -> String {
-    let said = reason(body);
-    if said.is_empty() { format!("HTTP {status}") } else { format!("HTTP {status}: {said}") }
+    let message = reason(body);
+    if message.is_empty() { format!("HTTP {status}") } else { format!("HTTP {status}: {message}") }
 }
 
 /// Extracts the message from the body of an error response, sanitized and truncated. Returns an empty string if there
@@ -146,7 +146,7 @@ pub(super) fn status_line(status: StatusCode, body: &[u8]) -> String {
 /// Registries send an `errors` list (OCI distribution-spec), sometimes with their own codes. Token servers and proxies
 /// use other JSON fields, or plain text. HTML is never quoted.
 fn reason(body: &[u8]) -> String {
-    let said = if let Ok(json) = serde_json::from_slice::<Value>(body) {
+    let message = if let Ok(json) = serde_json::from_slice::<Value>(body) {
         let error = json.get("errors").and_then(|errors| errors.get(0)).unwrap_or(&json);
         let members = ["message", "error_description", "details", "detail", "error", "code"];
         let texts = members.iter().filter_map(|member| error.get(member)?.as_str());
@@ -156,7 +156,7 @@ fn reason(body: &[u8]) -> String {
         let is_text = !text.contains(['<', '{', char::REPLACEMENT_CHARACTER]);
         text.trim().lines().next().filter(|_| is_text).unwrap_or_default().to_owned()
     };
-    clean(&said).trim().trim_end_matches('.').chars().take(WORDS).collect()
+    clean(&message).trim().trim_end_matches('.').chars().take(WORDS).collect()
 }
 
 /// Returns an error if the response is an HTML page instead of registry data, for example from a sign-in page or a

@@ -124,7 +124,7 @@ impl RegistryClientInner {
         if status != StatusCode::BAD_REQUEST || uri.scheme_str() != Some("http") {
             return refusal(status, body);
         }
-        let authority = uri.authority().map_or("", |it| it.as_str());
+        let authority = uri.authority().map_or("", |authority| authority.as_str());
         let cell = lock(&self.insecure.schemes).get(authority).cloned();
         if let Some(cell) = cell {
             *cell.lock().await = None;
@@ -135,7 +135,7 @@ impl RegistryClientInner {
     /// Checks that it is safe to send credentials to `uri`. Plain HTTP is allowed only for an insecure registry that
     /// has never accepted TLS.
     pub(super) async fn check_safe_for_credentials(&self, uri: &Uri) -> Result<(), LookupError> {
-        let authority = uri.authority().map_or("", |it| it.as_str());
+        let authority = uri.authority().map_or("", |value| value.as_str());
         if uri.scheme_str() == Some("https") {
             return Ok(());
         }
@@ -157,7 +157,7 @@ impl RegistryClientInner {
                 .insecure
                 .file
                 .as_ref()
-                .map_or("the list of known https registries".to_owned(), |it| it.display().to_string());
+                .map_or("the list of known https registries".to_owned(), |value| value.display().to_string());
             return refused(
                 cause,
                 format!(

@@ -208,7 +208,7 @@ impl RegistryConnector {
     }
 
     async fn reach(&self, uri: &Uri) -> Result<Connection, RegistryConnectError> {
-        let authority = uri.authority().map_or("", |it| it.as_str());
+        let authority = uri.authority().map_or("", |authority| authority.as_str());
         let lately = lock(&self.down).get(authority).cloned();
         if let Some((_, error)) = lately.filter(|(at, _)| at.elapsed() < AGAIN) {
             return Err(error);

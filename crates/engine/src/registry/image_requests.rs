@@ -189,7 +189,7 @@ impl RegistryClientInner {
         let answer = self.open(image, method, uri, accept).await?.whole(most).await?;
         let mut allowances = lock(&self.allowances);
         match allowance(&answer.headers) {
-            Some(told) => drop(allowances.insert(image.host.clone(), told)),
+            Some(reported) => drop(allowances.insert(image.host.clone(), reported)),
             // The registry no longer reports a limit, so an earlier limit does not apply to the current credentials.
             None if asks_anew => drop(allowances.remove(&image.host)),
             None => {}
@@ -266,7 +266,7 @@ impl RegistryClientInner {
         let Some(shown) = &grant.shown else {
             return Err(grant.unread.unwrap_or(LookupError::NoCredentials));
         };
-        if grant.header.as_ref().is_some_and(|it| it.as_bytes().starts_with(b"Basic")) {
+        if grant.header.as_ref().is_some_and(|header| header.as_bytes().starts_with(b"Basic")) {
             self.note_refused(image, shown);
         }
         Err(LookupError::Denied)
@@ -292,7 +292,10 @@ impl RegistryClientInner {
         }
         let credential = self.credentials.get_for(image).await;
         let secret = credential.as_ref().ok().and_then(Option::as_ref);
-        if lock(&self.refused).get(&image.host).is_some_and(|(at, it)| at.elapsed() < REFUSED && Some(it) == secret) {
+        if lock(&self.refused)
+            .get(&image.host)
+            .is_some_and(|(at, value)| at.elapsed() < REFUSED && Some(value) == secret)
+        {
             return Err(LookupError::Denied);
         }
         let unread = credential.as_ref().err().cloned().map(LookupError::from);
@@ -312,7 +315,7 @@ impl RegistryClientInner {
                 }
                 request.headers_mut().insert(header::USER_AGENT, self.user_agent());
                 let answer = self.http.send(&request, TOKEN).await?;
-                let server = request.uri().authority().map_or("", |it| it.as_str());
+                let server = request.uri().authority().map_or("", |value| value.as_str());
                 let token = auth::token_of(&answer, server, secret.is_some());
                 // A 403 concerns this repository only (ghcr.io, GitLab).
                 if let (Err(LookupError::Denied), Some(secret)) = (&token, secret)
@@ -363,7 +366,7 @@ impl RegistryClientInner {
             };
             let Some(location) = location else {
                 if answer.status == StatusCode::UNAUTHORIZED && !is_home {
-                    let from = home.1.as_ref().map_or("", |it| it.as_str());
+                    let from = home.1.as_ref().map_or("", |authority| authority.as_str());
                     let to = answer.host();
                     let text = format!("{from} redirects to {to}, which requires credentials; none were sent there");
                     return Err(LookupError::Other(text));
@@ -374,7 +377,7 @@ impl RegistryClientInner {
             let _ = answer.whole(MOST).await;
             uri = join(&uri, &location)
                 .ok_or_else(|| LookupError::Other("a redirect to an unusable address".to_owned()))?;
-            let host = uri.authority().map_or("", |it| it.as_str());
+            let host = uri.authority().map_or("", |authority| authority.as_str());
             if home.0 && uri.scheme_str() == Some("http") && !self.policy.is_insecure(host) {
                 return Err(LookupError::Other(format!(
                     "a redirect from https to plain http at {host} was not followed"

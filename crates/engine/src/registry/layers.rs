@@ -125,7 +125,7 @@ impl RegistryClientInner {
         // The block owns the sender, so the decompression sees the end of the layer however the download ends.
         let feed = async move {
             let before = reading.bytes;
-            let mut told = reading.bytes;
+            let mut reported = reading.bytes;
             let host = opened.host().to_owned();
             while let Some(piece) =
                 timeout(bounds.silence, opened.chunk()).await.map_err(|_| silent(&host, bounds.silence))??
@@ -135,8 +135,8 @@ impl RegistryClientInner {
                     let size = layer.size;
                     return Err(LookupError::Other(format!("it is longer than the {size} bytes in its manifest")));
                 }
-                if reading.bytes - told >= STEP {
-                    told = reading.bytes;
+                if reading.bytes - reported >= STEP {
+                    reported = reading.bytes;
                     progress(*reading);
                 }
                 if to.send(piece).await.is_err() {
@@ -183,7 +183,7 @@ mod tests {
 
     use std::io::Write as _;
 
-    use pinnace_core::image::registry::{FileKind, ImageInfo, ImageLayer, LayerReadProgress};
+    use pinnace_core::image::registry::{ImageFileKind, ImageInfo, ImageLayer, LayerReadProgress};
 
     use crate::registry::test_server::*;
     use crate::registry::*;
@@ -291,13 +291,13 @@ mod tests {
         assert_eq!(
             found,
             [
-                ("/bin", FileKind::Link, 0),
-                ("/etc", FileKind::Dir, 0),
-                ("/etc/y", FileKind::File, 5),
-                ("/lib", FileKind::Dir, 0),
-                ("/lib/a.so", FileKind::File, 8),
-                ("/lib/c.so", FileKind::File, 0),
-                ("/usr/bin/postgres", FileKind::File, 16),
+                ("/bin", ImageFileKind::Link, 0),
+                ("/etc", ImageFileKind::Dir, 0),
+                ("/etc/y", ImageFileKind::File, 5),
+                ("/lib", ImageFileKind::Dir, 0),
+                ("/lib/a.so", ImageFileKind::File, 8),
+                ("/lib/c.so", ImageFileKind::File, 0),
+                ("/usr/bin/postgres", ImageFileKind::File, 16),
             ]
         );
         let shown: Vec<_> =

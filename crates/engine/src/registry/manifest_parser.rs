@@ -114,13 +114,13 @@ pub(super) fn no_manifest(kind: &str) -> LookupError {
 fn entry(listed: ImageIndexEntry) -> Option<IndexEntry> {
     let digest = Digest::parse(&listed.digest)?;
     let (platform, variant) = match listed.platform {
-        Some(it) => {
-            let platform = Platform::new(&clean(&it.os.to_string()), &clean(&it.architecture.to_string()));
-            (Some(platform), short(&it.variant.unwrap_or_default()))
+        Some(found) => {
+            let platform = Platform::new(&clean(&found.os.to_string()), &clean(&found.architecture.to_string()));
+            (Some(platform), short(&found.variant.unwrap_or_default()))
         }
         None => (None, String::new()),
     };
-    let nothing = platform.as_ref().is_some_and(|it| it.is_unknown() || it.os.is_empty());
+    let nothing = platform.as_ref().is_some_and(|found| found.is_unknown() || found.os.is_empty());
     let image = [OCI_IMAGE_MEDIA_TYPE, IMAGE_MANIFEST_MEDIA_TYPE].contains(&listed.media_type.as_str());
     let nested = [OCI_IMAGE_INDEX_MEDIA_TYPE, IMAGE_MANIFEST_LIST_MEDIA_TYPE].contains(&listed.media_type.as_str());
     let note = |key: &str| listed.annotations.as_ref().and_then(|notes| notes.get(key));

@@ -5,7 +5,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use pinnace_core::image::registry::{FileEntry, FileKind};
+use pinnace_core::image::registry::{FileEntry, ImageFileKind};
 use pinnace_core::text::sanitize::clean;
 
 /// The name prefix of a whiteout, which removes an entry of a lower layer.
@@ -24,7 +24,7 @@ type PathKey = String;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 struct TreeEntry {
-    kind: FileKind,
+    kind: ImageFileKind,
     size: u64,
 }
 
@@ -55,7 +55,7 @@ impl FileTree {
 
     /// Adds a tar entry, which may be a whiteout, to the current layer. Fails if the path is invalid or a limit is
     /// exceeded.
-    pub fn add(&mut self, path: &[u8], kind: FileKind, size: u64) -> Result<(), String> {
+    pub fn add(&mut self, path: &[u8], kind: ImageFileKind, size: u64) -> Result<(), String> {
         self.entries += 1;
         self.names += path.len();
         if path.len() > LONGEST {
@@ -105,7 +105,7 @@ impl FileTree {
             self.empty(&folder);
         }
         for (key, node) in std::mem::take(&mut self.fresh) {
-            if node.kind != FileKind::Dir {
+            if node.kind != ImageFileKind::Dir {
                 self.empty(&key);
             }
             self.below.insert(key, node);
@@ -173,9 +173,9 @@ mod tests {
         for layer in layers {
             for path in *layer {
                 let kind = match path.chars().last() {
-                    Some('/') => FileKind::Dir,
-                    Some('@') => FileKind::Link,
-                    _ => FileKind::File,
+                    Some('/') => ImageFileKind::Dir,
+                    Some('@') => ImageFileKind::Link,
+                    _ => ImageFileKind::File,
                 };
                 tree.add(path.trim_end_matches('@').as_bytes(), kind, 1).unwrap();
             }
@@ -221,19 +221,19 @@ mod tests {
     #[test]
     fn limits() {
         let mut tree = FileTree::new(2);
-        tree.add(b"a", FileKind::File, 0).unwrap();
-        tree.add(b"a", FileKind::File, 0).unwrap();
-        let error = tree.add(b"a", FileKind::File, 0).unwrap_err();
+        tree.add(b"a", ImageFileKind::File, 0).unwrap();
+        tree.add(b"a", ImageFileKind::File, 0).unwrap();
+        let error = tree.add(b"a", ImageFileKind::File, 0).unwrap_err();
         assert_eq!(error, "the image has more than the limit of 2 files");
         for path in ["../a", "a/../../b", "/../etc/passwd"] {
-            let error = FileTree::new(9).add(path.as_bytes(), FileKind::File, 0).unwrap_err();
+            let error = FileTree::new(9).add(path.as_bytes(), ImageFileKind::File, 0).unwrap_err();
             assert_eq!(error, format!("it has a path that leads out of the image, which Docker refuses: `{path}`"));
         }
-        let error = FileTree::new(9).add(&[b'a'; 5000], FileKind::File, 0).unwrap_err();
+        let error = FileTree::new(9).add(&[b'a'; 5000], ImageFileKind::File, 0).unwrap_err();
         assert_eq!(error, "it has a path of more than 4096 bytes");
         let mut tree = FileTree::new(usize::MAX);
         let path = "d".repeat(4000);
-        let error = (0..).find_map(|_| tree.add(path.as_bytes(), FileKind::Dir, 0).err()).unwrap();
+        let error = (0..).find_map(|_| tree.add(path.as_bytes(), ImageFileKind::Dir, 0).err()).unwrap();
         assert_eq!(error, "the image's file names take more than 128 MB");
     }
 

@@ -56,7 +56,7 @@ impl RegistryClientInner {
             let (before, some) = (tags.names.len(), !listed.is_empty());
             for name in listed {
                 // A name that is not a valid tag cannot be requested either.
-                if ImageRef::parse(&format!("a:{name}")).is_ok_and(|it| it.digest.is_none())
+                if ImageRef::parse(&format!("a:{name}")).is_ok_and(|image| image.digest.is_none())
                     && known.insert(name.clone())
                 {
                     tags.names.push(name);

@@ -200,5 +200,5 @@ pub(super) fn image(text: &str) -> ImageRef {
 }
 
 pub(super) fn linux(architectures: &[&str]) -> Vec<Platform> {
-    architectures.iter().map(|it| Platform::new("linux", it)).collect()
+    architectures.iter().map(|architecture| Platform::new("linux", architecture)).collect()
 }

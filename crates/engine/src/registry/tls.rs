@@ -127,7 +127,10 @@ fn files_in(folder: &Path) -> Files {
 /// keys are often readable only by root, and the registry may not require a client certificate.
 fn make(system: Option<&Trust>, files: &Files) -> Result<ClientConfig, String> {
     let ending = |end: &'static str| {
-        files.iter().map(|(path, _)| path).filter(move |path| path.extension().is_some_and(|it| it == end))
+        files
+            .iter()
+            .map(|(path, _)| path)
+            .filter(move |path| path.extension().is_some_and(|extension| extension == end))
     };
     let report = |why: &String| tracing::warn!("{why}");
     let own = ending("crt").filter_map(|path| read_certificates(path).inspect_err(report).ok()).flatten();

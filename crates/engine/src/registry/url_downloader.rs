@@ -58,7 +58,7 @@ impl UrlDownloader {
             let Some(to) = to else { return Err(status_line(answer.status, &answer.body)) };
             let to = join(&uri, to).ok_or_else(|| "a redirect to an unusable address".to_owned())?;
             if uri.scheme_str() == Some("https") && to.scheme_str() == Some("http") {
-                let host = to.authority().map_or("", |it| it.as_str());
+                let host = to.authority().map_or("", |authority| authority.as_str());
                 return Err(format!("a redirect from https to plain http at {host} was not followed"));
             }
             uri = to;

@@ -27,7 +27,7 @@ use sigstore_verify::types::{
 use sigstore_verify::{VerificationPolicy, Verifier};
 
 use crate::registry::{Attachment, RegistryClient};
-use crate::text_files::{FileKind, read_text};
+use crate::text_files::{InputFileKind, read_text};
 
 /// The predicate type that marks a statement as a signature, as opposed to an attestation.
 const SIGNATURE: &str = "https://sigstore.dev/cosign/sign/v1";
@@ -86,7 +86,8 @@ struct RuleVerifier<'a> {
 impl<'a> RuleVerifier<'a> {
     fn of(rule: &'a TrustRule) -> Result<Self, String> {
         let read = |file: &str| {
-            read_text(Path::new(file), FileKind::Certificates).map_err(|why| format!("{file} cannot be read: {why}"))
+            read_text(Path::new(file), InputFileKind::Certificates)
+                .map_err(|why| format!("{file} cannot be read: {why}"))
         };
         let key = match &rule.signer {
             Signer::Key(file) => {
@@ -130,9 +131,9 @@ impl<'a> RuleVerifier<'a> {
                 self.verify_bundle(Sha256Hash::from_hex(hex).map_err(|_| OTHER_IMAGE)?.into(), &bundle)
             }
             Attachment::Legacy(payload, annotations) => {
-                let said = &serde_json::from_slice::<Value>(payload).unwrap_or_default()["critical"];
-                if said["image"]["docker-manifest-digest"] != digest.as_str()
-                    || ![LEGACY_SIGNATURE, SIGNATURE].iter().any(|kind| said["type"] == *kind)
+                let claims = &serde_json::from_slice::<Value>(payload).unwrap_or_default()["critical"];
+                if claims["image"]["docker-manifest-digest"] != digest.as_str()
+                    || ![LEGACY_SIGNATURE, SIGNATURE].iter().any(|kind| claims["type"] == *kind)
                 {
                     return Err(OTHER_IMAGE.to_owned());
                 }

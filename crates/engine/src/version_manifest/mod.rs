@@ -25,7 +25,7 @@ use tokio::time::Instant;
 use crate::clock;
 use crate::private_files::{private_folder, replace};
 use crate::registry::{RegistryTransport, UrlDownloader};
-use crate::text_files::{FileKind, read_text};
+use crate::text_files::{InputFileKind, read_text};
 
 /// The timeout for downloading the version manifest, including redirects.
 const LIMIT: Duration = Duration::from_secs(10);
@@ -145,15 +145,15 @@ impl VersionManifestLoader {
 }
 
 fn read_file(path: &Path, host: &str) -> Result<VersionManifest, String> {
-    let told = |why: String| format!("{}: {}", path.display(), clean(&why));
-    let (text, at) = read(path).map_err(|error| told(format!("cannot be read: {error}")))?;
+    let with_place = |why: String| format!("{}: {}", path.display(), clean(&why));
+    let (text, at) = read(path).map_err(|error| with_place(format!("cannot be read: {error}")))?;
     let origin = VersionManifestOrigin::File(path.display().to_string());
-    VersionManifest::parse(&text, host, origin, at).map_err(|error| told(error.to_string()))
+    VersionManifest::parse(&text, host, origin, at).map_err(|error| with_place(error.to_string()))
 }
 
 /// Returns a manifest file's text and its modification time.
 fn read(path: &Path) -> io::Result<(String, Option<Time>)> {
-    Ok((read_text(path, FileKind::VersionManifest)?, fs::metadata(path)?.modified().ok().map(clock::at)))
+    Ok((read_text(path, InputFileKind::VersionManifest)?, fs::metadata(path)?.modified().ok().map(clock::at)))
 }
 
 async fn off_thread<T: Send + 'static>(work: impl FnOnce() -> Result<T, String> + Send + 'static) -> Result<T, String> {
@@ -185,12 +185,12 @@ impl CachedVersionUrl {
 
     /// Downloads and parses the manifest. A valid manifest is also cached on disk.
     async fn fetch(&self, host: &str) -> Result<VersionManifest, String> {
-        let told = |why: String| format!("{}: {}", self.url, clean(&why));
-        let body = self.fetch.get(&self.url, MOST, LIMIT).await.map_err(told)?;
-        let text = String::from_utf8(body.to_vec()).map_err(|_| told("invalid JSON: not UTF-8".to_owned()))?;
+        let with_place = |why: String| format!("{}: {}", self.url, clean(&why));
+        let body = self.fetch.get(&self.url, MOST, LIMIT).await.map_err(with_place)?;
+        let text = String::from_utf8(body.to_vec()).map_err(|_| with_place("invalid JSON: not UTF-8".to_owned()))?;
         let origin = VersionManifestOrigin::Url(self.url.clone());
-        let manifest =
-            VersionManifest::parse(&text, host, origin, Some(clock::now())).map_err(|error| told(error.to_string()))?;
+        let manifest = VersionManifest::parse(&text, host, origin, Some(clock::now()))
+            .map_err(|error| with_place(error.to_string()))?;
         if !self.keep.read_only
             && let Some(path) = self.path()
         {

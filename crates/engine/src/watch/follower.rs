@@ -12,7 +12,7 @@ use pinnace_core::world::{ConnectionState, World};
 use tokio::runtime::Handle;
 use tokio::sync::mpsc;
 
-use super::{ClusterWatch, News};
+use super::{ClusterNews, ClusterWatch};
 use crate::cluster::Cluster;
 
 /// How many of the newest history entries have their journal records loaded.
@@ -20,7 +20,7 @@ const NEWEST: usize = 60;
 
 pub struct Follower<'a> {
     watch: ClusterWatch,
-    news: mpsc::UnboundedReceiver<News>,
+    news: mpsc::UnboundedReceiver<ClusterNews>,
     settings: &'a Settings,
     protection: WriteProtection,
     world: World,
@@ -87,30 +87,31 @@ impl<'a> Follower<'a> {
         self.watch.end().await;
     }
 
-    fn take(&mut self, news: News, now: Time) {
+    fn take(&mut self, news: ClusterNews, now: Time) {
         let registries = &mut self.recorder.registries;
         match news {
-            News::Observed(all) => {
+            ClusterNews::Observed(all) => {
                 for seen in all {
                     registries.see(&seen);
                     self.world.apply(seen, now);
                 }
             }
-            News::Learned(learned) => registries.learn(&mut self.facts, learned),
-            News::Unanswered { wants, fault } => {
+            ClusterNews::Learned(learned) => registries.learn(&mut self.facts, learned),
+            ClusterNews::Unanswered { wants, fault } => {
                 tracing::info!("{fault}; hint: {}", fault.hint());
                 for want in wants {
                     self.facts.fail(&want, now);
                 }
             }
-            News::Pinged { host, down } => drop(registries.note(&mut self.facts, &host, now, down.as_deref())),
+            ClusterNews::Pinged { host, down } => drop(registries.note(&mut self.facts, &host, now, down.as_deref())),
         }
     }
 
     fn queries(&mut self, now: Time) -> BTreeSet<FactQuery> {
         let mut wants = failed_image_queries(&self.world, &mut self.facts, now);
         let timeline = incident_entries(&self.world, None);
-        let unread = timeline.iter().take(NEWEST).filter_map(HistoryEntry::change).filter(|it| it.record.is_none());
+        let unread =
+            timeline.iter().take(NEWEST).filter_map(HistoryEntry::change).filter(|change| change.record.is_none());
         wants.extend(unread.map(|change| FactQuery::Record(change.ticket.change.clone())));
         wants.extend(self.world.watch_databases(&mut self.facts, false, now));
         wants.extend(self.recorder.queries().iter().cloned());

@@ -1,7 +1,7 @@
 //! Follows one cluster in the background for a front end. Start at [`ClusterWatch`].
 //!
 //! A `ClusterWatch` observes the swarm, answers fact queries, pings registries, and records events and the deploys of
-//! other tools. Its results arrive as [`News`], which the console turns into messages. The console has one watch for
+//! other tools. Its results arrive as [`ClusterNews`], which the console turns into messages. The console has one watch for
 //! each cluster.
 //!
 //! [`Follower`] runs a watch without a console, as `record --follow` does. `log_turns.rs` limits how many logs are read
@@ -31,7 +31,7 @@ use tokio::task::JoinHandle;
 
 use crate::cluster::Cluster;
 use crate::docker::{DockerError, NotKept};
-use crate::fact_lookup::Answer;
+use crate::fact_lookup::QueryAnswer;
 use crate::journal::LocalLogError;
 use crate::lock;
 use crate::observe::{OperatorAttention, observe};
@@ -44,7 +44,7 @@ const PING: Duration = Duration::from_secs(60);
 const PING_AFTER_FAILURE: Duration = Duration::from_secs(12);
 
 #[derive(Debug)]
-pub enum News {
+pub enum ClusterNews {
     /// Observations to apply to the `World`, in order.
     Observed(Vec<Observation>),
     /// The answer to a query about an image, or the reason why the lookup failed.
@@ -55,12 +55,12 @@ pub enum News {
     Pinged { host: String, down: Option<String> },
 }
 
-/// Observes one cluster in the background. Requests return immediately, and their results arrive as [`News`]. Dropping
+/// Observes one cluster in the background. Requests return immediately, and their results arrive as [`ClusterNews`]. Dropping
 /// the watch stops the observation.
 pub struct ClusterWatch {
     pub cluster: Cluster,
     handle: Handle,
-    tell: Arc<dyn Fn(News) + Send + Sync>,
+    tell: Arc<dyn Fn(ClusterNews) + Send + Sync>,
     attention: watch::Sender<OperatorAttention>,
     /// The swarm's id, or `None` until Docker has reported it.
     swarm: watch::Receiver<Option<String>>,
@@ -76,22 +76,22 @@ impl ClusterWatch {
         handle: Handle,
         cluster: Cluster,
         turn: impl Future<Output = ()> + Send + 'static,
-        tell: impl Fn(News) + Send + Sync + 'static,
+        tell: impl Fn(ClusterNews) + Send + Sync + 'static,
     ) -> Self {
-        let tell: Arc<dyn Fn(News) + Send + Sync> = Arc::new(tell);
+        let tell: Arc<dyn Fn(ClusterNews) + Send + Sync> = Arc::new(tell);
         let (attention, attended) = watch::channel(OperatorAttention { at_keys: true, ..OperatorAttention::default() });
-        let (told, swarm) = watch::channel(None);
+        let (sender, swarm) = watch::channel(None);
         let silent = Arc::new(Mutex::new(BTreeMap::new()));
         let (out, still) = (Arc::clone(&tell), Arc::clone(&silent));
         let observer = observe(cluster.clone(), attended, move |seen| {
             match &seen {
-                Observation::Engine(engine) => drop(told.send_replace(Some(engine.swarm.clone()))),
+                Observation::Engine(engine) => drop(sender.send_replace(Some(engine.swarm.clone()))),
                 Observation::Silent(ticket) => {
                     lock(&still).insert(ticket.config.clone(), ticket.index);
                 }
                 _ => {}
             }
-            out(News::Observed(vec![seen]));
+            out(ClusterNews::Observed(vec![seen]));
         });
         let earlier = tell_earlier_events(cluster.clone(), swarm.clone(), Arc::clone(&tell));
         handle.spawn(async move {
@@ -128,14 +128,14 @@ impl ClusterWatch {
                     _ => answer.await,
                 };
                 tell(match answer {
-                    Ok(Answer::Observed(seen)) => News::Observed(seen),
-                    Ok(Answer::Learned(learned)) => {
+                    Ok(QueryAnswer::Observed(seen)) => ClusterNews::Observed(seen),
+                    Ok(QueryAnswer::Learned(learned)) => {
                         if let Some(seen) = Observation::of_fact(&learned) {
-                            tell(News::Observed(vec![seen]));
+                            tell(ClusterNews::Observed(vec![seen]));
                         }
-                        News::Learned(learned)
+                        ClusterNews::Learned(learned)
                     }
-                    Err(fault) => News::Unanswered { wants, fault },
+                    Err(fault) => ClusterNews::Unanswered { wants, fault },
                 });
             });
         }
@@ -154,7 +154,7 @@ impl ClusterWatch {
                     let down = cluster.ping(host).await.err().map(|why| why.text().into_owned());
                     // Ping sooner after a failure, so that both an outage and its end are noticed quickly.
                     wait = if down.is_some() { PING_AFTER_FAILURE } else { wait };
-                    tell(News::Pinged { host: host.clone(), down });
+                    tell(ClusterNews::Pinged { host: host.clone(), down });
                 }
             }
         });
@@ -174,8 +174,8 @@ impl ClusterWatch {
                         tracing::warn!(%error, "cannot record what happened");
                     }
                 }
-                Recording::Watched(swarm) => match cluster.watch_on(&swarm).await {
-                    Ok(times) => tell(News::Observed(vec![Observation::Unwatched(times)])),
+                Recording::Watched(swarm) => match cluster.record_watching(&swarm).await {
+                    Ok(times) => tell(ClusterNews::Observed(vec![Observation::Unwatched(times)])),
                     Err(error) => tracing::warn!(%error, "cannot record that the swarm is watched"),
                 },
                 Recording::Releases(captures) => {
@@ -184,12 +184,12 @@ impl ClusterWatch {
                         tracing::warn!(%error, group = %capture.group);
                         // This makes the recorder try again on its next pass.
                         if matches!(&error, NotKept::Fault(fault) if !fault.is_final()) {
-                            tell(News::Observed(vec![Observation::ReleasesChanged(capture.group.hash())]));
+                            tell(ClusterNews::Observed(vec![Observation::ReleasesChanged(capture.group.hash())]));
                         }
                     }
                 }
                 Recording::LossCheck => match Box::pin(cluster.docker.release_loss(None)).await {
-                    Ok(loss) => tell(News::Observed(vec![Observation::ReleaseLoss(loss)])),
+                    Ok(loss) => tell(ClusterNews::Observed(vec![Observation::ReleaseLoss(loss)])),
                     Err(error) => tracing::warn!(%error, "cannot check the releases"),
                 },
                 Recording::Deploys(records) => {
@@ -226,7 +226,7 @@ impl ClusterWatch {
 async fn tell_earlier_events(
     cluster: Cluster,
     mut swarm: watch::Receiver<Option<String>>,
-    tell: Arc<dyn Fn(News) + Send + Sync>,
+    tell: Arc<dyn Fn(ClusterNews) + Send + Sync>,
 ) {
     // If the sender is gone, the observation has ended.
     let Ok(swarm) = swarm.wait_for(Option::is_some).await.map(|known| known.clone()) else { return };
@@ -234,7 +234,7 @@ async fn tell_earlier_events(
         tracing::warn!(%error, "what was seen earlier is left out");
         Vec::new()
     });
-    tell(News::Observed(vec![Observation::Events(events)]));
+    tell(ClusterNews::Observed(vec![Observation::Events(events)]));
 }
 
 /// Appends other tools' deploys to the local log, skipping those that the log already has.

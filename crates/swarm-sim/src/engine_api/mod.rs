@@ -168,8 +168,8 @@ fn error(refusal: &ApiError) -> Response<Body> {
     respond(refusal.status, "application/json", full_body(format!("{body}\n")))
 }
 
-fn into_response(told: HandlerResult) -> Response<Body> {
-    match told {
+fn into_response(result: HandlerResult) -> Response<Body> {
+    match result {
         Ok((status, body)) if body.is_empty() => {
             let mut response = Response::new(full_body(Bytes::new()));
             *response.status_mut() = http::StatusCode::from_u16(status).unwrap_or_default();

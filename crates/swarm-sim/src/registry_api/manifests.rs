@@ -107,7 +107,7 @@ pub(super) fn referrers(registry: &Registry, name: &str, digest: &str, asked: &H
     let wanted = asked.value("artifactType");
     let about = repository.manifests.values().filter(|manifest| manifest.subject.as_deref() == Some(digest));
     let found: Vec<Value> =
-        about.map(descriptor).filter(|it| wanted.is_empty() || it["artifactType"] == wanted).collect();
+        about.map(descriptor).filter(|entry| wanted.is_empty() || entry["artifactType"] == wanted).collect();
     let body = json!({ "schemaVersion": 2, "mediaType": OCI_INDEX, "manifests": found }).to_string();
     let mut response = respond(200, OCI_INDEX, full_body(body));
     if !wanted.is_empty() {

@@ -8,7 +8,7 @@ use super::super::world::images::{Registry, digest};
 use super::super::world::time::{Nanos, SECOND, rfc3339};
 
 /// Lifetime of a token, in seconds.
-const GOOD: u64 = 300;
+const TOKEN_LIFETIME_SECONDS: u64 = 300;
 
 /// Separates the repositories in a token. The character cannot occur in a repository name.
 const JOIN: &str = "~";
@@ -38,7 +38,7 @@ pub(super) fn judge(
     let mut words = given.splitn(4, '.');
     let made = words.next().and_then(|made| made.parse::<Nanos>().ok()).ok_or("invalid_token")?;
     let repositories = words.nth(2).unwrap_or_default();
-    if given != token(login, repositories, made) || now >= made + GOOD * SECOND {
+    if given != token(login, repositories, made) || now >= made + TOKEN_LIFETIME_SECONDS * SECOND {
         return Err("invalid_token");
     }
     let opens = repository.is_none_or(|wanted| repositories.split(JOIN).any(|name| name == wanted));
@@ -57,7 +57,7 @@ fn repositories(scopes: &str) -> String {
 
 /// Answers a token request: GET with basic auth, or POST with a form that has a password or a refresh token.
 pub(super) fn hand_out(registry: &Registry, asked: &HttpRequest, now: Nanos) -> Response<Body> {
-    let reply = |told: serde_json::Value| respond(200, "application/json", full_body(told.to_string()));
+    let reply = |body: serde_json::Value| respond(200, "application/json", full_body(body.to_string()));
     let Some(login @ (user, password)) = &registry.login else { return reply(json!({ "token": "anybody" })) };
     let form = pairs(&String::from_utf8_lossy(&asked.body));
     let value = |key: &str| form.get(key).map_or("", String::as_str);
@@ -72,9 +72,9 @@ pub(super) fn hand_out(registry: &Registry, asked: &HttpRequest, now: Nanos) -> 
         return super::error(401, "UNAUTHORIZED", "authentication required");
     }
     let token = token(login, &repositories(scopes), now);
-    let mut told = json!({ "token": token, "access_token": token, "expires_in": GOOD, "issued_at": rfc3339(now) });
+    let mut body = json!({ "token": token, "access_token": token, "expires_in": TOKEN_LIFETIME_SECONDS, "issued_at": rfc3339(now) });
     if asked.method == Method::POST || asked.value("offline_token") == "true" {
-        told["refresh_token"] = json!(refresh_token(user, password));
+        body["refresh_token"] = json!(refresh_token(user, password));
     }
-    reply(told)
+    reply(body)
 }

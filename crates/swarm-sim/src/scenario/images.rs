@@ -71,7 +71,7 @@ impl FilesText {
                     ContentText::Text(text) => FileContent::Text(text.clone()),
                     ContentText::Link { link } => FileContent::Link(link.clone()),
                 };
-                contents.iter().map(|(path, told)| (path.clone(), content(told))).collect()
+                contents.iter().map(|(path, file)| (path.clone(), content(file))).collect()
             }
         };
         match files.keys().find(|path| !fits(path)) {

@@ -102,20 +102,20 @@ impl World {
         self.index += 1;
         node.index = self.index;
         node.updated = self.now;
-        let mut told = vec![("name", node.hostname.clone())];
+        let mut attributes = vec![("name", node.hostname.clone())];
         if old.0 != node.state {
-            told.push(("state.new", node.state.word().to_owned()));
-            told.push(("state.old", old.0.word().to_owned()));
+            attributes.push(("state.new", node.state.word().to_owned()));
+            attributes.push(("state.old", old.0.word().to_owned()));
         }
         if old.1 != node.availability {
-            told.push(("availability.new", node.availability.clone()));
-            told.push(("availability.old", old.1));
+            attributes.push(("availability.new", node.availability.clone()));
+            attributes.push(("availability.old", old.1));
         }
         if old.2 != node.role {
-            told.push(("role.new", node.role.clone()));
-            told.push(("role.old", old.2));
+            attributes.push(("role.new", node.role.clone()));
+            attributes.push(("role.old", old.2));
         }
-        self.log.tell(self.now, "node", "update", id, told);
+        self.log.tell(self.now, "node", "update", id, attributes);
         self.notes.push_back(PendingEvent::Node(Id::clone(id)));
     }
 

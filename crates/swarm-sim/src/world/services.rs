@@ -127,27 +127,27 @@ impl World {
         self.index += 1;
         service.index = self.index;
         service.updated = self.now;
-        let mut told = vec![("name", service.spec.name.clone())];
+        let mut attributes = vec![("name", service.spec.name.clone())];
         if service.spec.image != spec.image {
-            told.push(("image.new", service.spec.image.clone()));
-            told.push(("image.old", spec.image.clone()));
+            attributes.push(("image.new", service.spec.image.clone()));
+            attributes.push(("image.old", spec.image.clone()));
         }
         if let (ServiceMode::Replicated(old), ServiceMode::Replicated(new)) = (spec.mode, service.spec.mode)
             && old != new
         {
-            told.push(("replicas.new", new.to_string()));
-            told.push(("replicas.old", old.to_string()));
+            attributes.push(("replicas.new", new.to_string()));
+            attributes.push(("replicas.old", old.to_string()));
         }
         let (old, new) = (update.map(|update| update.phase), service.update.as_ref().map(|update| update.phase));
         if let Some(new) = new
             && old != Some(new)
         {
-            told.push(("updatestate.new", new.word().to_owned()));
+            attributes.push(("updatestate.new", new.word().to_owned()));
             if let Some(old) = old {
-                told.push(("updatestate.old", old.word().to_owned()));
+                attributes.push(("updatestate.old", old.word().to_owned()));
             }
         }
-        self.log.tell(self.now, "service", "update", id, told);
+        self.log.tell(self.now, "service", "update", id, attributes);
         self.notes.push_back(super::PendingEvent::Service(Id::clone(id)));
     }
 

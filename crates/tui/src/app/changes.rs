@@ -20,21 +20,21 @@ use crate::screens::change::{shown, unit_text};
 
 /// Marks a requested change as running, and stores the id that the journal gave it.
 pub(super) fn started(model: &mut Model, cluster: ClusterId, plan: &str, change: &ChangeId) {
-    let Some(one) = model.clusters.get_mut(cluster) else { return };
+    let Some(cluster_state) = model.clusters.get_mut(cluster) else { return };
     let starting = |local: &&mut LocalChange| local.plan.id == plan && local.is_starting();
-    let Some(local) = one.local_changes.iter_mut().rev().find(starting) else { return };
+    let Some(local) = cluster_state.local_changes.iter_mut().rev().find(starting) else { return };
     local.stage = ChangeStage::Running { change: change.to_owned(), stop: StopRequest::No };
 }
 
 /// Records that a requested change did not start, and shows the reason. No update was sent to Docker.
 pub(super) fn refused(model: &mut Model, cluster: ClusterId, plan: &str, why: &str, hint: &str) {
-    let Some(one) = model.clusters.get_mut(cluster) else { return };
+    let Some(cluster_state) = model.clusters.get_mut(cluster) else { return };
     let starting = |local: &LocalChange| local.plan.id == plan && local.is_starting();
-    let Some(at) = one.local_changes.iter().rposition(starting) else { return };
-    let local = &mut one.local_changes[at];
+    let Some(at) = cluster_state.local_changes.iter().rposition(starting) else { return };
+    let local = &mut cluster_state.local_changes[at];
     match local.stage {
         // The journal still has the change, and it can be taken over later.
-        ChangeStage::TakingOver { .. } => drop(one.local_changes.remove(at)),
+        ChangeStage::TakingOver { .. } => drop(cluster_state.local_changes.remove(at)),
         _ => local.stage = ChangeStage::Refused { why: clean(why), hint: clean(hint) },
     }
     model.say(Severity::Error, not_started(&clean(why)), clean(hint));
@@ -148,8 +148,8 @@ pub(super) fn settle_question(state: &mut State) {
 /// True if the top screen shows a change that this console is running, so that the screen needs regular redraws.
 pub(super) fn is_moving(state: &State) -> bool {
     let Some(OpenScreen::Change(screen)) = state.screens.last() else { return false };
-    let one = state.model.clusters.get(screen.cluster);
-    one.and_then(|state| find(&state.local_changes, &screen.id)).is_some_and(LocalChange::is_in_progress)
+    let cluster_state = state.model.clusters.get(screen.cluster);
+    cluster_state.and_then(|state| find(&state.local_changes, &screen.id)).is_some_and(LocalChange::is_in_progress)
 }
 
 /// Keeps the window with a step's details up to date while the change runs.

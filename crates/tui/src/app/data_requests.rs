@@ -32,10 +32,10 @@ const VERSIONS: Duration = Duration::from_secs(3600);
 /// repeated.
 pub(super) fn watch(state: &mut State, effects: &mut Vec<Effect>) {
     let is_only_listed = state.model.all_clusters && state.screens.is_empty();
-    let one = &mut state.model.clusters[state.model.active];
+    let cluster_state = &mut state.model.clusters[state.model.active];
     // In the list of all clusters, connect when the operator opens a cluster, not when the cursor passes over it.
-    if one.world.link == ConnectionState::Closed && (one.is_wanted || !is_only_listed) {
-        one.world.link = ConnectionState::Connecting;
+    if cluster_state.world.link == ConnectionState::Closed && (cluster_state.is_wanted || !is_only_listed) {
+        cluster_state.world.link = ConnectionState::Connecting;
         effects.push(Effect::Connect { cluster: state.model.active });
     }
     // The operator counts as active right after startup, but further registry lookups wait for the first key.
@@ -46,10 +46,10 @@ pub(super) fn watch(state: &mut State, effects: &mut Vec<Effect>) {
         let is_shown = cluster == state.model.active;
         let mut wants = BTreeSet::new();
         if is_shown || state.fleet.listed.contains(&cluster) {
-            let one = &mut state.model.clusters[cluster];
-            wants = failed_image_queries(&one.world, &mut one.facts, state.model.now);
+            let cluster_state = &mut state.model.clusters[cluster];
+            wants = failed_image_queries(&cluster_state.world, &mut cluster_state.facts, state.model.now);
             let is_close = is_shown && at_keys;
-            wants.extend(one.world.watch_databases(&mut one.facts, is_close, state.model.now));
+            wants.extend(cluster_state.world.watch_databases(&mut cluster_state.facts, is_close, state.model.now));
             wants.extend(searched(state, cluster));
             wants.extend(cause_queries(state, cluster));
             wants.extend(circumstance_queries(state, cluster, at_keys));
@@ -90,28 +90,30 @@ pub(super) fn watch(state: &mut State, effects: &mut Vec<Effect>) {
 /// Returns the queries needed to diagnose failing services: the selected service first, then the visible ones, then the
 /// rest.
 fn cause_queries(state: &State, cluster: ClusterId) -> BTreeSet<FactQuery> {
-    let (one, selection) = (&state.model.clusters[cluster], state.selection());
-    let world = &one.world;
+    let (cluster_state, selection) = (&state.model.clusters[cluster], state.selection());
+    let world = &cluster_state.world;
     if world.count_needing_attention() == 0 || world.link != ConnectionState::Live {
         return BTreeSet::new();
     }
     let is_wrong = |service: &&Service| world.state(&service.id).is_trouble();
     let shown = visible(&state.model, &state.fleet, cluster).filter_map(|row| row.service.as_ref());
     let shown = selection.service_id().into_iter().chain(shown).filter_map(|id| world.services.get(id));
-    let troubled = shown.filter(is_wrong).chain(world.failing().take_while(is_wrong));
+    let unhealthy = shown.filter(is_wrong).chain(world.failing().take_while(is_wrong));
     // A key press waits only for the first service. The others follow with the next observation.
     let most = if state.fleet.is_awaited { 1 } else { usize::MAX };
-    watch_queries(world, &one.facts, troubled.take(most), state.model.now)
+    watch_queries(world, &cluster_state.facts, unhealthy.take(most), state.model.now)
 }
 
 /// Returns the queries for the context that the diagnosis shows for the selected service. A healthy service is queried
 /// only if `at_keys` is true, which means that the operator pressed a key recently.
 fn circumstance_queries(state: &State, cluster: ClusterId, at_keys: bool) -> BTreeSet<FactQuery> {
-    let (one, selection) = (&state.model.clusters[cluster], state.selection());
-    let is_wanted = selection.cluster == cluster && one.world.link == ConnectionState::Live && !state.fleet.is_awaited;
-    let service = selection.service_id().ok().and_then(|id| one.world.services.get(id));
-    let service = service.filter(|service| is_wanted && (at_keys || one.world.state(&service.id).is_trouble()));
-    circumstances::queries(&one.world, &one.facts, service, Some(state.model.now))
+    let (cluster_state, selection) = (&state.model.clusters[cluster], state.selection());
+    let is_wanted =
+        selection.cluster == cluster && cluster_state.world.link == ConnectionState::Live && !state.fleet.is_awaited;
+    let service = selection.service_id().ok().and_then(|id| cluster_state.world.services.get(id));
+    let service =
+        service.filter(|service| is_wanted && (at_keys || cluster_state.world.state(&service.id).is_trouble()));
+    circumstances::queries(&cluster_state.world, &cluster_state.facts, service, Some(state.model.now))
 }
 
 /// Emits a `Poll` effect for each cluster that is or was on the screen, if the request has changed.
@@ -145,8 +147,8 @@ fn follow_output(state: &mut State, effects: &mut Vec<Effect>) {
 
 /// Emits a `WatchRegistries` effect for each cluster whose set of registries has changed.
 pub(super) fn watch_registries(model: &mut Model, effects: &mut Vec<Effect>) {
-    for (cluster, one) in model.clusters.iter_mut() {
-        let hosts = one.recorder.registries.new_hosts(&one.world);
+    for (cluster, cluster_state) in model.clusters.iter_mut() {
+        let hosts = cluster_state.recorder.registries.new_hosts(&cluster_state.world);
         effects.extend(hosts.map(|hosts| Effect::WatchRegistries { cluster, hosts }));
     }
 }
@@ -154,9 +156,9 @@ pub(super) fn watch_registries(model: &mut Model, effects: &mut Vec<Effect>) {
 /// Discards cached tag lookups, and reloads the swarms that are on the screen.
 pub(super) fn refresh(state: &mut State, effects: &mut Vec<Effect>) {
     for cluster in state.top().shown_clusters(&state.model) {
-        if let Some(one) = state.model.clusters.get_mut(cluster) {
-            one.facts.expire_for_refresh();
-            one.world.apply(Observation::Refreshed, state.model.now);
+        if let Some(cluster_state) = state.model.clusters.get_mut(cluster) {
+            cluster_state.facts.expire_for_refresh();
+            cluster_state.world.apply(Observation::Refreshed, state.model.now);
         }
         effects.push(Effect::Refresh { cluster });
     }
@@ -173,16 +175,16 @@ pub(super) fn ask_patroni(state: &mut State, effects: &mut Vec<Effect>) {
 
 fn ask(state: &mut State, cluster: ClusterId, wants: &BTreeSet<FactQuery>, effects: &mut Vec<Effect>) {
     let now = state.model.now;
-    let Some(one) = state.model.clusters.get_mut(cluster) else { return };
-    let old = match one.facts.versions() {
+    let Some(cluster_state) = state.model.clusters.get_mut(cluster) else { return };
+    let old = match cluster_state.facts.versions() {
         Fact::Known { at, .. } => now.since(*at) >= VERSIONS,
         Fact::Failed { at, .. } => now.since(*at) >= ASK_AGAIN,
         Fact::Unknown | Fact::Pending => false,
     };
     if old && wants.contains(&FactQuery::Versions) {
-        one.facts.renew(&FactQuery::Versions);
+        cluster_state.facts.renew(&FactQuery::Versions);
     }
-    let fresh = one.facts.ask(wants, now);
+    let fresh = cluster_state.facts.ask(wants, now);
     if fresh.is_empty() {
         return;
     }
@@ -202,18 +204,18 @@ fn ask(state: &mut State, cluster: ClusterId, wants: &BTreeSet<FactQuery>, effec
 /// Returns queries for the images of all services, if the filter or the palette is searching for something that only a
 /// registry knows.
 fn searched(state: &State, cluster: ClusterId) -> BTreeSet<FactQuery> {
-    let (one, filter) = (&state.model.clusters[cluster], &state.fleet.filter);
+    let (cluster_state, filter) = (&state.model.clusters[cluster], &state.fleet.filter);
     let finds_nothing = matches!(&state.modal, Some(Dialog::Palette(palette)) if palette.finds_nothing());
     let asks_registries = filter.asks_registries() || finds_nothing;
     if !filter.searches_images() && !asks_registries {
         return BTreeSet::new();
     }
-    let images: BTreeSet<&str> = one.world.services.values().map(Service::image).collect();
+    let images: BTreeSet<&str> = cluster_state.world.services.values().map(Service::image).collect();
     let mut wants = BTreeSet::new();
     for image in images {
-        wants.extend(filter.open_queries(image, &one.facts).0);
+        wants.extend(filter.open_queries(image, &cluster_state.facts).0);
         if asks_registries {
-            wants.extend(check::running_image_checks::wants_of(image, &one.facts));
+            wants.extend(check::running_image_checks::wants_of(image, &cluster_state.facts));
         }
     }
     wants

@@ -12,8 +12,8 @@ const AT_KEYS: Duration = Duration::from_millis(300);
 pub(super) fn after_message(model: &mut Model, effects: &mut Vec<Effect>) {
     let now = model.now;
     let at_keys = model.last_key.is_some_and(|key| now.since(key) < AT_KEYS);
-    for (cluster, one) in model.clusters.iter_mut() {
-        let due = one.recorder.look(&mut one.world, one.guard, now, at_keys);
+    for (cluster, cluster_state) in model.clusters.iter_mut() {
+        let due = cluster_state.recorder.look(&mut cluster_state.world, cluster_state.guard, now, at_keys);
         effects.extend(due.into_iter().map(|recording| Effect::Record { cluster, recording }));
     }
 }

@@ -12,7 +12,7 @@ use pinnace_core::finding::Severity;
 use pinnace_core::image::registry::FactQuery;
 use pinnace_core::plan::{Plan, Target};
 use pinnace_core::planner::plan;
-use pinnace_core::queue::{Entry, Fate, Queue};
+use pinnace_core::queue::{Fate, Queue, QueueEntry};
 use pinnace_core::report::outcome::Verdict;
 use pinnace_core::world::ConnectionState;
 
@@ -40,7 +40,7 @@ pub struct GroupQueue {
 }
 
 impl GroupQueue {
-    fn waiting(&self) -> impl Iterator<Item = &Entry> {
+    fn waiting(&self) -> impl Iterator<Item = &QueueEntry> {
         self.queue.entries().iter().filter(|entry| entry.fate == Fate::Waits)
     }
 
@@ -80,21 +80,25 @@ impl GroupQueue {
     /// is still loading.
     fn admit(&mut self, at: usize, model: &Model) -> Option<Result<Admitted, String>> {
         let screen = &mut self.screens[at];
-        let one = &model.clusters[screen.cluster];
+        let cluster_state = &model.clusters[screen.cluster];
         // Wait until our copy of the journal shows the end of the group's previous change.
         let is_own =
             |change: &&LocalChange| change.plan.group == *screen.goal.group() && change.progress.ended.is_some();
-        let ended = one.local_changes.iter().rfind(is_own).filter(|_| one.world.link == ConnectionState::Live);
+        let ended = cluster_state
+            .local_changes
+            .iter()
+            .rfind(is_own)
+            .filter(|_| cluster_state.world.link == ConnectionState::Live);
         let is_behind = ended.is_some_and(|change| {
-            let newest = one.world.history(screen.goal.group()).newest().map(|entry| &entry.ticket);
+            let newest = cluster_state.world.history(screen.goal.group()).newest().map(|entry| &entry.ticket);
             newest.is_none_or(|ticket| (ticket.seq, ticket.labels.state.is_terminal()) < (change.plan.parent + 1, true))
         });
-        if is_behind || one.world.link == ConnectionState::Connecting {
+        if is_behind || cluster_state.world.link == ConnectionState::Connecting {
             return None;
         }
-        let again = plan(&screen.goal, &screen.options, &one.world, &one.facts, model.now);
+        let again = plan(&screen.goal, &screen.options, &cluster_state.world, &cluster_state.facts, model.now);
         screen.second.clone_from(&again.wants);
-        screen.fresh = self.queue.freshness(at, &again, &one.world);
+        screen.fresh = self.queue.freshness(at, &again, &cluster_state.world);
         match &screen.fresh {
             Freshness::Checking => return None,
             Freshness::Stale(why) if again.plan.refresh => return Some(Err(why.clone())),
@@ -147,13 +151,14 @@ impl GroupQueue {
         let entries = self.queue.entries();
         let (severity, text, hint, lines) = if entries[0].plan.refresh || self.screens[0].goal.undoes_refresh() {
             let severity = if self.queue.verdict() == Verdict::Done { Severity::Info } else { Severity::Warning };
-            let troubled = entries.iter().filter(|entry| !entry.describe().is_empty());
-            let mut lines: Vec<_> =
-                troubled.map(|entry| (Severity::Warning, format!("{}: {}", entry.name(), entry.describe()))).collect();
+            let unfinished = entries.iter().filter(|entry| !entry.describe().is_empty());
+            let mut lines: Vec<_> = unfinished
+                .map(|entry| (Severity::Warning, format!("{}: {}", entry.name(), entry.describe())))
+                .collect();
             lines.insert(0, (severity, format!("Refresh: {}.", self.queue.summary())));
             (severity, format!("refresh: {}", self.queue.summary()), "", lines)
         } else if let Some(why) = self.queue.why_stopped() {
-            let left: Vec<String> = entries[self.current + 1..].iter().map(Entry::name).collect();
+            let left: Vec<String> = entries[self.current + 1..].iter().map(QueueEntry::name).collect();
             // Shorten the list, so that the names do not push the reason off the screen.
             let names = if left.len() > 2 {
                 format!("{} and {} more groups", left[0], left.len() - 1)
@@ -259,9 +264,9 @@ pub(super) fn queries(state: &State, cluster: ClusterId) -> BTreeSet<FactQuery> 
 
 /// Describes the queued plans that quitting would drop. Returns `None` if no plan is waiting.
 pub(super) fn left_by_quitting(state: &State) -> Option<String> {
-    let waiting: Vec<&Entry> = state.queues.iter().flat_map(GroupQueue::waiting).collect();
+    let waiting: Vec<&QueueEntry> = state.queues.iter().flat_map(GroupQueue::waiting).collect();
     let what = if waiting.first()?.plan.refresh { "The other updates" } else { "The remaining plans" };
-    let names: Vec<String> = waiting.into_iter().map(Entry::name).collect();
+    let names: Vec<String> = waiting.into_iter().map(QueueEntry::name).collect();
     Some(format!("{what} would not be applied: {}.", names.join(", ")))
 }
 

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use pinnace_core::image::registry::FactQuery;
 use pinnace_core::report::chart;
-use pinnace_core::report::handover::{self, Handover, Period};
+use pinnace_core::report::handover::{self, Handover, ReportPeriod};
 use pinnace_core::swarm::GroupKey;
 use pinnace_core::time::Time;
 
@@ -22,29 +22,29 @@ const RECORDS_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// A report that was requested and is waiting for its data.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Awaited {
+pub(super) struct PendingReport {
     cluster: ClusterId,
     since: Time,
 }
 
 pub(super) fn open(state: &mut State) {
-    state.handover = Some(Awaited { cluster: state.selection().cluster, since: state.model.now });
+    state.handover = Some(PendingReport { cluster: state.selection().cluster, since: state.model.now });
     let dialog = TextDialog::new(TITLE.to_owned(), vec!["reading the journal …".to_owned()]);
     state.set_dialog(Some(Dialog::Detail(TextDialog { live_content: Some(LiveContent::Report), ..dialog })));
 }
 
-fn period(state: &State) -> Period {
-    Period::until(state.model.now, None, state.model.offset)
+fn period(state: &State) -> ReportPeriod {
+    ReportPeriod::until(state.model.now, None, state.model.offset)
 }
 
 pub(super) fn queries(state: &State, cluster: ClusterId) -> BTreeSet<FactQuery> {
     if state.handover.is_none_or(|awaited| awaited.cluster != cluster) {
         return BTreeSet::new();
     }
-    let one = &state.model.clusters[cluster];
-    let mut wants = handover::queries(&one.world, period(state));
+    let cluster_state = &state.model.clusters[cluster];
+    let mut wants = handover::queries(&cluster_state.world, period(state));
     if let Some(stack) = stack_without_chart(state, cluster) {
-        wants.extend(chart::watch_queries(&one.world, &one.facts, &stack, state.model.now));
+        wants.extend(chart::watch_queries(&cluster_state.world, &cluster_state.facts, &stack, state.model.now));
     }
     wants
 }
@@ -60,14 +60,15 @@ pub(super) fn advance(state: &mut State, effects: &mut Vec<Effect>) {
     let is_open =
         matches!(&state.modal, Some(Dialog::Detail(dialog)) if dialog.live_content == Some(LiveContent::Report));
     state.handover = state.handover.filter(|_| is_open);
-    let Some(Awaited { cluster, since }) = state.handover else { return };
+    let Some(PendingReport { cluster, since }) = state.handover else { return };
     let lacks_something = !queries(state, cluster).is_empty() || stack_without_chart(state, cluster).is_some();
     if lacks_something && state.model.now.since(since) < RECORDS_TIMEOUT {
         return;
     }
-    let one = &state.model.clusters[cluster];
+    let cluster_state = &state.model.clusters[cluster];
     let text =
-        Handover::new(one.title(), &one.world, &one.facts, None, period(state), false).markdown(state.model.offset);
+        Handover::new(cluster_state.title(), &cluster_state.world, &cluster_state.facts, None, period(state), false)
+            .markdown(state.model.offset);
     let dialog = TextDialog::new(TITLE.to_owned(), text.lines().map(str::to_owned).collect());
     let copy = Copyable { what: "the report".to_owned(), text };
     copy_named(&mut state.model, &copy.text, &copy.what, "", effects);

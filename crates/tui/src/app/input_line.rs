@@ -49,7 +49,8 @@ pub(super) fn help_with_filter(state: &mut State) {
     if input.what != FooterInputPurpose::Filter || !state.screens.is_empty() {
         return;
     }
-    let clusters: Vec<String> = state.model.clusters.iter().map(|(_, one)| clean(one.title())).collect();
+    let clusters: Vec<String> =
+        state.model.clusters.iter().map(|(_, cluster_state)| clean(cluster_state.title())).collect();
     let worlds: Vec<_> = cluster_lists::lists(&state.model, &state.fleet)
         .map(|(cluster, _)| &state.model.clusters[cluster].world)
         .collect();

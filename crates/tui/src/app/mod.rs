@@ -106,7 +106,7 @@ pub struct State {
     /// True if the console is exiting because of a signal or a lost terminal, rather than the quit key.
     pub is_terminated: bool,
     /// The report that the operator requested, while the journal records and charts for the report are still loading.
-    handover: Option<handover::Awaited>,
+    handover: Option<handover::PendingReport>,
 }
 
 /// A window or input line that receives all keys while it is open.

@@ -9,7 +9,7 @@ use pinnace_core::diagnosis::{concerns, running_logs};
 use pinnace_core::finding::Severity;
 use pinnace_core::image::registry::{FactQuery, FactUpdate};
 use pinnace_core::swarm::GroupKey;
-use pinnace_core::swarm::databases::patroni::Source;
+use pinnace_core::swarm::databases::patroni::SurveySource;
 use pinnace_core::swarm::databases::{DatabaseQuery, Effort};
 use pinnace_core::world::Observation;
 
@@ -29,35 +29,35 @@ pub(super) fn outdate_rows(state: &mut State) {
 /// date.
 pub(super) fn see(state: &mut State, cluster: ClusterId, seen: Vec<Observation>) {
     let now = state.model.now;
-    let Some(one) = state.model.clusters.get_mut(cluster) else { return };
+    let Some(cluster_state) = state.model.clusters.get_mut(cluster) else { return };
     let (mut touched, mut is_only_services) = (BTreeSet::new(), true);
     let may_remove = seen.iter().any(|seen| {
         matches!(seen, Observation::Services(_) | Observation::ServiceIds(_) | Observation::GoneServices(_))
     });
     for seen in seen {
-        is_only_services &= is_about_services(&seen) || one.world.knows(&seen);
-        one.recorder.registries.see(&seen);
-        one.widest.see(&one.world, &seen);
-        touched.extend(one.world.apply(seen, now));
+        is_only_services &= is_about_services(&seen) || cluster_state.world.knows(&seen);
+        cluster_state.recorder.registries.see(&seen);
+        cluster_state.widest.see(&cluster_state.world, &seen);
+        touched.extend(cluster_state.world.apply(seen, now));
     }
 
-    one.widest.count_tasks(&one.world, &touched);
-    let world = &one.world;
-    let known = one.ailing.iter().filter_map(|id| world.services.get(id));
+    cluster_state.widest.count_tasks(&cluster_state.world, &touched);
+    let world = &cluster_state.world;
+    let known = cluster_state.ailing.iter().filter_map(|id| world.services.get(id));
     let candidates = known.chain(touched.iter().flat_map(|group| world.members(group)));
     let ailing = candidates.filter(|service| concerns::despite_running(world, service).is_some());
-    one.ailing = ailing.map(|service| service.id.clone()).collect();
+    cluster_state.ailing = ailing.map(|service| service.id.clone()).collect();
     for service in touched.iter().flat_map(|group| world.members(group)) {
         if running_logs::is_unchecked(world, service) {
-            one.unchecked.insert(service.id.clone());
+            cluster_state.unchecked.insert(service.id.clone());
         } else {
-            one.unchecked.remove(&service.id);
+            cluster_state.unchecked.remove(&service.id);
         }
     }
     if may_remove {
-        one.unchecked.retain(|id| world.services.contains_key(id));
+        cluster_state.unchecked.retain(|id| world.services.contains_key(id));
     }
-    one.returned.update(&one.world, &touched, is_only_services);
+    cluster_state.returned.update(&cluster_state.world, &touched, is_only_services);
     state.model.clusters.share_guards(cluster, &state.model.config.settings);
     state.follow_up.rows |= match (is_only_services, touched.is_empty()) {
         (false, _) => cluster_lists::outdate(&state.model, &mut state.fleet, cluster),
@@ -70,10 +70,13 @@ pub(super) fn see(state: &mut State, cluster: ClusterId, seen: Vec<Observation>)
 /// date, because an event in one group may explain a failure in another group.
 pub(super) fn follow_causes(state: &mut State) {
     for cluster in state.model.clusters.ids() {
-        let one = &mut state.model.clusters[cluster];
-        let before = std::mem::replace(&mut one.causes, Arc::clone(causes(&one.world)));
-        if before != one.causes {
-            let services = before.services().chain(one.causes.services()).filter_map(|id| one.world.services.get(id));
+        let cluster_state = &mut state.model.clusters[cluster];
+        let before = std::mem::replace(&mut cluster_state.causes, Arc::clone(causes(&cluster_state.world)));
+        if before != cluster_state.causes {
+            let services = before
+                .services()
+                .chain(cluster_state.causes.services())
+                .filter_map(|id| cluster_state.world.services.get(id));
             let groups = services.map(GroupKey::of).collect();
             cluster_lists::outdate_groups(&state.model, &mut state.fleet, cluster, &groups);
         }
@@ -120,8 +123,8 @@ pub(super) fn pinged(state: &mut State, cluster: ClusterId, host: &str, down: Op
 /// Records that a query got no answer, so that it is retried later.
 pub(super) fn failed(model: &mut Model, cluster: ClusterId, want: &FactQuery) {
     let now = model.now;
-    if let Some(one) = model.clusters.get_mut(cluster) {
-        one.facts.fail(want, now);
+    if let Some(cluster_state) = model.clusters.get_mut(cluster) {
+        cluster_state.facts.fail(want, now);
     }
 }
 
@@ -134,13 +137,15 @@ pub(super) fn learn(state: &mut State, cluster: ClusterId, learned: FactUpdate) 
                 format!("Patroni cannot be reached: {why}"),
                 "set Patroni's port in the label `pinnace.patroni`",
             ),
-            Some((None, Source::Log)) | None => state.model.say(Severity::Warning, "no Patroni member answered", ""),
+            Some((None, SurveySource::Log)) | None => {
+                state.model.say(Severity::Warning, "no Patroni member answered", "");
+            }
             Some((None, source)) => {
                 state.model.say(Severity::Info, format!("Patroni answered (via {})", source.label()), "");
             }
         }
     }
-    let Some(one) = state.model.clusters.get_mut(cluster) else { return };
+    let Some(cluster_state) = state.model.clusters.get_mut(cluster) else { return };
     let reference = match &learned {
         FactUpdate::Image(reference, _)
         | FactUpdate::ImageInfo(reference, _)
@@ -161,7 +166,7 @@ pub(super) fn learn(state: &mut State, cluster: ClusterId, learned: FactUpdate) 
         | FactUpdate::Database(..)
         | FactUpdate::Login(..) => None,
     };
-    one.recorder.registries.learn(&mut one.facts, learned);
+    cluster_state.recorder.registries.learn(&mut cluster_state.facts, learned);
     state.follow_up.rows |=
         cluster_lists::outdate_images(&state.model, &mut state.fleet, cluster, reference.as_deref());
 }

@@ -66,7 +66,8 @@ impl RememberedLayout {
         // An operator who names a cluster wants to see that cluster, not the list of all.
         state.model.all_clusters = self.all_clusters && !is_named && state.model.clusters.count() > 1;
         let first = &state.model.clusters[ClusterId::FIRST].name;
-        let last = state.model.clusters.iter().find(|(_, one)| one.name == self.cluster).map(|(id, _)| id);
+        let last =
+            state.model.clusters.iter().find(|(_, cluster_state)| cluster_state.name == self.cluster).map(|(id, _)| id);
         if let Some(last) = last.filter(|last| {
             !is_named && !state.model.all_clusters && *first == self.opened_on && *last != ClusterId::FIRST
         }) {

@@ -142,16 +142,16 @@ fn key(state: &State, action: Action) -> Option<(String, &'static str)> {
 
 /// Draws the tour's line. Does nothing outside the demo.
 pub fn view(frame: &mut Frame<'_>, area: Rect, state: &State) {
-    let (Some(tour), Some(told)) = (&state.model.tour, instruction(state)) else { return };
+    let (Some(tour), Some(text)) = (&state.model.tour, instruction(state)) else { return };
     let room = usize::from(area.width);
     let mut pen = LineBuilder::new(state.model.theme(), room);
     let step = tour.next().and_then(|next| TourStep::ALL.iter().position(|step| *step == next));
     let progress = step.map_or("done".to_owned(), |at| format!("{}/{}", at + 1, TourStep::ALL.len()));
     pen.gap(1).put(StyleRole::Accent, &format!("Tour {progress}")).gap(2);
-    if let Some((key, label)) = &told.key {
+    if let Some((key, label)) = &text.key {
         pen.put(StyleRole::Key, key).put(StyleRole::KeyLabel, &format!(" {label}: "));
     }
-    pen.put(StyleRole::Text, &told.text);
+    pen.put(StyleRole::Text, &text.text);
 
     let key = state.model.config.keymap.keys_for(state.context(), Action::Tour);
     if let Some(hides) = key.map(|key| format!("{key} hides it")).filter(|hides| width(hides) + 3 <= pen.room()) {

@@ -29,7 +29,7 @@ use crate::model::clusters::ClusterId;
 use crate::model::rollback::selected_rollback;
 use crate::model::unavailable::Unavailable;
 use crate::msg::{ArrivedMsg, Effect, Msg};
-use crate::screens::News;
+use crate::screens::ScreenNews;
 use crate::screens::fleet::node_pane::follow_cursor;
 use crate::screens::fleet::{self, cluster_lists};
 
@@ -150,10 +150,10 @@ pub fn take_in(state: &mut State, mut stamped: ArrivedMsg) -> Vec<Effect> {
 /// Redraws the screen and reloads all clusters after the process was suspended.
 fn continued(model: &mut Model, effects: &mut Vec<Effect>) {
     effects.push(Effect::Redraw);
-    for (cluster, one) in model.clusters.iter_mut() {
+    for (cluster, cluster_state) in model.clusters.iter_mut() {
         // The data dates from before the suspension, so it is not live until the cluster answers again.
-        if one.world.link == ConnectionState::Live {
-            one.world.link = ConnectionState::Connecting;
+        if cluster_state.world.link == ConnectionState::Live {
+            cluster_state.world.link = ConnectionState::Connecting;
         }
         effects.push(Effect::Refresh { cluster });
     }
@@ -190,7 +190,7 @@ fn catch_up(state: &mut State) -> Vec<Effect> {
     stack::follow_cluster(state);
     let count = state.screens.len();
     for (at, screen) in state.screens.iter_mut().enumerate() {
-        let news = News { knowledge: due.knowledge, image: due.image, is_on_top: at + 1 == count };
+        let news = ScreenNews { knowledge: due.knowledge, image: due.image, is_on_top: at + 1 == count };
         screen.get_mut().follow_up(&mut state.model, news, &mut effects);
     }
     super::confirmation::follow_ended_watch(state, &mut effects);
@@ -319,7 +319,7 @@ pub fn pace(state: &State) -> TickRate {
     } else if changes::is_moving(state)
         || state.model.cluster().facts.awaited().is_some()
         || state.screens.last().is_some_and(waits)
-        || state.model.clusters.iter().any(|(_, one)| one.recorder.has_news())
+        || state.model.clusters.iter().any(|(_, cluster_state)| cluster_state.recorder.has_news())
     {
         TickRate::Seconds
     } else if super::running_services::renews_chart(state) {
@@ -358,8 +358,8 @@ fn paste(state: &mut State, text: &str) {
 /// Retries the queries that a registry refused or answered with "not found", after the operator has entered new
 /// credentials.
 fn logged_in(state: &mut State, cluster: ClusterId, host: &str, user: &str) {
-    let Some(one) = state.model.clusters.get_mut(cluster) else { return };
-    let again = one.facts.forget_failed(host);
+    let Some(cluster_state) = state.model.clusters.get_mut(cluster) else { return };
+    let again = cluster_state.facts.forget_failed(host);
     if again {
         let (screen, model) = state.top_mut();
         screen.refresh(model);

@@ -34,7 +34,7 @@ pub struct LocalChange {
     /// True if the plan did not come from the draft of the group's pins, so the draft must not be deleted afterwards.
     pub keeps_draft: bool,
     /// The services that needed attention when the change was requested. `None` for a change that was taken over.
-    pub troubled_before: Option<BTreeSet<ServiceId>>,
+    pub unhealthy_before: Option<BTreeSet<ServiceId>>,
     /// Messages about how the queue of plans ended. Only the queue's last started change has any.
     pub queue_end: Vec<(Severity, String)>,
 }
@@ -50,7 +50,7 @@ impl LocalChange {
             progress,
             reached: 0,
             keeps_draft: false,
-            troubled_before: None,
+            unhealthy_before: None,
             queue_end: Vec::new(),
         }
     }

@@ -32,7 +32,7 @@ impl ClusterId {
     /// Pairs items with the ids of their clusters. The items must be in the order in which the clusters were
     /// given to the console.
     pub fn numbered<T>(of_clusters: impl IntoIterator<Item = T>) -> impl Iterator<Item = (Self, T)> {
-        of_clusters.into_iter().enumerate().map(|(at, one)| (Self(at), one))
+        of_clusters.into_iter().enumerate().map(|(at, cluster_state)| (Self(at), cluster_state))
     }
 }
 
@@ -87,9 +87,9 @@ impl Clusters {
                 world => world.refused_swarms.contains(&swarm).then_some(cluster.own_guard.unwrap_or(cluster.guard)),
             };
             let guard = self.0.iter().filter_map(guard_for).fold(configured, Ord::max);
-            for one in self.0.iter_mut().filter(|cluster| cluster.world.engine.swarm == swarm) {
-                one.own_guard.get_or_insert(one.guard);
-                one.guard = guard;
+            for cluster_state in self.0.iter_mut().filter(|cluster| cluster.world.engine.swarm == swarm) {
+                cluster_state.own_guard.get_or_insert(cluster_state.guard);
+                cluster_state.guard = guard;
             }
         }
     }
@@ -178,8 +178,8 @@ impl ClusterState {
     /// because they are shown together.
     pub(crate) fn begin(&mut self, mut change: LocalChange) {
         if change.stage == ChangeStage::Claiming {
-            let troubled = self.world.services.keys().filter(|id| self.world.state(id).is_trouble());
-            change.troubled_before = Some(troubled.cloned().collect());
+            let unhealthy = self.world.services.keys().filter(|id| self.world.state(id).is_trouble());
+            change.unhealthy_before = Some(unhealthy.cloned().collect());
             change.failures = Failures::of(&self.world, &self.facts, &change.plan);
         }
         let stays = |known: &LocalChange| known.is_in_progress() || (known.plan.refresh && change.plan.refresh);
@@ -250,9 +250,9 @@ impl ClusterState {
 const OLD_TAGS: Duration = Duration::from_secs(15);
 
 /// Discards the cached facts about an image if they may be out of date.
-pub(crate) fn forget_image(one: &mut ClusterState, image: &str, now: Time) {
-    if is_old(&one.facts, image, now) {
-        one.facts.forget(image);
+pub(crate) fn forget_image(cluster_state: &mut ClusterState, image: &str, now: Time) {
+    if is_old(&cluster_state.facts, image, now) {
+        cluster_state.facts.forget(image);
     }
 }
 
@@ -279,18 +279,21 @@ pub(crate) fn open_in(cluster: &ClusterState, group: &GroupKey) -> Option<Change
 
 /// Returns the changes that this console is starting or running, each with its cluster.
 pub fn at_work(model: &Model) -> impl Iterator<Item = (ClusterId, &LocalChange)> {
-    let all = model.clusters.iter().flat_map(|(id, one)| one.local_changes.iter().map(move |change| (id, change)));
+    let all = model
+        .clusters
+        .iter()
+        .flat_map(|(id, cluster_state)| cluster_state.local_changes.iter().map(move |change| (id, change)));
     all.filter(|(_, change)| change.is_in_progress())
 }
 
 /// Counts the active cluster's services whose images have not been looked up in a registry yet.
 pub(crate) fn unchecked(model: &Model) -> usize {
-    let one = model.cluster();
+    let cluster_state = model.cluster();
     let is_open = |service: &&Service| {
         let tag = service.image().split('@').next().unwrap_or_default();
-        !one.facts.image(tag).answered()
+        !cluster_state.facts.image(tag).answered()
     };
-    one.world.services.values().filter(is_open).count()
+    cluster_state.world.services.values().filter(is_open).count()
 }
 
 #[cfg(test)]

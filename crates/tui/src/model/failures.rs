@@ -61,7 +61,9 @@ fn affected_by<'a>(world: &'a World, step: &'a Step) -> Vec<&'a ServiceId> {
     if let Some(service) = step.service() {
         // Scaling does not repair a service, but it may help the service's clients.
         ids.extend(step.replicas().is_none().then_some(service.id));
-        ids.extend(causes(world).roots.get(service.id).iter().flat_map(|root| root.victims.iter().chain(&root.erring)));
+        ids.extend(
+            causes(world).roots.get(service.id).iter().flat_map(|root| root.victims.iter().chain(&root.logging_errors)),
+        );
     } else if step.node_action() == Some(NodeAction::Activate) {
         ids.extend(step.forecast().iter().map(|task| &task.service_id));
     } else if let Some(node) = step.node() {

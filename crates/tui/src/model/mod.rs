@@ -161,8 +161,8 @@ impl Model {
 
     /// True if a cluster's task counts are polled every few seconds rather than every minute. That is the case shortly
     /// after a key press, and for longer while the cluster has a problem or is changing.
-    pub(crate) fn reads_closely(&self, one: &ClusterState) -> bool {
-        reads_closely(&one.world, self.unused_for())
+    pub(crate) fn reads_closely(&self, cluster_state: &ClusterState) -> bool {
+        reads_closely(&cluster_state.world, self.unused_for())
     }
 
     pub fn cluster(&self) -> &ClusterState {

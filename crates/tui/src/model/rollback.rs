@@ -84,29 +84,34 @@ pub struct SelectedRollback {
 fn search(
     model: &Model,
     cluster: ClusterId,
-    (one, group, service): (&ClusterState, GroupKey, &Service),
+    (cluster_state, group, service): (&ClusterState, GroupKey, &Service),
 ) -> SelectedRollback {
-    let ends_hold = one.world.state(&service.id) == HealthState::HeldLong && one.world.has_leftover_hold(service);
-    let search =
-        if ends_hold { TargetSearch::NoneKnown } else { console_rollback_target(&one.world, &one.facts, service) };
+    let ends_hold = cluster_state.world.state(&service.id) == HealthState::HeldLong
+        && cluster_state.world.has_leftover_hold(service);
+    let search = if ends_hold {
+        TargetSearch::NoneKnown
+    } else {
+        console_rollback_target(&cluster_state.world, &cluster_state.facts, service)
+    };
     let has_none = matches!(search, TargetSearch::NoneKnown | TargetSearch::AlreadyRolledBack(_));
     let summary = match &search {
-        TargetSearch::Found(target) => Some(summary(model.now, one, service, target)),
+        TargetSearch::Found(target) => Some(summary(model.now, cluster_state, service, target)),
         _ => None,
     };
-    let has_other_edit = one.world.other_edit(service).is_some();
+    let has_other_edit = cluster_state.world.other_edit(service).is_some();
     // A plan could only retry the update that Docker has rolled back.
-    let would_undo =
-        one.world.state(&service.id).is_trouble() && DockerRollback::of(&one.world, &group, service).is_some();
-    let is_choice =
-        has_none && !ends_hold && (would_undo || (!has_other_edit && images_had(&one.world, service).len() > 1));
+    let would_undo = cluster_state.world.state(&service.id).is_trouble()
+        && DockerRollback::of(&cluster_state.world, &group, service).is_some();
+    let is_choice = has_none
+        && !ends_hold
+        && (would_undo || (!has_other_edit && images_had(&cluster_state.world, service).len() > 1));
     let is_without_image = search == TargetSearch::NoneKnown && !is_choice && !has_other_edit;
     SelectedRollback {
         cluster,
         service: service.id.clone(),
         at: model.now,
         is_choice,
-        offers_parts: is_without_image && offers_parts(&one.world, service),
+        offers_parts: is_without_image && offers_parts(&cluster_state.world, service),
         has_other_edit,
         ends_hold,
         search,
@@ -114,8 +119,8 @@ fn search(
     }
 }
 
-fn summary(now: Time, one: &ClusterState, service: &Service, way: &RollbackTarget) -> RollbackTargetSummary {
-    let world = &one.world;
+fn summary(now: Time, cluster_state: &ClusterState, service: &Service, way: &RollbackTarget) -> RollbackTargetSummary {
+    let world = &cluster_state.world;
     let source = match way.source {
         CandidateSource::OldTask => "from an old task",
         _ => "",
@@ -131,19 +136,19 @@ fn summary(now: Time, one: &ClusterState, service: &Service, way: &RollbackTarge
     };
     let note = [ago.as_str(), source].into_iter().filter(|part| !part.is_empty()).collect::<Vec<_>>().join(", ");
     let (image, _) = apart(&way.editable_fields.image, service.image());
-    let doubt = if way.may_be_present_build(world, &one.facts, service) { "?" } else { "" };
+    let doubt = if way.may_be_present_build(world, &cluster_state.facts, service) { "?" } else { "" };
     RollbackTargetSummary {
         image: clean(&format!("{image}{doubt}")),
         undoes_rollback: undoes_rollback(world, service, &way.editable_fields.image),
 
         note,
-        parts: undone_parts(one, service, way),
+        parts: undone_parts(cluster_state, service, way),
     }
 }
 
-fn undone_parts(one: &ClusterState, service: &Service, way: &RollbackTarget) -> Option<UndoneParts> {
+fn undone_parts(cluster_state: &ClusterState, service: &Service, way: &RollbackTarget) -> Option<UndoneParts> {
     let target = way.revision.as_deref()?;
-    let names = revisions(&one.world, service).first()?.part_names(target);
+    let names = revisions(&cluster_state.world, service).first()?.part_names(target);
     (!names.is_empty()).then(|| UndoneParts {
         names: names.iter().map(|name| clean(name)).collect(),
         with_image: !same(&way.editable_fields.image, service.image()),
@@ -181,7 +186,7 @@ pub(crate) fn selected_service<'a>(
     model: &'a Model,
     selection: &Selection<'_>,
 ) -> Option<(&'a ClusterState, GroupKey, &'a Service)> {
-    let one = model.clusters.get(selection.cluster).filter(|_| !selection.rolls_back_nodes)?;
-    let service = one.world.services.get(selection.service_id().ok()?)?;
-    Some((one, GroupKey::of(service), service))
+    let cluster_state = model.clusters.get(selection.cluster).filter(|_| !selection.rolls_back_nodes)?;
+    let service = cluster_state.world.services.get(selection.service_id().ok()?)?;
+    Some((cluster_state, GroupKey::of(service), service))
 }

@@ -20,8 +20,8 @@ pub(crate) struct RootOffer {
 /// Returns the goal that undoes the root cause of the selected service's failure. For a selected group, all failing
 /// services must share the same root cause.
 pub(crate) fn offer(model: &Model, selection: &Selection<'_>) -> Option<RootOffer> {
-    let one = model.clusters.get(selection.cluster)?;
-    let world = &one.world;
+    let cluster_state = model.clusters.get(selection.cluster)?;
+    let world = &cluster_state.world;
     let (root, undo) = shared_root(world, selection)?;
     let (group, scope) = selection.planned().ok()?;
     let its_group = GroupKey::of(root);
@@ -30,7 +30,10 @@ pub(crate) fn offer(model: &Model, selection: &Selection<'_>) -> Option<RootOffe
         let replicas = [(root.name.clone(), ReplicaTarget::Count(count))].into();
         return Some(RootOffer { goal: Goal::Scale { group: its_group, replicas }, name: format!("{name}'s stop") });
     }
-    if !matches!(console_rollback_target(world, &one.facts, root), TargetSearch::Found(_) | TargetSearch::Needs(_)) {
+    if !matches!(
+        console_rollback_target(world, &cluster_state.facts, root),
+        TargetSearch::Found(_) | TargetSearch::Needs(_)
+    ) {
         return None;
     }
     let scope =

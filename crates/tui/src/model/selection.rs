@@ -99,8 +99,8 @@ impl<'a> Selection<'a> {
     }
 
     /// Selects a service. `name` is used only if the service no longer exists.
-    pub(crate) fn with_service(mut self, one: &ClusterState, id: &ServiceId, name: &str) -> Self {
-        let service = one.world.services.get(id);
+    pub(crate) fn with_service(mut self, cluster_state: &ClusterState, id: &ServiceId, name: &str) -> Self {
+        let service = cluster_state.world.services.get(id);
         self.service = Some(SelectedService {
             id: service.map(|service| service.id.clone()),
             name: service.map_or(name, |service| &service.name).to_owned(),
@@ -110,9 +110,9 @@ impl<'a> Selection<'a> {
     }
 
     /// Selects the service of a plan step, if the step has a service.
-    pub(crate) fn with_step(self, one: &ClusterState, step: &Step) -> Self {
+    pub(crate) fn with_step(self, cluster_state: &ClusterState, step: &Step) -> Self {
         match step.service() {
-            Some(of) => self.with_service(one, of.id, &step.name),
+            Some(of) => self.with_service(cluster_state, of.id, &step.name),
             None => self,
         }
     }

@@ -10,8 +10,8 @@ use crate::model::unavailable::Unavailable;
 
 /// Returns the command line that opens a shell in a task, or `None` if the task is not running.
 pub(crate) fn command(model: &Model, cluster: ClusterId, task: &Task) -> Option<Vec<String>> {
-    let one = &model.clusters[cluster];
-    shell_command(&one.world, task, &one.endpoint, model.config.settings.shell_host())
+    let cluster_state = &model.clusters[cluster];
+    shell_command(&cluster_state.world, task, &cluster_state.endpoint, model.config.settings.shell_host())
 }
 
 /// Returns the command line that opens a shell in the selected task, or else in a task of the selected service. A task

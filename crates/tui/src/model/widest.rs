@@ -108,7 +108,7 @@ impl WidestTexts {
     /// Updates the largest task count from the groups that have changed.
     pub(crate) fn count_tasks(&mut self, world: &World, groups: &BTreeSet<GroupKey>) {
         let desired =
-            |group| world.member_ids(group).iter().filter_map(|id| world.health(id)).map(|it| it.desired).sum();
+            |group| world.member_ids(group).iter().filter_map(|id| world.health(id)).map(|health| health.desired).sum();
         self.tasks = groups.iter().map(desired).fold(self.tasks, u64::max);
     }
 

@@ -54,14 +54,14 @@ pub(crate) fn rollback(model: &Model, selection: &Selection<'_>, (group, scope):
     } else if let Some(offer) = root_cause::offer(model, selection) {
         return Ok(Intent::plan(cluster, offer.goal));
     } else if matches!(scope, Scope::Service(_)) {
-        let (one, group, service) = selected_service(model, selection).ok_or(Unavailable::Gone)?;
+        let (cluster_state, group, service) = selected_service(model, selection).ok_or(Unavailable::Gone)?;
         let rollback = selected_rollback(model, selection).ok_or(Unavailable::Gone)?;
         match &rollback.search {
             _ if rollback.is_choice => return open_candidates(model, selection),
             // The plan describes the other edit and how to undo it.
             _ if rollback.has_other_edit || rollback.offers_parts || rollback.ends_hold => {}
             TargetSearch::NoneKnown | TargetSearch::AlreadyRolledBack(_)
-                if was_scaled_last(&one.world, &group, service) =>
+                if was_scaled_last(&cluster_state.world, &group, service) =>
             {
                 let history = model.key(KeyContext::Fleet, Action::History);
                 let rollback = model.key(KeyContext::History, Action::Rollback);
@@ -208,9 +208,9 @@ pub(crate) fn spread(cluster: ClusterId, uneven: Option<&UnevenSpread>) -> Resol
 /// Returns the query for the Patroni status of the selected group. Fails in read-only mode, or if the group has no
 /// Patroni member.
 pub(crate) fn patroni_query(model: &Model, selection: &Selection<'_>) -> Result<DatabaseQuery, Unavailable> {
-    let (one, group) = (&model.clusters[selection.cluster], selection.group()?);
-    let has_members = one.world.survey(group).is_some_and(|survey| !survey.clusters.is_empty());
-    let query = has_members.then(|| one.world.patroni_query(group, Effort::Ask)).flatten();
+    let (cluster_state, group) = (&model.clusters[selection.cluster], selection.group()?);
+    let has_members = cluster_state.world.survey(group).is_some_and(|survey| !survey.clusters.is_empty());
+    let query = has_members.then(|| cluster_state.world.patroni_query(group, Effort::Ask)).flatten();
     let query = query.ok_or_else(|| Unavailable::Obstacle("no Patroni member was found here".to_owned()))?;
     if model.guard(selection.cluster).read_only().is_some() { Err(Unavailable::ReadOnly) } else { Ok(query) }
 }
@@ -245,9 +245,10 @@ pub(crate) fn drift(model: &Model, selection: &Selection<'_>, how: DriftResoluti
     if history.unfinished().is_some() {
         return Err(Unavailable::Unfinished);
     }
-    let one = &model.clusters[selection.cluster];
-    one.world.pins(&group).map_err(|_| Unavailable::Reading)?;
-    let accepts_returned = how == DriftResolution::Accept && one.returned.any_in(&one.world, &group, &scope);
+    let cluster_state = &model.clusters[selection.cluster];
+    cluster_state.world.pins(&group).map_err(|_| Unavailable::Reading)?;
+    let accepts_returned =
+        how == DriftResolution::Accept && cluster_state.returned.any_in(&cluster_state.world, &group, &scope);
     if !accepts_returned && pinned_images_of_drifted(model, selection).is_empty() {
         return Err(Unavailable::NoDrift);
     }
@@ -257,10 +258,14 @@ pub(crate) fn drift(model: &Model, selection: &Selection<'_>, how: DriftResoluti
 /// Returns the pinned images of the selected services that currently run a different image.
 pub(crate) fn pinned_images_of_drifted<'a>(model: &'a Model, selection: &Selection<'_>) -> BTreeSet<&'a str> {
     let Ok((group, scope)) = selection.planned() else { return BTreeSet::new() };
-    let one = &model.clusters[selection.cluster];
+    let cluster_state = &model.clusters[selection.cluster];
     // The footer calls this in every frame. Few services have drifted, so only those are looked up.
-    let drifted = one.world.member_ids(&group).iter().filter_map(|id| Some((id, one.drifted.get(id)?.as_str())));
-    let is_meant = |id| one.world.services.get(id).is_some_and(|service| scope.holds(service));
+    let drifted = cluster_state
+        .world
+        .member_ids(&group)
+        .iter()
+        .filter_map(|id| Some((id, cluster_state.drifted.get(id)?.as_str())));
+    let is_meant = |id| cluster_state.world.services.get(id).is_some_and(|service| scope.holds(service));
     drifted.filter(|(id, _)| is_meant(*id)).map(|(_, image)| image).collect()
 }
 

@@ -100,7 +100,7 @@ pub(crate) trait Screen {
     fn receive(&mut self, _model: &mut Model, _msg: &mut Msg) {}
 
     /// Updates the screen's derived state after a batch of messages, before the next key press or frame.
-    fn follow_up(&mut self, _model: &mut Model, _news: News, _effects: &mut Vec<Effect>) {}
+    fn follow_up(&mut self, _model: &mut Model, _news: ScreenNews, _effects: &mut Vec<Effect>) {}
 
     /// Called when the operator presses the refresh key, so that the screen can start over with current data.
     fn refresh(&mut self, _model: &Model) {}
@@ -316,7 +316,7 @@ impl ActionOutcome {
 
 /// What happened since the last [`Screen::follow_up`].
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct News {
+pub(crate) struct ScreenNews {
     /// True if new data about the swarm or about images has arrived.
     pub knowledge: bool,
     /// True if the details of an image may have changed.

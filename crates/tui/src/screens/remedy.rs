@@ -55,9 +55,9 @@ fn is_about_selection(model: &Model, selection: &Selection<'_>, own: &str, comma
 
 /// Returns the action that the diagnosis of the selected service recommends, for the first place in the footer.
 pub(crate) fn of_selection(model: &Model, screen: &dyn Screen, selection: &Selection<'_>) -> Option<Action> {
-    let one = &model.clusters[selection.cluster];
-    let service = one.world.services.get(selection.service_id().ok()?)?;
-    let report = ServiceReport::of(&one.world, &one.facts, service);
+    let cluster_state = &model.clusters[selection.cluster];
+    let service = cluster_state.world.services.get(selection.service_id().ok()?)?;
+    let report = ServiceReport::of(&cluster_state.world, &cluster_state.facts, service);
     let suspects = report.diagnosis.as_ref().map_or(&[][..], |found| &found.suspects);
     // Even if no key applies the remedy, the first key must not be a rollback that the diagnosis does not advise. For
     // an unscheduled task, the footer takes its keys from the placement instead.

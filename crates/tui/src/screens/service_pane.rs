@@ -277,14 +277,14 @@ fn image(model: &Model, cluster: &ClusterState, service: &Service) -> Vec<Labell
 
 /// Describes the role and state of a database member, with the source and the age of that information.
 pub(crate) fn membership(member: &Membership, model: &Model) -> StyledText {
-    let said = match &member.trouble {
+    let status = match &member.trouble {
         Some(trouble) if !member.text.starts_with(trouble) => {
             (StyleRole::Waiting, format!("{}; {trouble}", member.text))
         }
         Some(_) => (StyleRole::Waiting, member.text.clone()),
         None => (StyleRole::Text, member.text.clone()),
     };
-    vec![said, (StyleRole::Dim, format!(" · {}, {}", member.source_label(), ago_in_words(model, member.at)))]
+    vec![status, (StyleRole::Dim, format!(" · {}, {}", member.source_label(), ago_in_words(model, member.at)))]
 }
 
 /// The log at the end of the pane.

@@ -39,7 +39,7 @@ pub(crate) fn counts(model: &Model, cluster: ClusterId) -> ClusterCounts {
         return ClusterCounts::new(String::new(), StyleRole::Text);
     }
     let of = |wanted: HealthState| world.count(wanted);
-    let troubled = model.clusters[cluster].needing_attention();
+    let unhealthy = model.clusters[cluster].needing_attention();
     let all = world.services.len() + of(HealthState::Missing);
     let down = world.nodes.values().filter(|node| node.state == NodeState::Down).count();
     let (elsewhere, unfinished) = unfinished(model, cluster);
@@ -51,12 +51,12 @@ pub(crate) fn counts(model: &Model, cluster: ClusterId) -> ClusterCounts {
         }
     };
     let is_old = matches!(world.link, ConnectionState::Lost { .. });
-    let verb = match (is_old, troubled) {
+    let verb = match (is_old, unhealthy) {
         (true, _) => "needed",
         (false, 1) => "needs",
         (false, _) => "need",
     };
-    note(troubled, format!("{troubled} of {all} {verb} attention"));
+    note(unhealthy, format!("{unhealthy} of {all} {verb} attention"));
     note(down, format!("{down} {} down", plural(down, "node")));
     let suspect = causes(world).nodes.keys().filter(|id| world.nodes.get(*id).is_some_and(Node::takes_tasks)).count();
     note(suspect, format!("tasks failing on {suspect} {}", plural(suspect, "node")));
@@ -119,8 +119,10 @@ fn unfinished(model: &Model, cluster: ClusterId) -> (usize, usize) {
     // The journal can show a change as open before this console learns of its own claim, and after the console has
     // ended the change. Check all clusters, because two of them can be the same swarm.
     let own = |entry: &ChangeEntry| {
-        let mut all =
-            model.clusters.iter().flat_map(|(id, one)| one.local_changes.iter().map(move |local| (id, local)));
+        let mut all = model
+            .clusters
+            .iter()
+            .flat_map(|(id, cluster_state)| cluster_state.local_changes.iter().map(move |local| (id, local)));
         all.any(|(id, local)| match local.change() {
             Some(change) => {
                 *change == entry.ticket.change && (local.is_in_progress() || local.progress.ended.is_some())

@@ -41,7 +41,7 @@ pub(crate) enum CheckTopic {
 
 /// The result of one check of an image, shown as one item in the list of checks.
 #[derive(Clone, Debug)]
-pub(crate) struct Check {
+pub(crate) struct ImageCheckItem {
     pub sign: &'static str,
     pub role: StyleRole,
     /// A summary in a few words, for a table column.
@@ -50,7 +50,7 @@ pub(crate) struct Check {
     text: StyledText,
 }
 
-impl Check {
+impl ImageCheckItem {
     fn new(sign: &'static str, role: StyleRole, brief: impl Into<String>, text: impl AsRef<str>) -> Self {
         let text_role = if matches!(role, StyleRole::Error | StyleRole::Warning) { role } else { StyleRole::Text };
         Self {
@@ -122,21 +122,28 @@ pub(crate) struct CheckedImage<'a> {
 impl CheckedImage<'_> {
     /// Lists the image's errors and warnings, then the checks that it passed, and then the infos. The first entry is
     /// the most important.
-    pub(crate) fn checks<'f>(&self, model: &Model, findings: impl IntoIterator<Item = &'f Finding>) -> Vec<Check> {
+    pub(crate) fn checks<'f>(
+        &self,
+        model: &Model,
+        findings: impl IntoIterator<Item = &'f Finding>,
+    ) -> Vec<ImageCheckItem> {
         let facts = &self.cluster.facts;
         let image = ImageRef::parse(self.image).ok().filter(|_| self.image != MANIFEST);
         let fact = image.as_ref().map(|image| facts.image(&image.text));
         let meant = image.as_ref().and_then(|image| Some((image.tag_or_latest(), facts.meant_tag(image)?)));
         if let Some((tag, meant)) = meant {
-            return vec![Check::error("no such tag", format!("Tag {tag} does not exist. Did you mean {meant}?"))];
+            return vec![ImageCheckItem::error(
+                "no such tag",
+                format!("Tag {tag} does not exist. Did you mean {meant}?"),
+            )];
         }
 
         let mut findings: Vec<&Finding> = findings.into_iter().collect();
         findings.sort_by_key(|finding| finding.severity);
         let (risks, infos): (Vec<&Finding>, Vec<&Finding>) =
             findings.into_iter().partition(|finding| finding::severity(finding) != Severity::Info);
-        let of_finding = |finding: &&Finding| Check::of_finding(model, finding, fact.and_then(Fact::failed));
-        let mut checks: Vec<Check> = risks.iter().map(of_finding).collect();
+        let of_finding = |finding: &&Finding| ImageCheckItem::of_finding(model, finding, fact.and_then(Fact::failed));
+        let mut checks: Vec<ImageCheckItem> = risks.iter().map(of_finding).collect();
         match image.zip(fact) {
             Some(_) if risks.iter().any(|finding| finding.is(Code::Broken)) => {}
             Some((image, Fact::Known { value, .. })) => {
@@ -145,18 +152,19 @@ impl CheckedImage<'_> {
                 // For an image that has failed, a check mark would look like an approval.
                 let has_failed = self.is_failing()
                     || risks.iter().any(|finding| finding.is(Code::FailedHere) || finding.is(Code::FailsElsewhere));
-                let plain = |check: Check| Check { sign: "·", role: StyleRole::Dim, ..check };
+                let plain = |check: ImageCheckItem| ImageCheckItem { sign: "·", role: StyleRole::Dim, ..check };
                 checks.extend(
                     passed.map(|check| if has_failed && check.role == StyleRole::Ok { plain(check) } else { check }),
                 );
             }
             // Any other lookup failure produces a finding.
             Some((_, Fact::Failed { .. })) if risks.iter().all(|finding| finding.severity == Severity::Info) => {
-                checks.push(Check::passed("built here", "The image is not in a registry, but the node has it."));
+                checks
+                    .push(ImageCheckItem::passed("built here", "The image is not in a registry, but the node has it."));
             }
             // The build date may be known before the rest of the lookup.
             Some((image, Fact::Unknown | Fact::Pending)) => {
-                checks.extend(self.older(&image).into_iter().chain([Check::waiting()]));
+                checks.extend(self.older(&image).into_iter().chain([ImageCheckItem::waiting()]));
             }
             _ => {}
         }
@@ -166,14 +174,18 @@ impl CheckedImage<'_> {
 
     /// Returns a note if the image was built before the running image, unless one of the services has had the image
     /// before.
-    fn older(&self, image: &ImageRef) -> Option<Check> {
+    fn older(&self, image: &ImageRef) -> Option<ImageCheckItem> {
         let ClusterState { world, facts, .. } = self.cluster;
         let has_had = |service: &&Service| images_had(world, service).into_iter().any(|had| is_named(self.image, had));
         let older_than = |service: &&Service| older_by(&ImageRef::parse(service.image()).ok()?, image, facts);
         let by = self.services.iter().find_map(older_than).filter(|_| !self.services.iter().any(has_had))?;
-        let check =
-            Check::new("·", StyleRole::Info, "older build", format!("Built {} before the running image.", age(by)));
-        Some(Check { topic: CheckTopic::Older, ..check })
+        let check = ImageCheckItem::new(
+            "·",
+            StyleRole::Info,
+            "older build",
+            format!("Built {} before the running image.", age(by)),
+        );
+        Some(ImageCheckItem { topic: CheckTopic::Older, ..check })
     }
 
     fn is_failing(&self) -> bool {
@@ -181,10 +193,11 @@ impl CheckedImage<'_> {
         self.services.iter().any(|service| fails(service) && is_named(self.image, service.image()))
     }
 
-    fn passed(&self, model: &Model, image: &ImageRef, found: &ResolvedImage) -> Vec<Check> {
+    fn passed(&self, model: &Model, image: &ImageRef, found: &ResolvedImage) -> Vec<ImageCheckItem> {
         let facts = &self.cluster.facts;
         let signature = facts.signature_query(image).map(|query| facts.signature(&query));
-        let mut checks = Vec::from_iter(signature.filter(|signature| !signature.answered()).map(|_| Check::waiting()));
+        let mut checks =
+            Vec::from_iter(signature.filter(|signature| !signature.answered()).map(|_| ImageCheckItem::waiting()));
         checks.extend(found.platforms.as_deref().and_then(|platforms| self.fit(platforms)));
 
         let built = facts.image_info(&image.by_digest(&found.digest)).known().and_then(|info| info.created());
@@ -194,7 +207,7 @@ impl CheckedImage<'_> {
             built.map(|at| format!("built {} ago", age(model.now.since(at)))),
             facts.allowance(&image.host).map(|left| format!("{} of {} pulls left", left.remaining, left.limit)),
         ];
-        checks.push(Check::passed(
+        checks.push(ImageCheckItem::passed(
             "exists",
             format!("Exists: {}", about.into_iter().flatten().collect::<Vec<_>>().join(", ")),
         ));
@@ -203,7 +216,7 @@ impl CheckedImage<'_> {
 
     /// Reports how many of the services' eligible nodes the image's platforms support. Returns `None` if it supports no
     /// node, because a finding reports that case.
-    fn fit(&self, platforms: &[Platform]) -> Option<Check> {
+    fn fit(&self, platforms: &[Platform]) -> Option<ImageCheckItem> {
         let candidates = self.services.iter().flat_map(|service| self.cluster.world.candidates(service));
         let nodes: BTreeMap<_, &Node> = candidates.map(|node| (&node.id, node)).collect();
         let fitting: Vec<&Node> = nodes.values().copied().filter(|node| platforms.contains(&node.platform)).collect();
@@ -216,7 +229,7 @@ impl CheckedImage<'_> {
         let used: BTreeSet<String> = fitting.iter().map(|node| node.platform.to_string()).collect();
         let (sign, role) =
             if fitting.len() == nodes.len() { ("✓", StyleRole::Ok) } else { ("!", StyleRole::Warning) };
-        Some(Check::new(
+        Some(ImageCheckItem::new(
             sign,
             role,
             if fitting.len() == nodes.len() { "platform matches".to_owned() } else { format!("{place} only") },

@@ -27,7 +27,7 @@ pub(crate) fn lines(model: &Model, watched: &WatchedNode) -> Vec<LabelledText> {
         let text = "This node is no longer part of the swarm.".to_owned();
         return vec![LabelledText { label: "", text: vec![(StyleRole::Failing, text)] }];
     };
-    let mut summary = Summary::default();
+    let mut summary = NodeSummary::default();
     summary.lines.push(LabelledText { label: "state", text: standing(world, node) });
     let diagnosis = diagnose_node(world, &model.clusters[watched.cluster].facts, node).unwrap_or_default();
     let role = if diagnosis.quotes_error { StyleRole::Failing } else { StyleRole::Text };
@@ -94,7 +94,7 @@ pub(crate) fn lines(model: &Model, watched: &WatchedNode) -> Vec<LabelledText> {
 
 /// Adds the services that lack tasks because the node is unavailable, and the services that would be down without the
 /// node.
-fn put_dependents(summary: &mut Summary, report: &NodeReport) {
+fn put_dependents(summary: &mut NodeSummary, report: &NodeReport) {
     if !report.short.is_empty() {
         let services =
             report.short.iter().map(|(name, running, desired)| format!("{} {running}/{desired}", clean(name)));
@@ -110,10 +110,10 @@ fn put_dependents(summary: &mut Summary, report: &NodeReport) {
     }
     let (bound, free): (Vec<_>, Vec<_>) = report.dependents.iter().partition(|dependent| !dependent.refusal.is_empty());
     let mut reasons: Vec<(&str, Vec<String>)> = Vec::new();
-    for one in bound {
-        match reasons.iter_mut().find(|(reason, _)| *reason == one.refusal) {
-            Some((_, names)) => names.push(name(one)),
-            None => reasons.push((&one.refusal, vec![name(one)])),
+    for binding in bound {
+        match reasons.iter_mut().find(|(reason, _)| *reason == binding.refusal) {
+            Some((_, names)) => names.push(name(binding)),
+            None => reasons.push((&binding.refusal, vec![name(binding)])),
         }
     }
     for (at, (reason, names)) in reasons.iter().take(NAMED).enumerate() {
@@ -132,7 +132,7 @@ fn put_dependents(summary: &mut Summary, report: &NodeReport) {
 }
 
 /// Adds the node's reserved resources and its labels.
-fn put_capacity(summary: &mut Summary, node: &Node, report: &NodeReport) {
+fn put_capacity(summary: &mut NodeSummary, node: &Node, report: &NodeReport) {
     if !report.reserved.is_empty() && node.state == NodeState::Ready {
         summary.put("reserved", StyleRole::Text, &clean(&report.reserved.join(" · ")));
     }
@@ -144,11 +144,11 @@ fn put_capacity(summary: &mut Summary, node: &Node, report: &NodeReport) {
 }
 
 #[derive(Default)]
-struct Summary {
+struct NodeSummary {
     lines: Vec<LabelledText>,
 }
 
-impl Summary {
+impl NodeSummary {
     fn put(&mut self, label: &'static str, role: StyleRole, text: &str) {
         self.lines.push(LabelledText::new(label, role, text));
     }
@@ -197,9 +197,9 @@ fn stop(node: &Node, report: &NodeReport) -> (StyleRole, String) {
 }
 
 /// Returns a service's name, followed by its member name if it belongs to a database.
-fn name(one: &NodeDependent) -> String {
-    let member = if one.member.is_empty() { String::new() } else { format!(" ({})", one.member) };
-    clean(&format!("{}{member}", one.service))
+fn name(dependent: &NodeDependent) -> String {
+    let member = if dependent.member.is_empty() { String::new() } else { format!(" ({})", dependent.member) };
+    clean(&format!("{}{member}", dependent.service))
 }
 
 /// Joins names into a list, which is shortened if there are many.

@@ -143,6 +143,7 @@ fn undo_of_step(step: &Step, is_failing: bool) -> String {
         _ if step.image().is_some() => format!("restores the previous settings of {name}"),
         _ => format!("returns {name} to {}", step.values(image_at).from),
     };
-    let was_failing = step.image().is_some_and(|image| (is_failing || image.fared.failed) && !image.keeps_image());
+    let was_failing =
+        step.image().is_some_and(|image| (is_failing || image.track_record.failed) && !image.keeps_image());
     if was_failing { format!("{effect}, which was failing") } else { effect }
 }

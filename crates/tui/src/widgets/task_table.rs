@@ -59,8 +59,8 @@ fn error(task: &Task) -> StyledText {
 
 /// Builds the window with all details of a task. `service` is the service's name, for the title.
 pub(crate) fn task_dialog(model: &Model, cluster: ClusterId, task: &Task, service: &str) -> TextDialog {
-    let (one, offset) = (&model.clusters[cluster], model.offset);
-    let world = &one.world;
+    let (cluster_state, offset) = (&model.clusters[cluster], model.offset);
+    let world = &cluster_state.world;
     let time = |at: Option<pinnace_core::time::Time>| {
         at.map_or("unknown".to_owned(), |at| format!("{} {}", at.date(offset), at.clock(offset)))
     };
@@ -82,7 +82,7 @@ pub(crate) fn task_dialog(model: &Model, cluster: ClusterId, task: &Task, servic
         lines.push(format!("CPUs      {}", usage.cpu(service.cpu_limit).text));
         lines.push(format!("memory    {}", usage.memory(service.memory_limit).text));
     }
-    let check = one
+    let check = cluster_state
         .facts
         .checkup(&task.id)
         .map(|found| found.lines(world, task, model.config.settings.shell_host()))

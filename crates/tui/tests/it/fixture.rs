@@ -9,7 +9,7 @@ use pinnace_core::journal::{ChangeTicket, TicketContent};
 use pinnace_core::plan::{ImageStep, Plan, PlanKind, SpecImage, Step, StepAction, StepKind, StepState};
 use pinnace_core::reference::{ImageRef, Platform};
 use pinnace_core::swarm::container_paths::{MountKind, MountPoint};
-use pinnace_core::swarm::logs::{LogEntry, LogNews, LogOrigin, LoggedTask, StyledText};
+use pinnace_core::swarm::logs::{ColouredText, LogEntry, LogNews, LogOrigin, LoggedTask};
 use pinnace_core::swarm::{
     Availability, COMPONENT, DATABASE, DB_NODE, EditableFields, Node, NodeDescription, NodeState, Resources,
     RestartCondition, Role, STACK, Service, ServiceMode, SpecField, Task, TaskNeeds, TaskState, UntouchedHash,
@@ -470,7 +470,7 @@ pub fn log_line(at: Option<i64>, task: &str, text: &str) -> LogEntry {
         node: node.to_owned(),
     };
     let origin = if text.contains("FATAL") { LogOrigin::Err } else { LogOrigin::Out };
-    LogEntry { at: at.map(|at| Time(NOW.0 + at)), task: Arc::new(task), origin, text: StyledText::read(text) }
+    LogEntry { at: at.map(|at| Time(NOW.0 + at)), task: Arc::new(task), origin, text: ColouredText::read(text) }
 }
 
 /// Sends lines to the open log.

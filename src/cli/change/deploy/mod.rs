@@ -30,7 +30,7 @@ use pinnace_core::world::World;
 use pinnace_engine::change_watch::ChangeWatcher;
 use pinnace_engine::docker::{NotRestorable, Rotate, StackCommand, StackInput};
 
-use self::unfinished::{Earlier, Successor, Turn};
+use self::unfinished::{DeployWait, Earlier, NextDeploy};
 use crate::cli::args::{DeployArgs, OnErrors, PlanApplyArgs, PlanArgs, ProposalArgs, RollbackArgs, SetArgs};
 use crate::cli::change::planning::PlanWithInput;
 use crate::cli::change::progress_text::awaiting;
@@ -96,7 +96,7 @@ pub async fn deploy(cli: &CliContext, args: &DeployArgs) -> Result<Exit, Failure
         .await;
         Ok(Proposal { sites, ..docker.propose_stack(&command, writes).await? })
     };
-    let choices = Choices { plan: &args.how.plan(), skip: &args.skip, all_at_once: false };
+    let choices = ProposalOptions { plan: &args.how.plan(), skip: &args.skip, all_at_once: false };
     let attempt = |turn| Box::pin(carry_out(&session, group.clone(), &args.how, &choices, turn, &propose));
     unfinished::in_turn(&session, world, &group, args.how.dry_run, attempt).await
 }
@@ -137,7 +137,7 @@ pub async fn restore(
     };
     let PlanApplyArgs { dry_run, plan, apply, json, .. } = args.clone();
     let how = ProposalArgs { dry_run, exit_code: false, allow: plan.allow, care: plan.care, apply, json };
-    let choices = Choices { plan: &args.plan, skip: &[], all_at_once: rollback.all_at_once };
+    let choices = ProposalOptions { plan: &args.plan, skip: &[], all_at_once: rollback.all_at_once };
     let attempt = |turn| Box::pin(carry_out(&session, group.clone(), &how, &choices, turn, &propose));
     unfinished::in_turn(&session, world.clone(), &group, dry_run, attempt).await
 }
@@ -185,12 +185,12 @@ pub async fn set(cli: &CliContext, args: &SetArgs) -> Result<Exit, Failure> {
         added.map_err(|problem| trouble(problem.why, problem.hint).not_started())?;
         Ok(proposal)
     };
-    let choices = Choices { plan: &args.how.plan(), skip: &[], all_at_once: false };
+    let choices = ProposalOptions { plan: &args.how.plan(), skip: &[], all_at_once: false };
     Box::pin(carry_out(&session, group, &args.how, &choices, None, propose)).await
 }
 
 /// The command-line options that affect a proposal's plan.
-struct Choices<'a> {
+struct ProposalOptions<'a> {
     plan: &'a PlanArgs,
     skip: &'a [String],
     all_at_once: bool,
@@ -202,8 +202,8 @@ async fn carry_out<F>(
     session: &Session,
     group: GroupKey,
     how: &ProposalArgs,
-    choices: &Choices<'_>,
-    turn: Option<Turn>,
+    choices: &ProposalOptions<'_>,
+    turn: Option<DeployWait>,
     propose: impl Fn() -> F,
 ) -> Result<Exit, Failure>
 where
@@ -213,7 +213,7 @@ where
     let mut world = session.world().await?;
     let left_out = skipped(&world, &group, &proposal, choices.skip)?;
     let rested = turn.map(|turn| turn.take(&world, &group)).transpose()?.flatten();
-    let successor = Successor { session, proposal: &proposal, left_out: &left_out, how, rested };
+    let successor = NextDeploy { session, proposal: &proposal, left_out: &left_out, how, rested };
     let earlier = if how.dry_run { Earlier::None } else { successor.end_unfinished(&mut world, &group).await? };
     if let Earlier::Finished(exit) = earlier
         && exit != Exit::Done

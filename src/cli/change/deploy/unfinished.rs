@@ -1,7 +1,7 @@
 //! Handles an unfinished change of the stack that is about to be deployed. The deploy waits for that change, finishes
 //! it, or replaces it.
 //!
-//! [`in_turn`] does the waiting, and [`Successor::end_unfinished`] decides what happens to the change.
+//! [`in_turn`] does the waiting, and [`NextDeploy::end_unfinished`] decides what happens to the change.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -25,14 +25,14 @@ use crate::cli::connect::session::Session;
 use crate::cli::failure::{Exit, Failure};
 
 /// What a deploy saw while it waited for the earlier changes of its group.
-pub(super) struct Turn {
+pub(super) struct DeployWait {
     /// The number of the group's newest change when the deploy began to wait.
     behind: Option<u64>,
     /// The ticket of the change that the deploy waited for, as last read. `None` if no change was unfinished.
     rested: Option<ChangeTicket>,
 }
 
-impl Turn {
+impl DeployWait {
     /// Returns the ticket of the change that the deploy waited for, if any. Fails if another change has begun since.
     pub fn take(self, world: &World, group: &GroupKey) -> Result<Option<ChangeTicket>, Failure> {
         match newest(world, group) {
@@ -55,7 +55,7 @@ pub(super) async fn in_turn<F>(
     mut world: World,
     group: &GroupKey,
     is_dry_run: bool,
-    attempt: impl Fn(Option<Turn>) -> F,
+    attempt: impl Fn(Option<DeployWait>) -> F,
 ) -> Result<Exit, Failure>
 where
     F: Future<Output = Result<Exit, Failure>>,
@@ -67,7 +67,7 @@ where
     loop {
         let behind = newest(&world, group).map(|ticket| ticket.seq);
         let rested = wait_until_idle(session, &world, group).await?;
-        let refusal = match attempt(Some(Turn { behind, rested })).await {
+        let refusal = match attempt(Some(DeployWait { behind, rested })).await {
             Err(refusal) if refusal.exit == Exit::Choice && std::mem::take(&mut may_wait_again) => refusal,
             ended => return ended,
         };
@@ -138,16 +138,16 @@ pub(super) enum Earlier {
     Closed,
 }
 
-pub(super) struct Successor<'a> {
+pub(super) struct NextDeploy<'a> {
     pub session: &'a Session,
     pub proposal: &'a Proposal,
     pub left_out: &'a BTreeSet<String>,
     pub how: &'a ProposalArgs,
-    /// The ticket of the change that the deploy waited for, as returned by [`Turn::take`].
+    /// The ticket of the change that the deploy waited for, as returned by [`DeployWait::take`].
     pub rested: Option<ChangeTicket>,
 }
 
-impl Successor<'_> {
+impl NextDeploy<'_> {
     pub async fn end_unfinished(&self, world: &mut World, group: &GroupKey) -> Result<Earlier, Failure> {
         let Self { session, proposal, how, .. } = *self;
         let Some(ticket) = world.history(group).unfinished().map(|entry| entry.ticket.clone()) else {

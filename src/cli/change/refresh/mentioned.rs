@@ -4,7 +4,7 @@
 
 use std::collections::BTreeSet;
 
-use pinnace_core::refresh::{Remark, Urgency};
+use pinnace_core::refresh::{Remark, RemarkFrequency};
 use pinnace_engine::private_files::{private_folder, read_own_text, replace, safe_name};
 
 use crate::cli::connect::session::Session;
@@ -22,9 +22,9 @@ pub(super) fn news(session: &Session, swarm: &str, checked: &BTreeSet<&str>, rem
     let is_of_other = |line: &&str| line.split_once(' ').is_some_and(|(service, _)| !checked.contains(service));
     let mut kept: Vec<String> = known.iter().copied().filter(is_of_other).map(str::to_owned).collect();
     let mut news = Vec::new();
-    for remark in remarks.iter().filter(|remark| remark.urgency() != Urgency::Never) {
+    for remark in remarks.iter().filter(|remark| remark.urgency() != RemarkFrequency::Never) {
         let mut remark = remark.clone();
-        if remark.urgency() == Urgency::Once {
+        if remark.urgency() == RemarkFrequency::Once {
             let hash = remark.hash();
             let line = |service: &String| format!("{service} {hash}");
             kept.extend(remark.services.iter().map(line));

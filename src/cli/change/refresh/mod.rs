@@ -16,13 +16,13 @@ use pinnace_core::image::registry::Facts;
 use pinnace_core::image::registry::tags::DateReach;
 use pinnace_core::plan::{Goal, Plan, PlanOptions, StepAction};
 use pinnace_core::refresh::{self, Refresh, Remark, RemarkKind};
-use pinnace_core::report::updates::{Level, Survey};
+use pinnace_core::report::updates::{Level, UpdateFinder};
 use pinnace_core::swarm::id::ServiceId;
 use pinnace_core::swarm::service_filter::ServiceFilter;
 use pinnace_core::swarm::{GroupKey, Service};
 use pinnace_core::world::{World, selector};
 
-use self::run::Run;
+use self::run::RefreshRun;
 use super::planning;
 use crate::cli::args::{CareArgs, PlanArgs, RefreshArgs, SharedApplyArgs};
 use crate::cli::connect::cluster_guard::consent;
@@ -31,7 +31,7 @@ use crate::cli::{Exit, Failure};
 
 /// The options of a refresh, from `pinnace refresh` or from `apply --on-failure alone`.
 #[derive(Clone)]
-pub struct Asked {
+pub struct RefreshOptions {
     pub targets: Vec<String>,
     pub skip: Vec<String>,
     pub filters: Vec<ServiceFilter>,
@@ -60,7 +60,7 @@ impl Output {
     }
 }
 
-impl From<RefreshArgs> for Asked {
+impl From<RefreshArgs> for RefreshOptions {
     fn from(args: RefreshArgs) -> Self {
         let RefreshArgs {
             targets,
@@ -105,7 +105,7 @@ struct RefreshPlan {
 
 /// Runs `pinnace refresh`. Exits with 1 if an update was rolled back or did not start, or a registry failed. Exits with
 /// 5 if a change is left unfinished.
-pub async fn run(cli: &CliContext, asked: &Asked) -> Result<Exit, Failure> {
+pub async fn run(cli: &CliContext, asked: &RefreshOptions) -> Result<Exit, Failure> {
     let session = &Session::open(cli)?;
     let mut world = session.world().await?;
     session.need_journal(&mut world).await?;
@@ -116,7 +116,7 @@ pub async fn run(cli: &CliContext, asked: &Asked) -> Result<Exit, Failure> {
     let groups: BTreeSet<GroupKey> = listed(&world, &services).into_iter().map(GroupKey::of).collect();
     let options = planning::options(&world, groups.first().unwrap_or(&GroupKey::nodes()), &asked.ways)?;
 
-    let mut run = Run::new(session, asked, options);
+    let mut run = RefreshRun::new(session, asked, options);
     Box::pin(run.finish_interrupted(&mut world, &groups)).await?;
     let records = groups.iter().flat_map(|group| RolledBack::queries(&world, group)).collect();
     session.cluster.learn(&records, &mut world, &mut run.facts).await?;
@@ -146,7 +146,7 @@ pub async fn run(cli: &CliContext, asked: &Asked) -> Result<Exit, Failure> {
 }
 
 /// Returns the services that match the targets and `--filter`, except those named by `--skip`.
-fn chosen_services(world: &World, asked: &Asked) -> Result<BTreeSet<ServiceId>, Failure> {
+fn chosen_services(world: &World, asked: &RefreshOptions) -> Result<BTreeSet<ServiceId>, Failure> {
     let of_target = |name: &str| -> Result<Vec<ServiceId>, Failure> {
         let (group, scope) = selector::target(world, name)?;
         Ok(world.members(&group).filter(|service| scope.holds(service)).map(|service| service.id.clone()).collect())
@@ -175,13 +175,13 @@ fn listed<'a>(world: &'a World, chosen: &BTreeSet<ServiceId>) -> Vec<&'a Service
 
 async fn plan(
     session: &Session,
-    asked: &Asked,
+    asked: &RefreshOptions,
     services: &BTreeSet<ServiceId>,
     options: &PlanOptions,
     world: &mut World,
     facts: &mut Facts,
 ) -> Result<RefreshPlan, Failure> {
-    let survey = Mutex::new(Survey::reaching(DateReach::None));
+    let survey = Mutex::new(UpdateFinder::reaching(DateReach::None));
     let choose = |world: &World, facts: &Facts| {
         let survey = &mut survey.lock().unwrap_or_else(PoisonError::into_inner);
         Refresh::choose(&listed(world, services), asked.level, survey, world, facts)

@@ -7,7 +7,7 @@ use pinnace_core::admission::{Admitted, Freshness, Request};
 use pinnace_core::change::{OperatorCommand, Progress};
 use pinnace_core::image::registry::Facts;
 use pinnace_core::plan::{Goal, Plan, PlanOptions};
-use pinnace_core::queue::{Entry, Fate, Queue};
+use pinnace_core::queue::{Fate, Queue, QueueEntry};
 use pinnace_core::refresh::Remark;
 use pinnace_core::report::outcome::Verdict;
 use pinnace_core::swarm::GroupKey;
@@ -16,7 +16,7 @@ use pinnace_core::wire::v1::RefreshOutput;
 use pinnace_core::world::World;
 use pinnace_engine::execute::RunOutcome;
 
-use super::{Asked, Output, text};
+use super::{Output, RefreshOptions, text};
 use crate::cli::change::apply::{self, Rerun};
 use crate::cli::change::deploy::unfinished::{needs_decision, plan_of, wait_until_idle};
 use crate::cli::change::progress_text::is_logged;
@@ -27,9 +27,9 @@ use crate::cli::end_signals::EndSignals;
 use crate::cli::{Exit, Failure};
 use crate::out::Document;
 
-pub(super) struct Run<'a> {
+pub(super) struct RefreshRun<'a> {
     session: &'a Session,
-    asked: &'a Asked,
+    asked: &'a RefreshOptions,
     pub options: PlanOptions,
     pub facts: Facts,
     pub queue: Queue,
@@ -43,8 +43,8 @@ pub(super) struct Run<'a> {
     signals: Option<EndSignals>,
 }
 
-impl<'a> Run<'a> {
-    pub fn new(session: &'a Session, asked: &'a Asked, options: PlanOptions) -> Self {
+impl<'a> RefreshRun<'a> {
+    pub fn new(session: &'a Session, asked: &'a RefreshOptions, options: PlanOptions) -> Self {
         let (queue, goals, endings, printed) = Default::default();
         Self { session, asked, options, facts: session.facts(), queue, goals, endings, printed, signals: None }
     }
@@ -215,7 +215,7 @@ impl<'a> Run<'a> {
     }
 
     fn offer_undo(&self) {
-        let is_update = |entry: &Entry| entry.plan.refresh && matches!(entry.fate, Fate::Ended(Verdict::Done, _));
+        let is_update = |entry: &QueueEntry| entry.plan.refresh && matches!(entry.fate, Fate::Ended(Verdict::Done, _));
         if self.queue.entries().iter().any(is_update) {
             self.session.out.hint(&(Command::UndoRefresh + " rolls these updates back"));
         }

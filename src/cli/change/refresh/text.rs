@@ -9,7 +9,7 @@ use pinnace_core::history::RolledBack;
 use pinnace_core::image::registry::Facts;
 use pinnace_core::plan::{Detail, Plan, Rank, Step};
 use pinnace_core::planner::PlanDraft;
-use pinnace_core::queue::{Entry, Fate, Queue};
+use pinnace_core::queue::{Fate, Queue, QueueEntry};
 use pinnace_core::reference::ImageRef;
 use pinnace_core::refresh::{self, Remark, RemarkKind};
 use pinnace_core::report::outcome::{Verdict, effect_lines};
@@ -19,17 +19,17 @@ use pinnace_core::text::grouped_as_met;
 use pinnace_core::text::name_list::{counted, join_names};
 use pinnace_core::time::{Time, age};
 
-use super::{Asked, RefreshPlan};
+use super::{RefreshOptions, RefreshPlan};
 use crate::cli::change::plan_text::{self, add_note};
 use crate::cli::change::planning;
 use crate::cli::change::result::ChangeResult;
 use crate::cli::connect::session::Session;
-use crate::out::{Document, Fit, Stream, Table, Text, Tone};
+use crate::out::{Document, Shrink, Stream, Text, TextTable, Tone};
 
 /// The maximum number of service names in one list on a terminal.
 const NAMED: usize = 4;
 
-pub(super) fn print_plan(session: &Session, asked: &Asked, plan: &RefreshPlan) {
+pub(super) fn print_plan(session: &Session, asked: &RefreshOptions, plan: &RefreshPlan) {
     let settle = planning::settle(session, asked.how.settle);
     let plans: Vec<&Plan> = plan.updates.iter().map(|(_, plan)| plan).collect();
     let what = if plans.is_empty() {
@@ -85,7 +85,7 @@ fn updates_of(plan: &Plan, describe: fn(&Step) -> Option<String>) -> Vec<(String
 /// has no such refresh.
 pub(super) fn print_undo(
     session: &Session,
-    asked: &Asked,
+    asked: &RefreshOptions,
     began: Option<Time>,
     drafts: &[PlanDraft],
     remarks: &[Remark],
@@ -114,8 +114,8 @@ pub(super) fn print_remarks(session: &Session, remarks: &[Remark]) {
     session.out.print(&document);
 }
 
-fn updates(session: &Session, plans: &[&Plan]) -> Table {
-    let mut table = Table::new(2, &[("", Fit::Name), ("", Fit::Wrap)]);
+fn updates(session: &Session, plans: &[&Plan]) -> TextTable {
+    let mut table = TextTable::new(2, &[("", Shrink::Name), ("", Shrink::Wrap)]);
     for plan in plans {
         for (change, services) in updates_of(plan, update) {
             table.row([Tone::Warning.of("~ ") + Tone::Strong.of(names(session, &services)), Text::from(change)]);
@@ -157,7 +157,7 @@ fn add_notes(session: &Session, plans: &[&Plan], document: &mut Document) {
 }
 
 fn add_remarks(session: &Session, remarks: &[Remark], document: &mut Document) {
-    let mut table = Table::new(2, &[("", Fit::Whole), ("", Fit::Wrap)]);
+    let mut table = TextTable::new(2, &[("", Shrink::Whole), ("", Shrink::Wrap)]);
     for Remark { kind, services, text, hint, .. } in remarks {
         let tone = match kind {
             RemarkKind::Down | RemarkKind::Failed => Tone::Bad,
@@ -175,7 +175,7 @@ fn add_remarks(session: &Session, remarks: &[Remark], document: &mut Document) {
 }
 
 /// Formats the result of one update of a refresh as a line, with `details` below.
-pub(super) fn describe_result(entry: &Entry, mut details: Vec<(&'static str, String)>) -> Document {
+pub(super) fn describe_result(entry: &QueueEntry, mut details: Vec<(&'static str, String)>) -> Document {
     let sign = match entry.fate {
         Fate::Ended(Verdict::Done, _) => Tone::Good.of("  ✓ "),
         Fate::Ended(..) => Tone::Bad.of("  ✖ "),
@@ -200,7 +200,7 @@ pub(super) fn describe_result(entry: &Entry, mut details: Vec<(&'static str, Str
 }
 
 /// Formats the result of a successful update, with the effects that were observed on the services.
-pub(super) fn success(entry: &Entry, progress: &Progress) -> Document {
+pub(super) fn success(entry: &QueueEntry, progress: &Progress) -> Document {
     describe_result(entry, observed_effects(progress))
 }
 
@@ -215,7 +215,7 @@ fn observed_effects(progress: &Progress) -> Vec<(&'static str, String)> {
 }
 
 /// Formats the result of an update that had problems, with the diagnosis and what happens next.
-pub(super) async fn ending(session: &Session, entry: &Entry, result: &ChangeResult<'_>) -> Document {
+pub(super) async fn ending(session: &Session, entry: &QueueEntry, result: &ChangeResult<'_>) -> Document {
     let diagnosis = entry.plan.steps.iter().find_map(|step| result.diagnosis(&step.name));
     let mut lines = diagnosis.map(Diagnosis::lines).unwrap_or_default();
     lines.extend(observed_effects(&result.progress));

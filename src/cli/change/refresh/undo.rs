@@ -6,26 +6,26 @@ use pinnace_core::planner::PlanDraft;
 use pinnace_core::refresh::{RefreshUndo, last_refresh};
 use pinnace_core::swarm::{GroupKey, Service};
 
-use super::run::Run;
-use super::{Asked, Output, chosen_services, text};
+use super::run::RefreshRun;
+use super::{Output, RefreshOptions, chosen_services, text};
 use crate::cli::change::planning;
 use crate::cli::connect::cluster_guard::admit_change;
 use crate::cli::connect::session::{CliContext, Session};
 use crate::cli::{Exit, Failure};
 
-pub async fn run(cli: &CliContext, asked: &Asked) -> Result<Exit, Failure> {
+pub async fn run(cli: &CliContext, asked: &RefreshOptions) -> Result<Exit, Failure> {
     let session = &Session::open(cli)?;
     let mut world = session.world().await?;
     session.need_journal(&mut world).await?;
     let services = chosen_services(&world, asked)?;
-    let mut run = Run::new(session, asked, planning::options(&world, &GroupKey::nodes(), &asked.ways)?);
+    let mut run = RefreshRun::new(session, asked, planning::options(&world, &GroupKey::nodes(), &asked.ways)?);
     let records = world.groups().flat_map(|(group, _)| RolledBack::queries(&world, group)).collect();
     session.cluster.learn(&records, &mut world, &mut run.facts).await?;
 
     let is_chosen = |service: &Service| services.contains(&service.id);
     // Ignore `--skip` when looking for the last refresh. Otherwise, skipping its services would select an earlier
     // refresh.
-    let targets = chosen_services(&world, &Asked { skip: Vec::new(), ..asked.clone() })?;
+    let targets = chosen_services(&world, &RefreshOptions { skip: Vec::new(), ..asked.clone() })?;
     let began = last_refresh(&world, |service| targets.contains(&service.id));
     let undo = began.map(|began| RefreshUndo::of(&world, began, is_chosen));
     let (goals, remarks) = undo.map(|undo| (undo.goals, undo.remarks)).unwrap_or_default();
@@ -50,7 +50,12 @@ pub async fn run(cli: &CliContext, asked: &Asked) -> Result<Exit, Failure> {
 }
 
 /// Applies the rollbacks. No rollback starts unless all of them are admitted.
-async fn apply(session: &Session, asked: &Asked, drafts: &[PlanDraft], run: &mut Run<'_>) -> Result<(), Failure> {
+async fn apply(
+    session: &Session,
+    asked: &RefreshOptions,
+    drafts: &[PlanDraft],
+    run: &mut RefreshRun<'_>,
+) -> Result<(), Failure> {
     for draft in drafts {
         admit_change(session, Request::Apply { draft, freshness: &Freshness::UpToDate }, &asked.how).await?;
     }

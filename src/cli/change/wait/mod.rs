@@ -26,7 +26,7 @@ use pinnace_core::wire::v1::{NewErrorEntry, WaitFailure, WaitOutput};
 use pinnace_core::world::{World, selector};
 use pinnace_engine::change_watch::ChangeWatcher;
 
-use self::rows::{Row, RowStatus, WaitEnd, blame_errors, judge, live_line};
+use self::rows::{RowStatus, WaitEnd, WaitRow, blame_errors, judge, live_line};
 use super::outcome_text::Ending;
 use super::outcome_text::{add_effects, explain_pass};
 use super::planning::{self, PlanWithInput};
@@ -53,7 +53,7 @@ struct Waiting<'a> {
     group: GroupKey,
     scope: Scope,
     world: World,
-    rows: BTreeMap<ServiceId, Row>,
+    rows: BTreeMap<ServiceId, WaitRow>,
     deadline: Duration,
 }
 
@@ -93,8 +93,8 @@ pub async fn run(cli: &CliContext, args: &WaitArgs) -> Result<Exit, Failure> {
     if outcome == WaitEnd::Done {
         release = waiting.keep(&mut report).await;
     } else {
-        let is_erring = effects.values().any(ServiceEffect::is_broken);
-        let rolls_back = args.rollback || (is_erring && args.on_errors == OnErrors::RollBack);
+        let logs_errors = effects.values().any(ServiceEffect::is_broken);
+        let rolls_back = args.rollback || (logs_errors && args.on_errors == OnErrors::RollBack);
         let document = Box::pin(waiting.explain(outcome, rolls_back, &mut report)).await;
         // A failing site cannot be attributed to one service, so every service that the deploy changed is rolled back.
         let failed = waiting.failed(if has_failed(&verified) { &changed } else { &[] });
@@ -139,8 +139,9 @@ impl<'a> Waiting<'a> {
         let deadline = session.cluster.docker.clock().boottime().saturating_add(Duration::from_secs(args.timeout));
         let mut world = session.world().await?;
         let (group, scope) = selector::subject(&world, &args.target)?;
-        let row = |service: &Service| (service.id.clone(), Row { name: service.name.clone(), ..Row::default() });
-        let rows: BTreeMap<ServiceId, Row> =
+        let row =
+            |service: &Service| (service.id.clone(), WaitRow { name: service.name.clone(), ..WaitRow::default() });
+        let rows: BTreeMap<ServiceId, WaitRow> =
             world.members(&group).filter(|service| scope.holds(service)).map(row).collect();
         if rows.is_empty() {
             return Err(usage(format!("{group} has no service to wait for"), "deploy the stack first"));
@@ -325,7 +326,7 @@ async fn check_logs(
 fn conclude(
     target: &str,
     outcome: WaitEnd,
-    rows: &BTreeMap<ServiceId, Row>,
+    rows: &BTreeMap<ServiceId, WaitRow>,
     effects: &BTreeMap<String, ServiceEffect>,
     is_back: bool,
 ) -> Outcome {
@@ -334,7 +335,7 @@ fn conclude(
         WaitEnd::Done => Outcome::done(),
         WaitEnd::TooEarly => Outcome::too_early(target),
         WaitEnd::Repeats => Outcome::repeats("deploy", first, first),
-        WaitEnd::Erring => {
+        WaitEnd::LogsErrors => {
             let undo = Command::Rollback(target.to_owned(), vec![Flag::LastDeploy]) + " undoes the deploy";
             let effect = effects.get(first).cloned().unwrap_or_default();
             let next = vec![effect.instead_of_undo(first).unwrap_or(undo), ON_ERRORS.into()];
@@ -348,7 +349,12 @@ fn conclude(
 }
 
 /// Prints the services that passed, and the result of each `--verify` site.
-fn list_passed(session: &Session, outcome: WaitEnd, rows: &BTreeMap<ServiceId, Row>, verified: &[verify::Verified]) {
+fn list_passed(
+    session: &Session,
+    outcome: WaitEnd,
+    rows: &BTreeMap<ServiceId, WaitRow>,
+    verified: &[verify::Verified],
+) {
     let mut document = Document::default();
     if outcome == WaitEnd::Done && !progress_text::is_logged(session) {
         for (text, names) in grouped_as_met(rows.values().map(|row| (row.status.to_string(), &row.name))) {
@@ -361,7 +367,11 @@ fn list_passed(session: &Session, outcome: WaitEnd, rows: &BTreeMap<ServiceId, R
     session.out.print(&document);
 }
 
-async fn read_timelines(session: &Session, world: &mut World, rows: &BTreeMap<ServiceId, Row>) -> Result<(), Failure> {
+async fn read_timelines(
+    session: &Session,
+    world: &mut World,
+    rows: &BTreeMap<ServiceId, WaitRow>,
+) -> Result<(), Failure> {
     let mut wants: BTreeSet<_> =
         rows.keys().filter(|id| !world.knows_history(id)).cloned().map(FactQuery::Tasks).collect();
     // Read the engine's events too: a node that has just come back may explain a failure.

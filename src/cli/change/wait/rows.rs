@@ -16,7 +16,7 @@ use crate::cli::connect::session::Session;
 use crate::out::{Text, Tone};
 
 #[derive(Default)]
-pub(super) struct Row {
+pub(super) struct WaitRow {
     pub name: String,
     pub outcome: WaitEnd,
     pub status: RowStatus,
@@ -65,7 +65,7 @@ pub(super) enum WaitEnd {
     /// Docker keeps restarting a job.
     Repeats,
     /// The service logs errors that are attributed to its new revision.
-    Erring,
+    LogsErrors,
     #[default]
     Open,
     Failed,
@@ -76,7 +76,7 @@ impl WaitEnd {
         match self {
             Self::Done => "done",
             Self::TooEarly => "too-early",
-            Self::Repeats | Self::Erring => "needs-attention",
+            Self::Repeats | Self::LogsErrors => "needs-attention",
             Self::Open => "timed-out",
             Self::Failed => "failed",
         }
@@ -98,12 +98,12 @@ pub(super) enum Probed {
 
 /// Applies `--on-errors` to the row of each service whose new revision is blamed for logged errors.
 pub(super) fn blame_errors(
-    rows: &mut BTreeMap<ServiceId, Row>,
+    rows: &mut BTreeMap<ServiceId, WaitRow>,
     effects: &BTreeMap<String, ServiceEffect>,
     chosen: OnErrors,
 ) {
     let outcome = match chosen {
-        OnErrors::Fail => WaitEnd::Erring,
+        OnErrors::Fail => WaitEnd::LogsErrors,
         OnErrors::RollBack => WaitEnd::Failed,
         OnErrors::Report => return,
     };
@@ -118,7 +118,7 @@ pub(super) fn blame_errors(
     }
 }
 
-pub(super) fn live_line(rows: &BTreeMap<ServiceId, Row>) -> Text {
+pub(super) fn live_line(rows: &BTreeMap<ServiceId, WaitRow>) -> Text {
     let done = rows.values().filter(|row| row.outcome == WaitEnd::Done).count();
     let open = rows.values().find(|row| row.outcome == WaitEnd::Open);
     let doing = open.map(|row| format!("{}: {}", row.name, row.status)).unwrap_or_default();

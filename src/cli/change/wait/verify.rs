@@ -71,7 +71,7 @@ pub(super) async fn run(
             services.iter().map(|service| service.id.clone()).collect(),
             relabelled,
         );
-        let mut told = BTreeSet::new();
+        let mut printed = BTreeSet::new();
         let end = loop {
             let (text, is_confirming) = match check.look(docker, stuck, Some(deadline)).await {
                 SiteCheckState::Passed(text) => break SiteEnd::Passed(text),
@@ -87,7 +87,7 @@ pub(super) async fn run(
                 SiteCheckState::Waits(text) => (format!("{name}: {text}"), false),
             };
             // A log gets only the reasons for waiting, each once. A terminal redraws one line.
-            let is_news = !progress_text::is_logged(session) || (!is_confirming && told.insert(text.clone()));
+            let is_news = !progress_text::is_logged(session) || (!is_confirming && printed.insert(text.clone()));
             if !is_quiet && is_news {
                 progress_text::tell(session, &text);
             }

@@ -31,8 +31,8 @@ async fn images(operator: &Operator) -> Vec<[String; 4]> {
     view["candidates"].as_array().unwrap().iter().map(row).collect()
 }
 
-fn row(tag: &str, fared: &str, pullable: &str, source: &str) -> [String; 4] {
-    [tag, fared, pullable, source].map(str::to_owned)
+fn row(tag: &str, track_record: &str, pullable: &str, source: &str) -> [String; 4] {
+    [tag, track_record, pullable, source].map(str::to_owned)
 }
 
 #[tokio::test(start_paused = true)]

@@ -109,8 +109,8 @@ async fn no_image_is_blamed_for_the_edit() {
         let said = operator.run(&["rollback", "web", "--image-only", "--ack"]).await;
         assert!(said.out.contains("warning other-edit") && said.code != Some(0), "{said:?}");
         pass(120).await;
-        for is_mended in [false, true] {
-            if is_mended {
+        for is_repaired in [false, true] {
+            if is_repaired {
                 set(&swarm, "Env", json!(["A=1", "B=2"]));
                 pass(60).await;
             }

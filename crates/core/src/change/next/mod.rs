@@ -218,23 +218,23 @@ pub fn taken_with(
 /// When a step gets its turn in a rollback. A service that is still starting may be migrating data, so neither that
 /// service nor its dependencies are rolled back until the start has finished.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
-enum TurnBack {
+enum RollbackTurn {
     First,
     AtOnce,
     AfterItsStart,
     AfterItsClient,
 }
 
-fn turn_back(plan: &Plan, progress: &Progress, at: usize) -> TurnBack {
+fn turn_back(plan: &Plan, progress: &Progress, at: usize) -> RollbackTurn {
     let mut starting = plan.active().filter(|(at, _)| progress.steps[*at].is_starting());
     if progress.steps[at].failure.is_some() {
-        TurnBack::First
+        RollbackTurn::First
     } else if progress.steps[at].is_starting() {
-        TurnBack::AfterItsStart
+        RollbackTurn::AfterItsStart
     } else if starting.any(|(_, client)| client.needs(&plan.steps[at])) {
-        TurnBack::AfterItsClient
+        RollbackTurn::AfterItsClient
     } else {
-        TurnBack::AtOnce
+        RollbackTurn::AtOnce
     }
 }
 
@@ -374,7 +374,7 @@ mod tests {
         use OperatorCommand as O;
         let mode = ExecutionPolicy { on_failure: OnFailure::RollBackAll, step: false, asks: true };
         let mut plan = plan("pin");
-        plan.steps[0].image_mut().unwrap().fared.failed = true;
+        plan.steps[0].image_mut().unwrap().track_record.failed = true;
         for (letters, orders, wanted) in [
             ("ddf", &[][..], S::RollBack(2)),
             ("ddU", &[], S::RollBack(1)),

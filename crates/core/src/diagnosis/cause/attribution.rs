@@ -1,7 +1,7 @@
 //! The result of a search for a cause, shared by crashes and logged errors.
 
 use super::suspect::{Cause, Objection, Suspect};
-use super::used_service::Event;
+use super::used_service::DependencyEvent;
 use crate::diagnosis::Remedy;
 use crate::history::Deploy;
 use crate::swarm::Service;
@@ -41,7 +41,7 @@ impl<'a> Attribution<'a> {
     /// deploy or stop.
     pub(crate) fn root(&self) -> Option<(&'a Service, Option<Undo>)> {
         let Cause::Service(used) = self.cause()? else { return None };
-        (!matches!(used.event, Event::Returned)).then_some((used.service?, used.undo))
+        (!matches!(used.event, DependencyEvent::Returned)).then_some((used.service?, used.undo))
     }
 
     /// If another service is blamed for the failure, returns its name, even if that service no longer exists.
@@ -63,7 +63,7 @@ impl<'a> Attribution<'a> {
     pub(crate) fn named_deploy(&self) -> Option<&Deploy<'a>> {
         match self.cause()? {
             Cause::Deploy(deploy) => Some(deploy),
-            Cause::Service(used) if let Event::Changed(deploy) = &used.event => Some(deploy),
+            Cause::Service(used) if let DependencyEvent::Changed(deploy) = &used.event => Some(deploy),
             _ => None,
         }
     }

@@ -11,7 +11,7 @@ use super::complaint::Complaint;
 use super::prepare;
 use super::suspect::{Cause, Link, Suspect, decide};
 use super::trouble::{Trouble, was_failing};
-use super::used_service::{Event, UsedService};
+use super::used_service::{DependencyEvent, UsedService};
 use crate::diagnosis::NEIGHBOURS;
 use crate::history::{Deploy, Past};
 use crate::swarm::host_names::HostName;
@@ -104,19 +104,24 @@ impl<'a> Chain<'a> {
                 let blamed = Attribution::blaming(suspects);
                 let deployed = trouble.deploy.as_ref().filter(|_| blamed.blames_deploy()).map(|deploy| deploy.at);
                 match blamed.cause() {
-                    Some(Cause::Service(root)) if !matches!(root.event, Event::Returned) => further.push(root.clone()),
+                    Some(Cause::Service(root)) if !matches!(root.event, DependencyEvent::Returned) => {
+                        further.push(root.clone());
+                    }
                     // When two failing services use each other, neither is the root cause unless it has a cause of its
                     // own.
                     None if world.used_by(service).any(|other| self.is_on_path(other)) => {}
                     _ => {
                         let at = deployed.or((!trouble.began.is_forgotten).then_some(trouble.began.at));
                         let undo = deployed.map(|_| Undo::Deploy);
-                        found.push(UsedService { undo, ..UsedService::of(service, Event::Fails, at) });
+                        found.push(UsedService { undo, ..UsedService::of(service, DependencyEvent::Fails, at) });
                     }
                 }
-            } else if let Some(health) = world.health(&service.id).filter(|it| it.state == HealthState::Finished) {
+            } else if let Some(health) =
+                world.health(&service.id).filter(|health| health.state == HealthState::Finished)
+            {
                 found.extend(
-                    (health.workload == Workload::Server).then(|| UsedService::of(service, Event::Fails, health.since)),
+                    (health.workload == Workload::Server)
+                        .then(|| UsedService::of(service, DependencyEvent::Fails, health.since)),
                 );
             } else {
                 found.extend(last_start(world, service));
@@ -153,7 +158,7 @@ fn own_suspects<'a>(trouble: &Trouble<'a>) -> Vec<Suspect<'a>> {
 fn stopped<'a>(world: &World, service: &'a Service) -> UsedService<'a> {
     let undo = Some(Undo::Stop(world.replicas_before_stop(service)));
     let at = world.last_stop(service).map(|(_, at)| at).or(service.updated);
-    UsedService { undo, ..UsedService::of(service, Event::ScaledToZero, at) }
+    UsedService { undo, ..UsedService::of(service, DependencyEvent::ScaledToZero, at) }
 }
 
 /// Returns the deploy or restart that started the current tasks of a running service.
@@ -175,9 +180,13 @@ fn last_start<'a>(world: &'a World, service: &'a Service) -> Option<UsedService<
             let is_repair = was_failing(world, &timeline, &deploy);
             // Undoing a deploy that fixed a failure would bring the failure back.
             let undo = (!is_repair && !past.has_gone_back()).then_some(Undo::Deploy);
-            Some(UsedService { is_repair, undo, ..UsedService::of(service, Event::Changed(Box::new(deploy)), at) })
+            Some(UsedService {
+                is_repair,
+                undo,
+                ..UsedService::of(service, DependencyEvent::Changed(Box::new(deploy)), at)
+            })
         }
-        _ => Some(UsedService::of(service, Event::Restarted, Some(restarted?))),
+        _ => Some(UsedService::of(service, DependencyEvent::Restarted, Some(restarted?))),
     }
 }
 
@@ -195,7 +204,7 @@ fn removed<'a>(world: &'a World, client: &Service, complaint: Option<&Complaint<
     let (own, others): (Vec<_>, Vec<_>) =
         removals.filter(|event| is_meant(&event.name)).partition(|event| member_name(client, &event.name).is_some());
     let meant = if own.is_empty() { others } else { own };
-    meant.into_iter().map(|event| UsedService::new(&event.name, Event::Removed, Some(event.at))).collect()
+    meant.into_iter().map(|event| UsedService::new(&event.name, DependencyEvent::Removed, Some(event.at))).collect()
 }
 
 /// Strips the prefix of the client's stack from a service name. Returns `None` if the name is not from that stack.
@@ -213,6 +222,6 @@ fn gone<'a>(complaint: &Complaint<'_, 'a>) -> Vec<UsedService<'a>> {
     let unresolved = words.filter(|words| words.topic == Topic::Unresolved && found.is_empty());
     let mut hosts = unresolved.into_iter().flat_map(|words| &words.addresses).filter(|(_, name)| !name.contains('.'));
     let absent = hosts.find(|(host, _)| world.answering(service, *host).next().is_none());
-    found.extend(absent.map(|(_, name)| UsedService::new(name, Event::Absent, None)));
+    found.extend(absent.map(|(_, name)| UsedService::new(name, DependencyEvent::Absent, None)));
     found
 }

@@ -81,7 +81,7 @@ pub(super) fn diagnose<'a>(
     if !is_wrong
         && let Some(root) = root.filter(|_| !victims.is_empty() || world.recurring_error(&service.id).is_none())
     {
-        victims.extend(names(world, &root.erring));
+        victims.extend(names(world, &root.logging_errors));
         let diagnosis = Diagnosis { is_wrong: true, symptom: blame(&victims), victims, ..Diagnosis::default() };
         return Some((diagnosis, Attribution::advising(Some(Remedy::for_root(service, root.undo)))));
     }

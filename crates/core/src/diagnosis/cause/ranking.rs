@@ -38,7 +38,7 @@ pub fn causes(world: &World) -> &Arc<Causes> {
         for client in running.take(COMPARED) {
             if let Some((root, undo)) = Attribution::of_errors(world, client).and_then(|blamed| blamed.root()) {
                 let root = causes.roots.entry(root.id.clone()).or_default();
-                root.erring.push(client.id.clone());
+                root.logging_errors.push(client.id.clone());
                 root.undo = root.undo.or(undo);
             }
         }

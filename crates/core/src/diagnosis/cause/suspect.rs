@@ -4,7 +4,7 @@
 use std::cmp::Reverse;
 use std::time::Duration;
 
-use super::used_service::{Event, UsedService};
+use super::used_service::{DependencyEvent, UsedService};
 use crate::history::Deploy;
 use crate::swarm::postmortem::StaleVolume;
 use crate::swarm::{Node, Service};
@@ -111,8 +111,8 @@ fn objection_by(rival: &Suspect<'_>, suspect: &Suspect<'_>) -> Option<Objection>
     let has_named_edit = |suspect: &Suspect<'_>| suspect.link == Some(Link::NamedEdit);
     match (&suspect.cause, &rival.cause) {
         (_, Cause::Service(used)) if suspect.is_deploy() && !has_named_edit(suspect) => match used.event {
-            Event::Absent => None,
-            Event::Changed(_) | Event::Restarted if !used.fails_others => Some(Objection::Rival),
+            DependencyEvent::Absent => None,
+            DependencyEvent::Changed(_) | DependencyEvent::Restarted if !used.fails_others => Some(Objection::Rival),
             _ => Some(Objection::OtherHost),
         },
         (Cause::Service(used), Cause::Deploy(_))
@@ -175,15 +175,15 @@ mod tests {
         let used = |event, fails_others, link| {
             Suspect::new(Cause::Service(UsedService { fails_others, ..UsedService::new("db", event, None) }), link)
         };
-        let changed = |fails_others| used(Event::Changed(Box::default()), fails_others, Link::Named);
+        let changed = |fails_others| used(DependencyEvent::Changed(Box::default()), fails_others, Link::Named);
         let node = crate::sample::node("a");
         let from_start = || deploy(Link::FailedFromFirstTask);
         for (mut suspects, expected) in [
             (vec![from_start()], "deploy"),
             (vec![Suspect { link: None, ..from_start() }], ""),
             (vec![Suspect { objection: Some(Objection::TroubleIsOlder), ..from_start() }], ""),
-            (vec![from_start(), used(Event::Fails, false, Link::Used)], "service"),
-            (vec![from_start(), used(Event::Absent, false, Link::NoSuchName)], "deploy service"),
+            (vec![from_start(), used(DependencyEvent::Fails, false, Link::Used)], "service"),
+            (vec![from_start(), used(DependencyEvent::Absent, false, Link::NoSuchName)], "deploy service"),
             (vec![from_start(), changed(false)], ""),
             (vec![from_start(), changed(true)], "service"),
             (vec![deploy(Link::NamedEdit), changed(true)], "deploy"),

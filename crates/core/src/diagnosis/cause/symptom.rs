@@ -147,7 +147,7 @@ fn hosts_down(world: &World, service: &Service) -> Vec<String> {
 fn are(hosts: &[String]) -> String {
     match hosts {
         [] => "the node is".to_owned(),
-        [one] => format!("{one} is"),
+        [only] => format!("{only} is"),
         many => format!("{} are", many.join(", ")),
     }
 }

@@ -13,7 +13,7 @@ pub(super) struct UsedService<'a> {
     pub name: &'a str,
     /// `None` if the service was removed or never existed.
     pub service: Option<&'a Service>,
-    pub event: Event<'a>,
+    pub event: DependencyEvent<'a>,
     pub at: Option<Time>,
     /// The services through which the failing service depends on this service. Empty for a direct dependency.
     pub through: Vec<&'a str>,
@@ -25,23 +25,23 @@ pub(super) struct UsedService<'a> {
 }
 
 impl<'a> UsedService<'a> {
-    pub(super) fn new(name: &'a str, event: Event<'a>, at: Option<Time>) -> Self {
+    pub(super) fn new(name: &'a str, event: DependencyEvent<'a>, at: Option<Time>) -> Self {
         Self { name, service: None, event, at, through: Vec::new(), fails_others: false, is_repair: false, undo: None }
     }
 
-    pub(super) fn of(service: &'a Service, event: Event<'a>, at: Option<Time>) -> Self {
+    pub(super) fn of(service: &'a Service, event: DependencyEvent<'a>, at: Option<Time>) -> Self {
         Self { service: Some(service), ..Self::new(&service.name, event, at) }
     }
 
     pub(super) fn remedy(&self) -> Remedy {
         let name = self.name;
         match (&self.event, self.service) {
-            (Event::Returned, _) => advice("wait and see whether the new tasks stay up").into(),
-            (Event::Fails, _) if self.undo.is_none() => {
+            (DependencyEvent::Returned, _) => advice("wait and see whether the new tasks stay up").into(),
+            (DependencyEvent::Fails, _) if self.undo.is_none() => {
                 step(format!("find out why {name} is down"), Command::Why(name.to_owned())).into()
             }
             (_, Some(service)) => Remedy::for_root(service, self.undo),
-            (Event::Removed, None) => advice(format!("deploy {name} again")).into(),
+            (DependencyEvent::Removed, None) => advice(format!("deploy {name} again")).into(),
             (_, None) => {
                 advice(format!("deploy {name} again if it was removed; otherwise correct the name or the networks"))
                     .into()
@@ -52,20 +52,20 @@ impl<'a> UsedService<'a> {
     pub(super) fn describe(&self) -> String {
         let name = self.name;
         match &self.event {
-            Event::Changed(deploy) => format!("{name} changed{}", deploy.describe(" its")),
-            Event::Restarted => format!("{name} restarted"),
-            Event::Returned => format!("{name}, which has since restarted"),
-            Event::Fails => format!("{name} is down"),
-            Event::ScaledToZero => format!("{name} was scaled to 0"),
-            Event::Removed => format!("{name} was removed"),
-            Event::Absent => format!("no service on its networks is named \"{name}\""),
-            Event::LogsErrors => format!("{name} began to log errors at the same time"),
+            DependencyEvent::Changed(deploy) => format!("{name} changed{}", deploy.describe(" its")),
+            DependencyEvent::Restarted => format!("{name} restarted"),
+            DependencyEvent::Returned => format!("{name}, which has since restarted"),
+            DependencyEvent::Fails => format!("{name} is down"),
+            DependencyEvent::ScaledToZero => format!("{name} was scaled to 0"),
+            DependencyEvent::Removed => format!("{name} was removed"),
+            DependencyEvent::Absent => format!("no service on its networks is named \"{name}\""),
+            DependencyEvent::LogsErrors => format!("{name} began to log errors at the same time"),
         }
     }
 }
 
 #[derive(Clone)]
-pub(super) enum Event<'a> {
+pub(super) enum DependencyEvent<'a> {
     Changed(Box<Deploy<'a>>),
     Restarted,
     /// The service restarted while its client was failing, which may have ended the client's failures.
@@ -79,7 +79,7 @@ pub(super) enum Event<'a> {
     LogsErrors,
 }
 
-impl Event<'_> {
+impl DependencyEvent<'_> {
     pub(super) fn is_change(&self) -> bool {
         matches!(self, Self::Changed(_) | Self::Restarted)
     }

@@ -2,7 +2,7 @@
 
 use super::suspect::{Cause, Link, Objection, Suspect};
 use super::trouble::Trouble;
-use super::used_service::{Event, UsedService};
+use super::used_service::{DependencyEvent, UsedService};
 use crate::diagnosis::cause::causes;
 use crate::diagnosis::rejoined_nodes::has_rejoined;
 use crate::diagnosis::remedy::{advice, double_memory, free_space, step};
@@ -350,10 +350,10 @@ impl Trouble<'_> {
                 format!("The spec of {own} refers to {name}, and another client of {name} has connection errors.")
             }
             Some(Link::Used) => format!("The spec of {own} refers to {name}."),
-            _ if matches!(used.event, Event::Absent) => "The error mentions that name.".to_owned(),
+            _ if matches!(used.event, DependencyEvent::Absent) => "The error mentions that name.".to_owned(),
             _ => format!("The error points to {name}."),
         };
-        let at = used.at.filter(|_| !matches!(used.event, Event::Returned));
+        let at = used.at.filter(|_| !matches!(used.event, DependencyEvent::Returned));
         let when = at.map(|at| format!("That happened {}. ", self.before_the_trouble(at))).unwrap_or_default();
         Worded::new(SuspectKind::Service, name, used.describe(), next).because(when + &link)
     }

@@ -1,13 +1,13 @@
 //! Judges the log of a service whose tasks the change did not replace, such as a client or a proxy.
 
-use super::look::{Look, Ruling, WAITS_FOR_END, still_failing, unrepaired};
+use super::look::{Look, WAITS_FOR_END, WatchVerdict, still_failing, unrepaired};
 use crate::change::{Harm, RepairEnd, ServiceEffect};
 use crate::diagnosis::Attribution;
 use crate::diagnosis::cause::has_proxy_image;
 use crate::timeline::activity::{Activity, LoggedError, Period, Weight};
 use crate::timeline::limits::ERROR_PATIENCE;
 
-pub(super) fn judge(look: &Look<'_>, sighted: &mut Option<LoggedError>) -> Ruling {
+pub(super) fn judge(look: &Look<'_>, sighted: &mut Option<LoggedError>) -> WatchVerdict {
     // A service whose step failed or was rolled back has already been reported by that step.
     let is_judged = look.touched.is_some_and(|touched| !touched.may_relapse && touched.disturbs);
     let Some(log) = look.log().filter(|_| !is_judged) else { return ServiceEffect::default().into() };
@@ -35,7 +35,7 @@ pub(super) fn judge(look: &Look<'_>, sighted: &mut Option<LoggedError>) -> Rulin
 }
 
 /// Judges an ongoing error that began during the change. Returns `None` if the error is too rare to report.
-fn new_trouble(look: &Look<'_>, error: &LoggedError, sighted: &mut Option<LoggedError>) -> Option<Ruling> {
+fn new_trouble(look: &Look<'_>, error: &LoggedError, sighted: &mut Option<LoggedError>) -> Option<WatchVerdict> {
     let marking = Attribution::of_errors(look.world, look.service);
     let marking = marking.filter(|marking| marking.error.is_some_and(|marked| marked.is_like(error)));
     let attribution = marking.unwrap_or_default();
@@ -63,7 +63,7 @@ fn new_trouble(look: &Look<'_>, error: &LoggedError, sighted: &mut Option<Logged
 
 /// Judges a service that has refused requests since the change, as a proxy does with 404 while it has no route to a
 /// backend.
-fn refusals(look: &Look<'_>, sum: &Activity) -> Option<Ruling> {
+fn refusals(look: &Look<'_>, sum: &Activity) -> Option<WatchVerdict> {
     let harm = look.refusals(sum).filter(|_| has_proxy_image(look.service) || look.is_close())?;
     if look.now < look.end_of_repair() {
         return look.may_wait.then(|| look.wait_for_recovery(look.end_of_repair()));
@@ -73,7 +73,7 @@ fn refusals(look: &Look<'_>, sum: &Activity) -> Option<Ruling> {
 }
 
 /// Judges whether the error that a service was logging before the change has stopped.
-fn earlier_trouble(look: &Look<'_>, former: &LoggedError, sum: &Activity) -> Ruling {
+fn earlier_trouble(look: &Look<'_>, former: &LoggedError, sum: &Activity) -> WatchVerdict {
     let stopped = look.end_of_error(former, sum);
     if stopped.end == RepairEnd::Helped {
         return ServiceEffect { repair: Some(stopped), has_gone_quiet: true, ..ServiceEffect::default() }.into();
@@ -90,7 +90,7 @@ fn earlier_trouble(look: &Look<'_>, former: &LoggedError, sum: &Activity) -> Rul
     let is_certain = going_on.is_some_and(|error| error.last >= look.end_of_repair());
     let quiet_since = latest.map_or(look.watch_began, |error| error.last.max(look.watch_began));
     if look.may_wait && !is_certain && look.now.since(quiet_since) < ERROR_PATIENCE {
-        return Ruling::wait(WAITS_FOR_END);
+        return WatchVerdict::wait(WAITS_FOR_END);
     }
     let repair = going_on.map_or(stopped, |error| unrepaired(former, error, is_certain));
     ServiceEffect { repair: Some(repair), ..ServiceEffect::default() }.into()

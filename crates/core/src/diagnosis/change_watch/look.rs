@@ -18,19 +18,19 @@ use crate::world::{RunningLog, UnknownHost, World};
 
 pub(super) const WAITS_FOR_END: &str = "waiting to see whether the errors have stopped";
 
-pub(super) enum Ruling {
+pub(super) enum WatchVerdict {
     /// No verdict yet. The text describes what the watch is waiting for.
     Wait(String),
     Done(Box<ServiceEffect>),
 }
 
-impl Ruling {
+impl WatchVerdict {
     pub fn wait(text: &str) -> Self {
         Self::Wait(text.to_owned())
     }
 }
 
-impl From<ServiceEffect> for Ruling {
+impl From<ServiceEffect> for WatchVerdict {
     fn from(effect: ServiceEffect) -> Self {
         Self::Done(Box::new(effect))
     }
@@ -98,8 +98,8 @@ impl<'a> Look<'a> {
         self.all_up().after(self.change.grace.min(USUAL_START))
     }
 
-    pub(super) fn wait_for_recovery(&self, until: Time) -> Ruling {
-        Ruling::Wait(format!("waiting up to {} for a recovery", span(until.since(self.all_up()).max(SETTLED))))
+    pub(super) fn wait_for_recovery(&self, until: Time) -> WatchVerdict {
+        WatchVerdict::Wait(format!("waiting up to {} for a recovery", span(until.since(self.all_up()).max(SETTLED))))
     }
 
     /// True if the change has only just stopped a service that the watched service may need, so a failure may still

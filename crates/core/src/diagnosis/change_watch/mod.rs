@@ -21,7 +21,7 @@ mod tasks;
 
 use std::collections::BTreeMap;
 
-use self::look::{Look, Ruling};
+use self::look::{Look, WatchVerdict};
 use self::scope::Purpose;
 pub(crate) use self::scope::neighbours;
 pub use self::scope::{Patience, WatchedChange};
@@ -156,18 +156,20 @@ impl ChangeWatch {
             let look = Look { may_wait, prompted_change, ..look };
             let ruling = match tasks::judge(&look) {
                 Some(ruling) => ruling,
-                None if look.may_yet_miss_server() => Ruling::wait("waiting to see whether the service keeps working"),
+                None if look.may_yet_miss_server() => {
+                    WatchVerdict::wait("waiting to see whether the service keeps working")
+                }
                 None if watch.has_new_tasks => new_tasks::judge(&look, &mut watch.sighted),
                 None => kept_tasks::judge(&look, &mut watch.sighted),
             };
             match ruling {
-                Ruling::Wait(wait) => waits.push((wait, look.service.name.as_str())),
-                Ruling::Done(effect) if watch.has_new_tasks || *effect != ServiceEffect::default() => {
+                WatchVerdict::Wait(wait) => waits.push((wait, look.service.name.as_str())),
+                WatchVerdict::Done(effect) if watch.has_new_tasks || *effect != ServiceEffect::default() => {
                     effects.insert(look.service.name.clone(), *effect);
                     return false;
                 }
                 // A client may still fail while the watch waits for another service.
-                Ruling::Done(_) => return !watch.uses.is_empty(),
+                WatchVerdict::Done(_) => return !watch.uses.is_empty(),
             }
             true
         });

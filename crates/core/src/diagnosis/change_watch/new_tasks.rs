@@ -1,7 +1,7 @@
 //! Judges the log of a service whose tasks the change replaced. A comparison with the log of the old tasks shows which
 //! errors are new.
 
-use super::look::{Look, Ruling, WAITS_FOR_END, still_failing, unrepaired};
+use super::look::{Look, WAITS_FOR_END, WatchVerdict, still_failing, unrepaired};
 use super::scope::Patience;
 use crate::change::{Harm, Repair, RepairEnd, ServiceEffect};
 use crate::diagnosis::Attribution;
@@ -14,7 +14,7 @@ use crate::timeline::activity::{Activity, EarlierRun, ErrorOnset, LoggedError, P
 use crate::timeline::limits::{ERROR_PATIENCE, FIRST_REQUESTS, JUST_NOW, REGULAR_REQUESTS, SETTLED};
 use crate::world::RunningLog;
 
-pub(super) fn judge(look: &Look<'_>, sighted: &mut Option<LoggedError>) -> Ruling {
+pub(super) fn judge(look: &Look<'_>, sighted: &mut Option<LoggedError>) -> WatchVerdict {
     let Some(log) = look.log() else {
         return ServiceEffect { warnings: Vec::from_iter(unread(look)), ..ServiceEffect::default() }.into();
     };
@@ -77,25 +77,25 @@ impl NewTasks<'_> {
         self.look.touched?.step
     }
 
-    fn wait(&self) -> Option<Ruling> {
+    fn wait(&self) -> Option<WatchVerdict> {
         let look = self.look;
         let waited = look.now.since(look.watch_began);
         if self.log.errors.iter().any(|error| self.is_open(error)) {
-            return Some(Ruling::wait("waiting to see whether a logged error repeats"));
+            return Some(WatchVerdict::wait("waiting to see whether a logged error repeats"));
         }
         let is_in_grace = self.attribution.error.is_some_and(|error| error.last < look.end_of_grace());
         if is_in_grace && !self.late_culprits().is_empty() {
             return Some(look.wait_for_recovery(look.end_of_grace()));
         }
-        if self.may_refuse_for_good() {
+        if self.awaits_end_of_refusals() {
             return Some(look.wait_for_recovery(look.end_of_repair()));
         }
         if let Some(former) = self.error_to_end() {
             let is_proven = former.would_show(self.sum.stretch_after(former));
-            return (waited < ERROR_PATIENCE && !is_proven).then(|| Ruling::wait(WAITS_FOR_END));
+            return (waited < ERROR_PATIENCE && !is_proven).then(|| WatchVerdict::wait(WAITS_FOR_END));
         }
         let awaits_requests = look.change.patience == Patience::ForRequests && waited < FIRST_REQUESTS;
-        (awaits_requests && self.lacks_requests()).then(|| Ruling::wait("waiting for requests to the new tasks"))
+        (awaits_requests && self.lacks_requests()).then(|| WatchVerdict::wait("waiting for requests to the new tasks"))
     }
 
     /// True if an error may still decide the verdict, so that the watch should wait to see whether it repeats.
@@ -132,7 +132,7 @@ impl NewTasks<'_> {
 
     /// True if the new tasks have so far refused a path that the old tasks served, and it is too early to tell whether
     /// the refusals will last. A proxy refuses requests until it has found its backends.
-    fn may_refuse_for_good(&self) -> bool {
+    fn awaits_end_of_refusals(&self) -> bool {
         self.look.now < self.look.end_of_repair()
             && self.old_log().is_some_and(|(old, end)| self.sum.refuses_former_route(old, end))
     }

@@ -204,7 +204,7 @@ fn replaces_tasks(step: &Step) -> bool {
 /// Classifies a plan as routine, a repair or a rollback. A stack deploy or a refresh is applied whether or not anything
 /// is failing, so neither counts as a repair.
 fn purpose(plan: &Plan) -> Purpose {
-    let mends = |step: &Step| {
+    let repairs = |step: &Step| {
         plan.before.failing.contains(&step.name) || step.replicas().is_some_and(|replicas| replicas.from == 0)
     };
     let is_routine = plan.deploys_file() || plan.refresh;
@@ -212,7 +212,7 @@ fn purpose(plan: &Plan) -> Purpose {
         Purpose::Rollback
     } else if plan.is_hotfix()
         || plan.kind == PlanKind::Redeploy
-        || (!is_routine && plan.active().any(|(_, step)| mends(step)))
+        || (!is_routine && plan.active().any(|(_, step)| repairs(step)))
     {
         Purpose::Repair
     } else {

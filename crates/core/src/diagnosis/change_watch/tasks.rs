@@ -1,7 +1,7 @@
 //! Checks whether the tasks of a watched service crash. Each step already judges the tasks of its own service, so this
 //! module covers the time after the step, and the services that have no step.
 
-use super::look::{Look, Ruling, still_failing};
+use super::look::{Look, WatchVerdict, still_failing};
 use super::scope::WatchedChange;
 use crate::change::{Harm, Repair, RepairEnd, ServiceEffect};
 use crate::diagnosis::cause::crash_error;
@@ -14,7 +14,7 @@ use crate::world::World;
 
 /// Judges a watched service by its tasks. Returns `None` if the tasks show nothing to report, in which case the log
 /// decides.
-pub(super) fn judge(look: &Look<'_>) -> Option<Ruling> {
+pub(super) fn judge(look: &Look<'_>) -> Option<WatchVerdict> {
     let Look { world, service, change, .. } = *look;
     let health = world.health(&service.id).filter(|health| health.workload == Workload::Server)?;
     if look.touched.is_none() && was_failing(world, service, change) {
@@ -75,7 +75,7 @@ fn is_down_since(look: &Look<'_>, health: &Health, time: Time) -> bool {
 }
 
 /// Judges whether a service that was failing before the change has recovered.
-fn earlier_trouble(look: &Look<'_>, health: &Health) -> Option<Ruling> {
+fn earlier_trouble(look: &Look<'_>, health: &Health) -> Option<WatchVerdict> {
     let repair =
         |end, text| Some(ServiceEffect { repair: Some(Repair { end, text }), ..ServiceEffect::default() }.into());
     if has_recovered(look, health) {

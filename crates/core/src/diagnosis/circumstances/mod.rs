@@ -82,10 +82,10 @@ impl Circumstances {
             );
         }
         let used: Vec<&Service> = named.iter().copied().chain(world.used_by(service)).take(NEIGHBOURS).collect();
-        for one in std::iter::once(service).chain(used.iter().copied()) {
-            let lacks = concerns::of(world, one).into_iter().filter(|concern| !concern.kind.is_from_log());
-            for text in left_data(world, one).into_iter().chain(lacks.map(|concern| concern.text)) {
-                let fact = format!("{} {text}", one.name);
+        for candidate in std::iter::once(service).chain(used.iter().copied()) {
+            let lacks = concerns::of(world, candidate).into_iter().filter(|concern| !concern.kind.is_from_log());
+            for text in left_data(world, candidate).into_iter().chain(lacks.map(|concern| concern.text)) {
+                let fact = format!("{} {text}", candidate.name);
                 if !own.contains(&fact) {
                     own.push(fact);
                 }

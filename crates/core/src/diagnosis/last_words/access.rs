@@ -5,7 +5,7 @@
 
 use serde_json::Value;
 
-use super::fields::Fields;
+use super::fields::LogFields;
 use super::level::{Token, header};
 
 const METHODS: [&str; 7] = ["GET", "HEAD", "POST", "PUT", "PATCH", "DELETE", "OPTIONS"];
@@ -39,14 +39,14 @@ const LONGEST_ID: usize = 128;
 const LONGEST_PATH: usize = 2000;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) struct Request {
+pub(super) struct AccessLogRequest {
     /// The method and the path, without the query; empty if the line has only a status.
     pub target: String,
     pub status: u16,
     pub is_of_proxy: bool,
 }
 
-impl Request {
+impl AccessLogRequest {
     fn new(method: &str, address: &str, status: u16) -> Self {
         Self { target: target(method, address), status, is_of_proxy: false }
     }
@@ -95,7 +95,7 @@ fn status(token: &str) -> Option<u16> {
     digits.parse().ok().filter(|status| digits.len() == 3 && (100..600).contains(status))
 }
 
-pub(super) fn of_text(line: &str) -> Option<Request> {
+pub(super) fn of_text(line: &str) -> Option<AccessLogRequest> {
     if let Some(request) = of_common_format(line) {
         return Some(request);
     }
@@ -126,7 +126,7 @@ pub(super) fn of_text(line: &str) -> Option<Request> {
 
 /// Parses a request from `rest`, which starts at the method: `GET /cart 200` or `"GET /cart HTTP/1.1" 200`. Some
 /// formats have the status in the tokens `before` the method.
-fn around_method(before: &[Token<'_>], rest: &str) -> Option<Request> {
+fn around_method(before: &[Token<'_>], rest: &str) -> Option<AccessLogRequest> {
     let mut tokens = rest.split(' ').filter(|token| !matches!(*token, "" | "|"));
     let (method, address) = (tokens.next()?, tokens.next()?.trim_start_matches('"'));
     let is_received = method.starts_with('"') || before.last().is_some_and(|token| token.text.starts_with("HTTP/"));
@@ -138,7 +138,7 @@ fn around_method(before: &[Token<'_>], rest: &str) -> Option<Request> {
     let adjacent = before.last().filter(|_| !method.starts_with('"'));
     let status = column.and_then(|three| status(three[1].text)).or_else(|| status_among(tokens));
     let status = status.or_else(|| self::status(adjacent?.text.trim_end_matches(':').rsplit(':').next()?))?;
-    Some(Request::new(method.trim_start_matches('"'), address, status))
+    Some(AccessLogRequest::new(method.trim_start_matches('"'), address, status))
 }
 
 /// Finds the status in the tokens after a path, skipping the words that various formats put in between.
@@ -157,25 +157,25 @@ fn status_among<'a>(mut tokens: impl Iterator<Item = &'a str>) -> Option<u16> {
 }
 
 /// Parses a line in the HTTP log format of `haproxy`, where the status follows five timers and the request comes last.
-fn of_haproxy(timers: &str, rest: &str) -> Option<Request> {
+fn of_haproxy(timers: &str, rest: &str) -> Option<AccessLogRequest> {
     if timers.split('/').count() != 5 || !timers.split('/').all(|timer| timer.parse::<i64>().is_ok()) {
         return None;
     }
     let status = status(rest.split(' ').nth(1)?)?;
-    Some(Request { is_of_proxy: true, ..Request::sent_as(rest.split_once(" \"")?.1, status) })
+    Some(AccessLogRequest { is_of_proxy: true, ..AccessLogRequest::sent_as(rest.split_once(" \"")?.1, status) })
 }
 
 /// Parses `Completed 200 OK` from Rails and Spring, or `Sent 200 in 2ms` from Phoenix. Neither line has the path.
-fn of_framework(rest: &str) -> Option<Request> {
+fn of_framework(rest: &str) -> Option<AccessLogRequest> {
     let mut tokens = rest.split(' ');
     let (verb, status, next) = (tokens.next()?, status(tokens.next()?)?, tokens.next()?);
     let is_request = if verb == "Sent" { next == "in" } else { next.starts_with(char::is_uppercase) };
-    is_request.then(|| Request::without_target(status))
+    is_request.then(|| AccessLogRequest::without_target(status))
 }
 
 /// Parses the Common Log Format, `HOST - USER [TIME] "REQUEST" STATUS`. A visitor controls the user and the request,
 /// but quotes in both are escaped.
-fn of_common_format(line: &str) -> Option<Request> {
+fn of_common_format(line: &str) -> Option<AccessLogRequest> {
     let mut quotes = line.match_indices('"').map(|(at, _)| at).filter(|at| {
         let escapes = line[..*at].bytes().rev().take_while(|byte| *byte == b'\\').count();
         escapes % 2 == 0
@@ -189,18 +189,18 @@ fn of_common_format(line: &str) -> Option<Request> {
     // Traefik ends the line with the router, the backend and the duration.
     let router = line.rsplit(' ').nth(2).filter(|_| line.ends_with("ms"));
     let is_of_proxy = router.is_some_and(|router| router.starts_with('"') && router.contains('@'));
-    Some(Request { is_of_proxy, ..Request::sent_as(&line[open + 1..close], status) })
+    Some(AccessLogRequest { is_of_proxy, ..AccessLogRequest::sent_as(&line[open + 1..close], status) })
 }
 
 /// Parses a request from a line that ends with `name=value` pairs or with JSON.
-fn of_trailing_fields(line: &str) -> Option<Request> {
+fn of_trailing_fields(line: &str) -> Option<AccessLogRequest> {
     if let Some((_, json)) = line.split_once(" {\"").filter(|(_, json)| json.contains("status")) {
-        return of_fields(&Fields::of_json(&line[line.len() - json.len() - 2..])?);
+        return of_fields(&LogFields::of_json(&line[line.len() - json.len() - 2..])?);
     }
-    line.contains(" status").then(|| of_fields(&Fields::of_pairs(line)))?
+    line.contains(" status").then(|| of_fields(&LogFields::of_pairs(line)))?
 }
 
-pub(super) fn of_fields(fields: &Fields) -> Option<Request> {
+pub(super) fn of_fields(fields: &LogFields) -> Option<AccessLogRequest> {
     let text = |names| fields.values(names).find_map(Value::as_str);
     let number = |value: &Value| value.as_str().map_or_else(|| status(&value.to_string()), status);
     let has = |names| fields.values(names).next().is_some();
@@ -211,11 +211,13 @@ pub(super) fn of_fields(fields: &Fields) -> Option<Request> {
     // A full URL instead of a path means that the service is logging an outgoing call.
     let Some((method, path)) = text(METHOD).zip(text(PATH)).or(whole).filter(|(_, path)| path.starts_with('/')) else {
         // Fastify logs the path in a separate line.
-        return has("res.statusCode").then(|| Request::without_target(status)).or_else(|| of_text(fields.message()?));
+        return has("res.statusCode")
+            .then(|| AccessLogRequest::without_target(status))
+            .or_else(|| of_text(fields.message()?));
     };
     let is_caddy = text("logger").is_some_and(|logger| logger.starts_with("http.log."));
     let is_of_proxy = is_caddy || has("DownstreamStatus upstream_status upstream_host upstream_addr");
-    Some(Request { is_of_proxy, ..Request::new(method, path, status) })
+    Some(AccessLogRequest { is_of_proxy, ..AccessLogRequest::new(method, path, status) })
 }
 
 /// Returns the method and path in a line that announces a request: `Started GET "/cart"` in Rails, or `GET /cart` in Phoenix.
@@ -229,7 +231,7 @@ pub(super) fn arrival_in_text(line: &str) -> Option<String> {
 }
 
 /// Returns the method and path from a structured log line that announces a request, and has no status yet.
-pub(super) fn arrival_in_fields(fields: &Fields) -> Option<String> {
+pub(super) fn arrival_in_fields(fields: &LogFields) -> Option<String> {
     let text = |names| fields.values(names).find_map(Value::as_str);
     match text(METHOD).zip(text(PATH)) {
         Some((method, path)) => path.starts_with('/').then(|| target(method, path)),
@@ -253,7 +255,7 @@ pub(super) fn id_in_text(line: &str) -> Option<String> {
 
 /// Returns the request ID of a structured log line. The result includes the process ID, because each worker process
 /// numbers its requests separately.
-pub(super) fn id_in_fields(fields: &Fields) -> Option<String> {
+pub(super) fn id_in_fields(fields: &LogFields) -> Option<String> {
     let id = fields.values(REQUEST_ID).find(|id| id.is_string() || id.is_number())?;
     let id = format!("{} {id}", fields.values("pid").next().unwrap_or(&Value::Null));
     (id.len() <= LONGEST_ID).then_some(id)
@@ -263,8 +265,8 @@ pub(super) fn id_in_fields(fields: &Fields) -> Option<String> {
 mod tests {
     use super::*;
 
-    fn read(line: &str) -> Option<Request> {
-        Fields::of(line).map_or_else(|| of_text(line), |fields| of_fields(&fields))
+    fn read(line: &str) -> Option<AccessLogRequest> {
+        LogFields::of(line).map_or_else(|| of_text(line), |fields| of_fields(&fields))
     }
 
     fn described(line: &str) -> String {

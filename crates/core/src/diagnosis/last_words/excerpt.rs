@@ -1,6 +1,6 @@
 //! Chooses the few lines of a log that explain why the program exited.
 
-use super::line::{Line, Severity};
+use super::line::{Line, Relevance};
 
 /// The maximum number of lines in an excerpt.
 const LINES: usize = 5;
@@ -51,7 +51,7 @@ pub(super) fn choose(lines: &[Line]) -> Option<Excerpt<'_>> {
 }
 
 fn is_notice(line: &Line) -> bool {
-    line.severity == Severity::ExitNotice
+    line.severity == Relevance::ExitNotice
 }
 
 /// Returns the indexes of the related errors at the end of a log, in ascending order.

@@ -5,7 +5,7 @@
 
 use std::collections::HashMap;
 
-use super::access::Request;
+use super::access::AccessLogRequest;
 
 /// The number of recent requests that are guaranteed to be remembered. Up to twice as many are kept.
 const REMEMBERED: usize = 2000;
@@ -52,7 +52,7 @@ impl Exchanges {
 
     /// Records a log line that has a status, and fills in the request's path from an earlier line. Returns `None` if
     /// the request has already been counted.
-    pub fn answer(&mut self, id: Option<&str>, mut request: Request) -> Option<Request> {
+    pub fn answer(&mut self, id: Option<&str>, mut request: AccessLogRequest) -> Option<AccessLogRequest> {
         let has_path = !request.target.is_empty();
         let exchange = match id {
             Some(id) => self.exchange(id),

@@ -2,7 +2,7 @@
 
 use serde_json::{Map, Value};
 
-use super::level::Level;
+use super::level::LogLevel;
 
 /// The maximum length in bytes of a field value that is shown beside the message. Longer fields are left out.
 const SHOWN: usize = 80;
@@ -15,9 +15,9 @@ const ERROR: &str = "error err exception exc_info Exception @x error.message att
 const TRACE: &str =
     "stack err.stack error.stack stack_trace stacktrace error.stack_trace exception exc_info Exception @x";
 
-pub(super) struct Fields(Map<String, Value>);
+pub(super) struct LogFields(Map<String, Value>);
 
-impl Fields {
+impl LogFields {
     /// Parses a structured log line. Returns `None` unless the line is JSON, or consists of `name=value` pairs that
     /// include a level.
     pub fn of(line: &str) -> Option<Self> {
@@ -63,13 +63,13 @@ impl Fields {
     }
 
     /// Returns the line's level, and the word to display for it, such as `WARN`.
-    pub fn level(&self) -> Option<(Level, String)> {
+    pub fn level(&self) -> Option<(LogLevel, String)> {
         self.values(LEVEL).find_map(|value| {
             let word = value.as_str();
-            if let Some((level, word)) = word.and_then(Level::named).zip(word) {
+            if let Some((level, word)) = word.and_then(LogLevel::named).zip(word) {
                 return Some((level, if word == "Information" { level.label() } else { word }.to_uppercase()));
             }
-            let level = word.and_then(Level::lettered).or(value.as_u64().map(Level::numbered))?;
+            let level = word.and_then(LogLevel::lettered).or(value.as_u64().map(LogLevel::numbered))?;
             Some((level, level.label().to_owned()))
         })
     }
@@ -89,12 +89,12 @@ impl Fields {
     /// Formats the remaining short fields as `name=value`, each preceded by a space. The level, the message, the error
     /// and the logger's standard fields are left out.
     pub fn others(&self) -> String {
-        let told = [self.text(LEVEL), self.message(), self.error()];
+        let texts = [self.text(LEVEL), self.message(), self.error()];
         let others = self.0.iter().filter_map(|(name, value)| {
             let word = value.as_str().filter(|text| !text.contains(char::is_whitespace));
             let shown = word.map_or_else(|| value.to_string(), str::to_owned);
-            let is_told =
-                told.into_iter().flatten().any(|text| value == text) || OF_LOGGER.split(' ').any(|known| known == name);
+            let is_told = texts.into_iter().flatten().any(|text| value == text)
+                || OF_LOGGER.split(' ').any(|known| known == name);
             (!is_told && !value.is_object() && shown.len() <= SHOWN).then(|| format!(" {name}={shown}"))
         });
         others.collect()

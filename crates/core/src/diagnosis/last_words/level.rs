@@ -11,7 +11,7 @@ const DATE_WORDS: [&str; 23] = [
 ];
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Level {
+pub(super) enum LogLevel {
     Debug,
     /// Any level from `info` to `warning`.
     Low,
@@ -19,15 +19,15 @@ pub(super) enum Level {
     Fatal,
 }
 
-impl Level {
+impl LogLevel {
     pub fn named(word: &str) -> Option<Self> {
-        const LEVELS: [(Level, &[&str]); 4] = [
+        const LEVELS: [(LogLevel, &[&str]); 4] = [
             (
-                Level::Debug,
+                LogLevel::Debug,
                 &["debug", "dbg", "dbug", "debu", "trace", "trce", "trc", "verbose", "vrb", "fine", "finer", "finest"],
             ),
             (
-                Level::Low,
+                LogLevel::Low,
                 &[
                     "info",
                     "inf",
@@ -42,9 +42,9 @@ impl Level {
                     "deprecated",
                 ],
             ),
-            (Level::Error, &["error", "err", "erro", "eror", "severe", "fail"]),
+            (LogLevel::Error, &["error", "err", "erro", "eror", "severe", "fail"]),
             (
-                Level::Fatal,
+                LogLevel::Fatal,
                 &["fatal", "fata", "ftl", "panic", "dpanic", "emerg", "emergency", "alert", "crit", "critical"],
             ),
         ];
@@ -88,7 +88,7 @@ impl Level {
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct StatedLevel {
-    pub level: Level,
+    pub level: LogLevel,
     /// The length in bytes of the text before the level, if that text has only timestamps, thread names and IDs.
     /// Otherwise 0.
     pub prefix: usize,
@@ -152,21 +152,21 @@ pub(super) fn stated(line: &str) -> Option<StatedLevel> {
 }
 
 /// Parses the level from a glog header, such as `E0102 03:00:00.1 …`.
-fn of_glog(line: &str) -> Option<Level> {
+fn of_glog(line: &str) -> Option<LogLevel> {
     let (letter, date) = line.split_once(' ')?.0.split_at_checked(1)?;
-    Level::lettered(letter).filter(|_| date.len() == 4 && date.bytes().all(|byte| byte.is_ascii_digit()))
+    LogLevel::lettered(letter).filter(|_| date.len() == 4 && date.bytes().all(|byte| byte.is_ascii_digit()))
 }
 
 /// Finds a log level in one token of a line's header. `rest` is the line from that token on, and `last_word` is the
 /// nearest ordinary word before the token.
-fn in_token(token: Token<'_>, rest: &str, last_word: Option<&str>) -> Option<Level> {
+fn in_token(token: Token<'_>, rest: &str, last_word: Option<&str>) -> Option<LogLevel> {
     // `error:` is a level at the start of a line or after a program's name, but not in `Validation error:`.
     if last_word.is_none_or(|word| word.ends_with(':') || matches!(word, "PHP" | "Parse")) {
         let first = rest.get(..12).filter(|first| first.eq_ignore_ascii_case("fatal error:"));
         let word = first.map(|first| &first[..5]).or(token.text.strip_suffix(':'));
         // zap writes the level as a bare word before the source location.
         let has_source = rest.split(' ').nth(1).is_some_and(|next| next.contains(".go:"));
-        if let Some(level) = word.or(has_source.then_some(token.text)).and_then(Level::named) {
+        if let Some(level) = word.or(has_source.then_some(token.text)).and_then(LogLevel::named) {
             return Some(level);
         }
     }
@@ -180,7 +180,7 @@ fn in_token(token: Token<'_>, rest: &str, last_word: Option<&str>) -> Option<Lev
     text.split(['[', ']', '|', '<', '>', '(', ')', ':', '.', '/']).find_map(|word| {
         let (before, after) = (text[..at].chars().next_back(), text[at + word.len()..].chars().next());
         at += word.len() + 1;
-        let level = Level::named(word).filter(|_| before != Some('/') && after != Some('.'))?;
+        let level = LogLevel::named(word).filter(|_| before != Some('/') && after != Some('.'))?;
         let is_in_capitals = word.bytes().all(|byte| byte.is_ascii_uppercase());
         let is_framed = has_frame && matches!(after, None | Some(']' | '|' | '>')) && before != Some('.');
         (is_in_capitals || is_framed).then_some(level)
@@ -189,7 +189,7 @@ fn in_token(token: Token<'_>, rest: &str, last_word: Option<&str>) -> Option<Lev
 
 #[cfg(test)]
 mod tests {
-    use super::Level::{Debug, Error, Fatal, Low};
+    use super::LogLevel::{Debug, Error, Fatal, Low};
     use super::*;
 
     #[test]
@@ -235,7 +235,7 @@ mod tests {
 
     #[test]
     fn numbers_follow_their_logger() {
-        let levels = [3, 6, 20, 40, 50, 60, 100, 200, 300, 400, 500].map(Level::numbered);
+        let levels = [3, 6, 20, 40, 50, 60, 100, 200, 300, 400, 500].map(LogLevel::numbered);
         assert_eq!(levels, [Error, Low, Debug, Low, Error, Fatal, Debug, Low, Low, Error, Fatal]);
     }
 }

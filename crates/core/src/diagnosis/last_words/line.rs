@@ -2,23 +2,23 @@
 //! program is exiting.
 //!
 //! Start at [`LineReader::read`], which returns a [`Message`] with what a line states explicitly. [`Message::line`]
-//! adds a [`Severity`], which also depends on the line's wording.
+//! adds a [`Relevance`], which also depends on the line's wording.
 
 use std::borrow::Cow;
 use std::sync::LazyLock;
 
 use regex::Regex;
 
-use super::access::{self, Request};
-use super::fields::Fields;
-use super::level::{self, Level};
+use super::access::{self, AccessLogRequest};
+use super::fields::LogFields;
+use super::level::{self, LogLevel};
 
 /// The maximum number of bytes of a log message that are examined.
 const READ: usize = 4000;
 
 /// How well a log line explains why a program exited, from least to most informative.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Severity {
+pub(super) enum Relevance {
     /// The line only announces that the program is exiting, or where to find more information.
     ExitNotice,
     /// The line's level is below error, or the line describes how the program carries on.
@@ -35,12 +35,12 @@ pub(super) enum Severity {
 pub(super) struct Message<'a> {
     /// The message, without the timestamp and without the wrapper of a structured log.
     pub text: Cow<'a, str>,
-    pub level: Option<Level>,
-    pub request: Option<Request>,
+    pub level: Option<LogLevel>,
+    pub request: Option<AccessLogRequest>,
     /// True if the line looks like the start of an exception, and has no level that contradicts that.
     pub is_exception: bool,
     has_time: bool,
-    fields: Option<Fields>,
+    fields: Option<LogFields>,
     /// The JSON that some loggers append to a message, or an empty string.
     context: &'a str,
 }
@@ -61,7 +61,7 @@ impl Message<'_> {
     }
 
     pub(super) fn has_trace(&self) -> bool {
-        self.fields.as_ref().is_some_and(Fields::has_trace)
+        self.fields.as_ref().is_some_and(LogFields::has_trace)
     }
 
     /// True if the line mentions an exception class after a level or other words.
@@ -75,12 +75,12 @@ impl Message<'_> {
     }
 
     /// True if the line explains why a request failed, and does not just repeat the request and its status.
-    pub(super) fn explains_status(&self, request: &Request) -> bool {
+    pub(super) fn explains_status(&self, request: &AccessLogRequest) -> bool {
         let own_words = self.text.replace(&request.target, "");
         let after_status = own_words.split_once(&request.status.to_string()).map_or("", |(_, rest)| rest);
         // The name of an HTTP status has at most three words.
         let is_sentence = after_status.split(' ').filter(|word| word.starts_with(char::is_alphabetic)).count() > 3;
-        self.level >= Some(Level::Error) && (is_sentence || matches(|all| &all.cause, &own_words))
+        self.level >= Some(LogLevel::Error) && (is_sentence || matches(|all| &all.cause, &own_words))
     }
 
     fn has_cause(&self) -> bool {
@@ -92,27 +92,27 @@ impl Message<'_> {
         let has_cause = self.has_cause();
         let is_exception = self.is_exception || (self.level.is_none() && matches(|all| &all.class, text));
         let is_access = self.request.as_ref().is_some_and(|request| !request.target.is_empty());
-        let is_low = matches!(self.level, Some(Level::Debug | Level::Low));
+        let is_low = matches!(self.level, Some(LogLevel::Debug | LogLevel::Low));
         let is_of_npm = text.starts_with("npm error") || text.starts_with("npm ERR!");
         let severity = match self.level {
-            _ if is_exception => Severity::Fatal,
+            _ if is_exception => Relevance::Fatal,
             // Words in a request's path do not indicate an error.
-            None if is_access => Severity::Plain,
-            _ if is_access && is_low => Severity::Harmless,
-            _ if matches(|all| &all.pointer, text) => Severity::ExitNotice,
-            _ if !has_cause && matches(|all| &all.exit_notice, text) => Severity::ExitNotice,
-            Some(Level::Fatal) => Severity::Fatal,
-            _ if matches(|all| &all.fallback, text) => Severity::Harmless,
-            _ if is_low && matches(|all| &all.inner_exception, text) => Severity::Error,
-            _ if is_low => Severity::Harmless,
-            _ if is_of_npm && !has_cause => Severity::Plain,
-            Some(_) if !is_of_npm => Severity::Error,
-            _ if self.complains() => Severity::Complaint,
-            _ => Severity::Plain,
+            None if is_access => Relevance::Plain,
+            _ if is_access && is_low => Relevance::Harmless,
+            _ if matches(|all| &all.pointer, text) => Relevance::ExitNotice,
+            _ if !has_cause && matches(|all| &all.exit_notice, text) => Relevance::ExitNotice,
+            Some(LogLevel::Fatal) => Relevance::Fatal,
+            _ if matches(|all| &all.fallback, text) => Relevance::Harmless,
+            _ if is_low && matches(|all| &all.inner_exception, text) => Relevance::Error,
+            _ if is_low => Relevance::Harmless,
+            _ if is_of_npm && !has_cause => Relevance::Plain,
+            Some(_) if !is_of_npm => Relevance::Error,
+            _ if self.complains() => Relevance::Complaint,
+            _ => Relevance::Plain,
         };
         Line {
             text: text.to_owned(),
-            fields: self.fields.as_ref().map_or_else(|| self.context.to_owned(), Fields::others),
+            fields: self.fields.as_ref().map_or_else(|| self.context.to_owned(), LogFields::others),
             severity,
             begins_record: self.has_time || self.level.is_some() || is_exception || is_of_npm,
             has_cause,
@@ -127,7 +127,7 @@ pub(super) struct Line {
     pub text: String,
     /// The other fields of a structured line, each preceded by a space. They are shown, but not interpreted.
     pub fields: String,
-    pub severity: Severity,
+    pub severity: Relevance,
     /// True if the line starts a new log record instead of continuing the previous line, for example because it has a
     /// timestamp or a level.
     pub begins_record: bool,
@@ -137,7 +137,7 @@ pub(super) struct Line {
 
 impl Line {
     pub fn is_error(&self) -> bool {
-        self.severity >= Severity::Complaint
+        self.severity >= Relevance::Complaint
     }
 
     pub(super) fn is_indented(&self) -> bool {
@@ -151,7 +151,7 @@ impl Line {
     }
 }
 
-struct Patterns {
+struct LinePatterns {
     frame: Regex,
     /// Matches a Go function name, which counts as a frame only inside a stack trace.
     function: Regex,
@@ -175,7 +175,7 @@ struct Patterns {
 
 const CAUSE: &str = r"cannot|can't|could not|couldn't|unable|denied|refused|invalid|missing|unknown|unrecognized|unexpected|unreachable|unauthorized|undefined|unbound|timed out|timeout|no such|no space|out of memory|in use|already exists|segmentation|noauth|bad|must be|is required|not (?:found|set|defined|exist|empty|permitted|allowed|supported|writable|known)";
 
-static PATTERNS: LazyLock<Option<Patterns>> = LazyLock::new(|| {
+static PATTERNS: LazyLock<Option<LinePatterns>> = LazyLock::new(|| {
     let frames = [
         r#"^\s+(?:at |from \S+:[0-9]|File "|\.\.\. [0-9]+ |[0-9]+: |(?:\(\S+ \S+\) )?\S+\.[a-z]+:[0-9]+(?:$|: \S+$| \+0x))"#,
         r"^(?:at \S|from \S+:[0-9]|#[0-9]+ |[0-9]+: 0x|goroutine [0-9]|created by |\[signal |\S+\(.*\)$|\S+/\S+:[0-9]+$|[│╭╰])",
@@ -183,7 +183,7 @@ static PATTERNS: LazyLock<Option<Patterns>> = LazyLock::new(|| {
         r"(?i-u)^[[:punct:] ]*(?:[a-z]+ )?(?:stack ?(?:back)?trace(?:back)?|last few GCs)[[:punct:] ]*$",
         r"^\[previous exception\] |\S:[0-9]+:in [`'][^']*'$",
     ];
-    Some(Patterns {
+    Some(LinePatterns {
         frame: Regex::new(&frames.map(|frame| format!("(?:{frame})")).join("|")).ok()?,
         function: Regex::new(r"^(?:main|runtime|\S+/\S+)\.\S+$").ok()?,
         exception: Regex::new(concat!(
@@ -212,7 +212,7 @@ static PATTERNS: LazyLock<Option<Patterns>> = LazyLock::new(|| {
     })
 });
 
-fn matches(pattern: impl Fn(&Patterns) -> &Regex, text: &str) -> bool {
+fn matches(pattern: impl Fn(&LinePatterns) -> &Regex, text: &str) -> bool {
     PATTERNS.as_ref().is_some_and(|all| pattern(all).is_match(text))
 }
 
@@ -221,7 +221,7 @@ fn start(text: &str) -> &str {
 }
 
 /// Joins the level, the message and the error of a structured log line into plain text.
-fn unwrapped(fields: &Fields) -> Option<String> {
+fn unwrapped(fields: &LogFields) -> Option<String> {
     // If a field holds a whole stack trace, use the first line that is not a frame.
     fn told(text: &str) -> Option<&str> {
         text.lines().map(start).find(|line| !is_stack_frame(line))
@@ -239,7 +239,7 @@ impl<'a> Message<'a> {
         let whole = &raw[time + wrapper..];
         let has_time = time + wrapper > 0;
         let whole = if wrapper > 0 { &whole[timestamp_length(whole)..] } else { whole };
-        if let Some(fields) = Fields::of(whole) {
+        if let Some(fields) = LogFields::of(whole) {
             let text = unwrapped(&fields).map_or(Cow::Borrowed(start(whole)), Cow::Owned);
             let level = fields.level().map(|(level, _)| level).or_else(|| Some(level::stated(&text)?.level));
             let is_exception = level.is_none() && matches(|all| &all.exception, &text);
@@ -254,7 +254,7 @@ impl<'a> Message<'a> {
         let level = stated.map(|stated| stated.level);
         let context = text.find(" {\"").filter(|_| level.is_some()).unwrap_or(text.len());
         let (text, context) = text.split_at(context);
-        let is_low = matches!(level, Some(Level::Debug | Level::Low));
+        let is_low = matches!(level, Some(LogLevel::Debug | LogLevel::Low));
         let is_exception = !is_low && request.is_none() && matches(|all| &all.exception, text);
         Self { text: text.into(), level, request, is_exception, has_time, fields: None, context }
     }
@@ -327,8 +327,8 @@ pub(super) fn read(raw: &[&str]) -> Vec<Option<Line>> {
         };
         let mut line = message.line();
         // Some loggers write the message on the line below the level.
-        if line.is_indented() && matches!(lines.last(), Some(Some(above)) if above.severity == Severity::Harmless) {
-            line.severity = line.severity.min(Severity::Harmless);
+        if line.is_indented() && matches!(lines.last(), Some(Some(above)) if above.severity == Relevance::Harmless) {
+            line.severity = line.severity.min(Relevance::Harmless);
         }
         opener = (line.is_error() && raw.ends_with(['[', '{'])).then_some(lines.len());
         lines.push(Some(line));
@@ -339,12 +339,12 @@ pub(super) fn read(raw: &[&str]) -> Vec<Option<Line>> {
 /// True if a log line reports an error, judged without the surrounding lines.
 pub fn is_error(line: &str) -> bool {
     let Piece::Message(message) = LineReader::default().read(line) else { return false };
-    message.level >= Some(Level::Error) || message.line().is_error()
+    message.level >= Some(LogLevel::Error) || message.line().is_error()
 }
 
 /// Formats a JSON log line as its level, message and short fields. Returns `None` for any other line.
 pub fn json_message(line: &str) -> Option<String> {
-    let fields = Fields::of_json(line)?;
+    let fields = LogFields::of_json(line)?;
     Some(format!("{} {}", unwrapped(&fields)?, fields.others()).trim_end().to_owned())
 }
 
@@ -361,7 +361,7 @@ mod tests {
 
     #[test]
     fn the_shape_of_a_line_gives_its_severity() {
-        use Severity::{Complaint, Error, ExitNotice, Fatal, Harmless, Plain};
+        use Relevance::{Complaint, Error, ExitNotice, Fatal, Harmless, Plain};
         for (line, expected) in [
             ("KeyError: 'X'", Some(Fatal)),
             ("psycopg2.errors.UndefinedColumn: column \"total\" does not exist", Some(Fatal)),

@@ -28,7 +28,7 @@ mod visitors_mistakes;
 
 use std::collections::BTreeMap;
 
-use line::{Line, Severity};
+use line::{Line, Relevance};
 
 use crate::swarm::host_names::{HostName, host_words, variable_words};
 use crate::swarm::logs::LogEntry;
@@ -90,7 +90,7 @@ impl<'a> LogTail<'a> {
             lines.extend(written.map(|line| Line {
                 text: (*line).to_owned(),
                 fields: String::new(),
-                severity: Severity::Plain,
+                severity: Relevance::Plain,
                 begins_record: true,
                 has_cause: false,
             }));
@@ -102,7 +102,7 @@ impl<'a> LogTail<'a> {
     /// error level or is an exception.
     pub fn first_error(&self) -> Option<LastWords> {
         let lines: Vec<Line> = self.lines.iter().flatten().cloned().collect();
-        let first = lines.iter().position(|line| line.severity >= Severity::Error)?;
+        let first = lines.iter().position(|line| line.severity >= Relevance::Error)?;
         let length = lines[first..].iter().take_while(|line| line.is_error() || !line.begins_record).count();
         Some(self.quote(&excerpt::choose(&lines[first..first + length.min(excerpt::SURVIVED)])?))
     }
@@ -184,7 +184,7 @@ impl<'a> Quoter<'a> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::swarm::logs::{LogOrigin, StyledText};
+    use crate::swarm::logs::{ColouredText, LogOrigin};
     use crate::time::Time;
 
     pub(super) fn entries(lines: &[&str]) -> Vec<LogEntry> {
@@ -192,7 +192,7 @@ mod tests {
             at: Some(Time(second * 1000)),
             task: std::sync::Arc::default(),
             origin: LogOrigin::Out,
-            text: StyledText::read(text),
+            text: ColouredText::read(text),
         };
         lines.iter().zip(0..).map(entry).collect()
     }

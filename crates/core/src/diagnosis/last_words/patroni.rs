@@ -3,11 +3,11 @@
 
 use std::collections::BTreeSet;
 
-use super::fields::Fields;
-use super::level::Level;
+use super::fields::LogFields;
+use super::level::LogLevel;
 use super::line::{LineReader, Piece};
 use crate::swarm::databases::patroni::{ATTEMPT, ServerStarts};
-use crate::swarm::logs::{LogEntry, StyledText};
+use crate::swarm::logs::{ColouredText, LogEntry};
 
 /// Log messages that only repeat that PostgreSQL is not up yet.
 const ROUTINE: [&str; 4] =
@@ -43,10 +43,10 @@ impl PatroniLog {
 }
 
 fn unwrapped(entry: &LogEntry) -> LogEntry {
-    let fields = Fields::of(entry.text.as_str());
-    let told = fields.as_ref().and_then(|fields| Some((fields.level()?.1, fields.message()?.lines().next()?)));
-    let text =
-        told.map_or_else(|| entry.text.clone(), |(level, message)| StyledText::read(&format!("{level}: {message}")));
+    let fields = LogFields::of(entry.text.as_str());
+    let structured = fields.as_ref().and_then(|fields| Some((fields.level()?.1, fields.message()?.lines().next()?)));
+    let text = structured
+        .map_or_else(|| entry.text.clone(), |(level, message)| ColouredText::read(&format!("{level}: {message}")));
     LogEntry { text, ..entry.clone() }
 }
 
@@ -54,7 +54,7 @@ fn unwrapped(entry: &LogEntry) -> LogEntry {
 /// empty line.
 fn is_progress(text: &str) -> bool {
     let Piece::Message(message) = LineReader::default().read(text) else { return text.trim().is_empty() };
-    let is_info = message.level == Some(Level::Low) && message.text.starts_with("INFO");
+    let is_info = message.level == Some(LogLevel::Low) && message.text.starts_with("INFO");
     is_info || (text.starts_with("  ") && text.contains(": "))
 }
 

@@ -7,10 +7,10 @@
 
 use std::time::Duration;
 
-use super::access::Request;
+use super::access::AccessLogRequest;
 use super::exchanges::Exchanges;
-use super::level::Level;
-use super::line::{Line, LineReader, Message, Piece, Severity};
+use super::level::LogLevel;
+use super::line::{Line, LineReader, Message, Piece, Relevance};
 use super::visitors_mistakes;
 use crate::time::Time;
 
@@ -22,7 +22,7 @@ const LINES: usize = 4;
 
 pub(super) enum Record {
     /// An HTTP request that the service has answered.
-    Request(Request),
+    Request(AccessLogRequest),
     Error(ErrorLines),
     /// A record that names an exception, but has no error level and no stack trace.
     Warning(ErrorLines),
@@ -60,7 +60,7 @@ enum Exception {
 #[derive(Default)]
 struct OpenRecord {
     at: Time,
-    level: Option<Level>,
+    level: Option<LogLevel>,
     /// The text of the record's first line, or an empty string if the record began with a stack frame.
     text: String,
     /// The lines to quote if the record turns out to be an error. Empty as long as nothing suggests an error.
@@ -89,7 +89,7 @@ impl OpenRecord {
             frames: if message.has_trace() { 2 } else { 0 },
             ..Self::default()
         };
-        if record.level >= Some(Level::Error) || record.complains || record.exception > Exception::None {
+        if record.level >= Some(LogLevel::Error) || record.complains || record.exception > Exception::None {
             record.lines.push(message.line());
         }
         record
@@ -122,17 +122,17 @@ impl OpenRecord {
         let has_exception = self.exception == Exception::Stated;
         let has_trace = self.frames > 0 && self.exception > Exception::None;
         match self.level {
-            Some(Level::Error | Level::Fatal) => true,
+            Some(LogLevel::Error | LogLevel::Fatal) => true,
             // An exception that follows a debug line without error words does not belong to that line, so it counts.
-            Some(Level::Debug) => has_exception && !self.complains,
-            Some(Level::Low) => has_exception || has_trace,
+            Some(LogLevel::Debug) => has_exception && !self.complains,
+            Some(LogLevel::Low) => has_exception || has_trace,
             None => has_exception || has_trace || (self.frames > 1 && self.complains && !self.text.contains("Warning")),
         }
     }
 
     fn close(self) -> Option<(Time, Record)> {
         let is_error = self.is_error();
-        let is_warning = self.exception > Exception::None && self.level != Some(Level::Debug);
+        let is_warning = self.exception > Exception::None && self.level != Some(LogLevel::Debug);
         let text = self.lines.iter().map(|line| line.text.as_str()).collect::<Vec<_>>().join(" ");
         if self.lines.is_empty()
             || !(is_error || is_warning)
@@ -141,14 +141,14 @@ impl OpenRecord {
             return (!self.text.is_empty()).then_some((self.at, Record::Other(self.text)));
         }
         // A program that has rejected a bad request logs the exception below error level.
-        let is_handled = self.level == Some(Level::Low)
+        let is_handled = self.level == Some(LogLevel::Low)
             && visitors_mistakes::may_be_malformed_body(&format!("{} {text}", self.text));
         let is_error = is_error && !is_handled;
 
         let mut lines = self.lines;
-        let main = lines.iter().rposition(|line| line.severity == Severity::Fatal).unwrap_or_default();
+        let main = lines.iter().rposition(|line| line.severity == Relevance::Fatal).unwrap_or_default();
         // Make sure that the main line counts as an error, even if its level is low or its wording sounds harmless.
-        lines[main].severity = lines[main].severity.max(Severity::Error);
+        lines[main].severity = lines[main].severity.max(Relevance::Error);
         let error = ErrorLines { lines, main };
         Some((self.at, if is_error { Record::Error(error) } else { Record::Warning(error) }))
     }

@@ -3,7 +3,9 @@
 use std::fmt;
 
 use super::{JudgedNode, PlacementInput};
-use crate::swarm::{EnginePlugin, OwnTasks, Port, Refusal, ResourceKind, Service, admitted_platforms, compared_value};
+use crate::swarm::{
+    EnginePlugin, OwnTasks, Port, ResourceKind, SchedulerRefusal, Service, admitted_platforms, compared_value,
+};
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum PlacementCondition {
@@ -76,7 +78,7 @@ pub(super) fn of(service: &Service, judged: &[JudgedNode<'_>]) -> Vec<PlacementC
     let resources = needs.reserved.each().filter(|(kind, amount)| *amount > 0 || is_short(kind));
     found.extend(resources.map(|(kind, amount)| PlacementCondition::Resource(kind, amount)));
     let is_missing = |plugin: &&EnginePlugin| {
-        refusals().any(|refusal| matches!(refusal, Refusal::Plugin(missing) if missing == *plugin))
+        refusals().any(|refusal| matches!(refusal, SchedulerRefusal::Plugin(missing) if missing == *plugin))
     };
     found.extend(needs.plugins.iter().filter(is_missing).cloned().map(PlacementCondition::Plugin));
     found.extend(service.constraints.iter().cloned().map(PlacementCondition::Constraint));
@@ -99,7 +101,7 @@ impl PlacementCondition {
         let unknown =
             |detail: &str| NodeConditionCheck { state: ConditionState::Unknown, ..result(false, detail.into()) };
         match self {
-            Self::Available => result(refusals.contains(&Refusal::Unavailable), node.standing().to_owned()),
+            Self::Available => result(refusals.contains(&SchedulerRefusal::Unavailable), node.standing().to_owned()),
             Self::Resource(kind, _) => {
                 let short = judged.shortages().find(|shortage| shortage.kind == *kind);
                 match (short, input.loads.free(node)) {
@@ -111,7 +113,7 @@ impl PlacementCondition {
                     (None, None) => unknown("not reported"),
                 }
             }
-            Self::Plugin(plugin) if refusals.contains(&Refusal::Plugin(plugin.clone())) => {
+            Self::Plugin(plugin) if refusals.contains(&SchedulerRefusal::Plugin(plugin.clone())) => {
                 result(true, "missing".to_owned())
             }
             Self::Plugin((kind, _)) => {
@@ -124,18 +126,18 @@ impl PlacementCondition {
                     Some("") => "not set",
                     Some(value) => value,
                 };
-                result(refusals.contains(&Refusal::Constraint(text.clone())), has.to_owned())
+                result(refusals.contains(&SchedulerRefusal::Constraint(text.clone())), has.to_owned())
             }
-            Self::Platform(_) => result(refusals.contains(&Refusal::Platform), node.platform.to_string()),
+            Self::Platform(_) => result(refusals.contains(&SchedulerRefusal::Platform), node.platform.to_string()),
             Self::HostModePort(port) => {
-                let is_refused = refusals.contains(&Refusal::HostModePort(port.clone()));
+                let is_refused = refusals.contains(&SchedulerRefusal::HostModePort(port.clone()));
                 let by = input.loads.publishers(node, port).find_map(|id| input.world.services.get(id));
                 let by = by.filter(|_| is_refused).map(|by| format!("used by {}", by.name));
                 result(is_refused, by.unwrap_or_else(|| "free".to_owned()))
             }
             Self::MaxPerNode(most) => {
                 let has = input.loads.present(node, input.service, OwnTasks::Stay);
-                result(refusals.contains(&Refusal::MaxPerNode(*most)), format!("has {has}"))
+                result(refusals.contains(&SchedulerRefusal::MaxPerNode(*most)), format!("has {has}"))
             }
             Self::ClusterVolume(_) => unknown("not known"),
         }

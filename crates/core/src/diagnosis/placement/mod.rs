@@ -20,8 +20,8 @@ pub use conditions::{ConditionState, NodeConditionCheck, PlacementCondition};
 
 use crate::diagnosis::NextStep;
 use crate::swarm::{
-    HealthState, Node, NodeId, NodeLoads, NodeNames, NodeState, OwnTasks, Refusal, Service, ServiceId, ServiceMode,
-    Shortage, Task, TaskState,
+    HealthState, Node, NodeId, NodeLoads, NodeNames, NodeState, OwnTasks, SchedulerRefusal, Service, ServiceId,
+    ServiceMode, Shortage, Task, TaskState,
 };
 use crate::text::command::Command;
 use crate::text::name_list::counted;
@@ -110,14 +110,14 @@ impl NodeVerdict {
 struct JudgedNode<'a> {
     node: &'a Node,
     name: String,
-    refusals: Vec<Refusal>,
+    refusals: Vec<SchedulerRefusal>,
     verdict: NodeVerdict,
 }
 
 impl JudgedNode<'_> {
     fn shortages(&self) -> impl Iterator<Item = &Shortage> {
         self.refusals.iter().flat_map(|refusal| match refusal {
-            Refusal::Resources(short) => short.as_slice(),
+            SchedulerRefusal::Resources(short) => short.as_slice(),
             _ => &[],
         })
     }
@@ -233,7 +233,9 @@ impl PlacementInput<'_> {
         let refusals: Vec<_> = self.loads.refusals(node, self.service, &self.service.editable_fields, own).collect();
         // Docker's orchestrator creates no global task for a node that is excluded in this way, so no task can be
         // pending there.
-        let excludes = |refusal: &Refusal| matches!(refusal, Refusal::Unavailable | Refusal::Constraint(_));
+        let excludes = |refusal: &SchedulerRefusal| {
+            matches!(refusal, SchedulerRefusal::Unavailable | SchedulerRefusal::Constraint(_))
+        };
         let verdict = if has_task {
             NodeVerdict::HasTask
         } else if is_global(self.service) && !waits_here && refusals.iter().any(excludes) {
@@ -296,8 +298,8 @@ fn remedy(world: &World, service: &Service) -> NextStep {
     let own = service.names.networks.iter().map(|id| world.network_name(id).flatten().unwrap_or(id));
     let mut networks: Vec<String> = own.map(str::to_owned).collect();
     let command = match networks.as_slice() {
-        [one] if !service.uses_ingress() => {
-            let (network, name) = (quoted(one), quoted(&service.name));
+        [only] if !service.uses_ingress() => {
+            let (network, name) = (quoted(only), quoted(&service.name));
             Some(Command::Line(format!("docker service update --network-rm {network} --network-add NETWORK {name}")))
         }
         _ => None,
@@ -315,23 +317,23 @@ fn remedy(world: &World, service: &Service) -> NextStep {
 // `scheduler` package, where each filter counts the nodes that it is the first to refuse.
 
 /// Returns Docker's wording for `count` nodes that are refused for the same reason.
-fn part(refusal: &Refusal, count: usize) -> String {
+fn part(refusal: &SchedulerRefusal, count: usize) -> String {
     let nodes = counted(count, "node");
     match refusal {
-        Refusal::Unavailable => format!("{nodes} not available for new tasks"),
-        Refusal::Resources(_) => format!("insufficient resources on {nodes}"),
-        Refusal::Plugin(_) => format!("missing plugin on {nodes}"),
-        Refusal::Constraint(_) => format!("scheduling constraints not satisfied on {nodes}"),
-        Refusal::Platform => format!("unsupported platform on {nodes}"),
-        Refusal::HostModePort(_) => format!("host-mode port already in use on {nodes}"),
-        Refusal::MaxPerNode(_) => "max replicas per node limit exceed".to_owned(),
+        SchedulerRefusal::Unavailable => format!("{nodes} not available for new tasks"),
+        SchedulerRefusal::Resources(_) => format!("insufficient resources on {nodes}"),
+        SchedulerRefusal::Plugin(_) => format!("missing plugin on {nodes}"),
+        SchedulerRefusal::Constraint(_) => format!("scheduling constraints not satisfied on {nodes}"),
+        SchedulerRefusal::Platform => format!("unsupported platform on {nodes}"),
+        SchedulerRefusal::HostModePort(_) => format!("host-mode port already in use on {nodes}"),
+        SchedulerRefusal::MaxPerNode(_) => "max replicas per node limit exceed".to_owned(),
     }
 }
 
 /// Builds Docker's `no suitable node` message from the first refusal of each node. Returns an empty string if any node
 /// is not refused.
-fn of_all<'a>(first: impl Iterator<Item = Option<&'a Refusal>>) -> String {
-    let mut counts: Vec<(&Refusal, usize)> = Vec::new();
+fn of_all<'a>(first: impl Iterator<Item = Option<&'a SchedulerRefusal>>) -> String {
+    let mut counts: Vec<(&SchedulerRefusal, usize)> = Vec::new();
     for refusal in first {
         let Some(refusal) = refusal else { return String::new() };
         match counts.iter_mut().find(|(known, _)| discriminant(*known) == discriminant(refusal)) {

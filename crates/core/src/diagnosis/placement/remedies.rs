@@ -11,7 +11,7 @@ use crate::history::{TargetSearch, node_conditions};
 use crate::image::registry::Facts;
 use crate::reference::short;
 use crate::swarm::{
-    GroupKey, GroupKind, Node, NodeState, OwnTasks, Refusal, ResourceKind, Service, ServiceId, Shortage,
+    GroupKey, GroupKind, Node, NodeState, OwnTasks, ResourceKind, SchedulerRefusal, Service, ServiceId, Shortage,
     demanded_label, member_of, share_slot, unsatisfiable_constraints,
 };
 use crate::text::command::Command;
@@ -107,7 +107,7 @@ impl<'a> RemedySearch<'a> {
     }
 
     /// Iterates over the refused nodes whose refusals all match the predicate.
-    fn refused_only(&self, is_it: impl Fn(&Refusal) -> bool) -> impl Iterator<Item = &'a JudgedNode<'a>> {
+    fn refused_only(&self, is_it: impl Fn(&SchedulerRefusal) -> bool) -> impl Iterator<Item = &'a JudgedNode<'a>> {
         self.refused().filter(move |judged| judged.refusals.iter().all(&is_it))
     }
 
@@ -130,8 +130,8 @@ impl<'a> RemedySearch<'a> {
             refusal.is_none() && self.has_old_task(judged)
         };
         let held = self.refused().find(fits)?.refusals.iter().map(|refusal| match refusal {
-            Refusal::HostModePort(port) => format!("port {port}"),
-            Refusal::MaxPerNode(most) => format!("its slot (max {most} per node)"),
+            SchedulerRefusal::HostModePort(port) => format!("port {port}"),
+            SchedulerRefusal::MaxPerNode(most) => format!("its slot (max {most} per node)"),
             _ => "its reserved resources".to_owned(),
         });
         let (held, nodes) = (held.collect::<Vec<_>>().join(" and "), names(self.refused().filter(fits))?);
@@ -163,7 +163,7 @@ impl<'a> RemedySearch<'a> {
     /// supports.
     fn rollback(&self) -> Option<Advice<'a>> {
         let service = self.service;
-        self.refused().find(|judged| judged.refusals.contains(&Refusal::Platform))?;
+        self.refused().find(|judged| judged.refusals.contains(&SchedulerRefusal::Platform))?;
         let (world, facts) = (self.input.world, Facts::default());
         let TargetSearch::Found(target) = default_rollback_target(world, &facts, service) else {
             return None;
@@ -205,7 +205,7 @@ impl<'a> RemedySearch<'a> {
     }
 
     fn other_image(&self) -> Option<Advice<'a>> {
-        let nodes: Vec<_> = self.refused_only(|refusal| *refusal == Refusal::Platform).collect();
+        let nodes: Vec<_> = self.refused_only(|refusal| *refusal == SchedulerRefusal::Platform).collect();
         let mut platforms: Vec<String> = nodes.iter().map(|judged| judged.node.platform.to_string()).collect();
         platforms.sort();
         platforms.dedup();
@@ -220,7 +220,7 @@ impl<'a> RemedySearch<'a> {
     /// Proposes activating or bringing back the nodes that would fit if they were available. A node that is down is
     /// proposed only if no other node would fit, or if it has the service's data.
     fn active_nodes(&self) -> Vec<Advice<'a>> {
-        let nodes = self.refused_only(|refusal| *refusal == Refusal::Unavailable);
+        let nodes = self.refused_only(|refusal| *refusal == SchedulerRefusal::Unavailable);
         let (ready, mut down): (Vec<_>, Vec<_>) = nodes.partition(|judged| judged.node.state == NodeState::Ready);
         if !ready.is_empty() || down.iter().any(|judged| self.last.has_data(judged.node)) {
             down.retain(|judged| self.last.has_data(judged.node));
@@ -271,7 +271,7 @@ impl<'a> RemedySearch<'a> {
         }
         if let Some(judged) = self.refused_only(lacks_label).next() {
             let labels = judged.refusals.iter().filter_map(|refusal| match refusal {
-                Refusal::Constraint(text) => demanded_label(text),
+                SchedulerRefusal::Constraint(text) => demanded_label(text),
                 _ => None,
             });
             let labels: Vec<String> = labels.collect();
@@ -310,7 +310,7 @@ impl<'a> RemedySearch<'a> {
     /// Proposes freeing resources on the node with the smallest shortage, and names the service that reserves the most
     /// there. If that cannot be enough on any node, proposes only a lower reservation.
     fn resources(&self) -> Option<Advice<'a>> {
-        let only = || self.refused_only(|refusal| matches!(refusal, Refusal::Resources(_)));
+        let only = || self.refused_only(|refusal| matches!(refusal, SchedulerRefusal::Resources(_)));
         let large = only().find(|judged| self.is_large(judged));
         let judged = large.or_else(|| only().next())?;
         let short: Vec<&Shortage> = judged.shortages().collect();
@@ -345,7 +345,7 @@ impl<'a> RemedySearch<'a> {
     /// waiting, adding a node or running fewer tasks.
     fn ports(&self) -> Option<Advice<'a>> {
         let own = &self.service.id;
-        let only = || self.refused_only(|refusal| matches!(refusal, Refusal::HostModePort(_)));
+        let only = || self.refused_only(|refusal| matches!(refusal, SchedulerRefusal::HostModePort(_)));
         let users = |judged: &JudgedNode<'_>| -> Vec<(String, &ServiceId)> {
             let ports = self.service.needs.ports.iter();
             let users = ports.flat_map(|port| self.input.loads.publishers(judged.node, port).map(move |id| (port, id)));
@@ -374,7 +374,7 @@ impl<'a> RemedySearch<'a> {
     }
 
     fn maximum(&self) -> Option<Advice<'a>> {
-        self.refused_only(|refusal| matches!(refusal, Refusal::MaxPerNode(_))).next()?;
+        self.refused_only(|refusal| matches!(refusal, SchedulerRefusal::MaxPerNode(_))).next()?;
         let (service, most) = (self.service, self.service.needs.max_per_node);
         let tasks = if most == 1 { "1 task" } else { &format!("{most} tasks") };
         let add = if self.takes_new_nodes() { "add a node, or " } else { "" };
@@ -388,9 +388,9 @@ impl<'a> RemedySearch<'a> {
     }
 
     fn plugins(&self) -> Option<Advice<'a>> {
-        let judged = self.refused_only(|refusal| matches!(refusal, Refusal::Plugin(_))).next()?;
+        let judged = self.refused_only(|refusal| matches!(refusal, SchedulerRefusal::Plugin(_))).next()?;
         let missing = judged.refusals.iter().filter_map(|refusal| match refusal {
-            Refusal::Plugin((kind, name)) => Some(format!("{} plugin {name}", kind.to_lowercase())),
+            SchedulerRefusal::Plugin((kind, name)) => Some(format!("{} plugin {name}", kind.to_lowercase())),
             _ => None,
         });
         let missing: Vec<_> = missing.collect();
@@ -400,9 +400,9 @@ impl<'a> RemedySearch<'a> {
     /// Returns the node that needs the least change to run the task. A node that a constraint excludes by name, role or
     /// platform is skipped, because it is not meant to run the task.
     fn nearest(&self) -> Option<&'a JudgedNode<'a>> {
-        let can_change = |refusal: &Refusal| !matches!(refusal, Refusal::Constraint(text) if !is_about_label(text));
+        let can_change = |refusal: &SchedulerRefusal| !matches!(refusal, SchedulerRefusal::Constraint(text) if !is_about_label(text));
         let needs_other_spec =
-            |judged: &JudgedNode<'_>| judged.refusals.contains(&Refusal::Platform) || !self.is_large(judged);
+            |judged: &JudgedNode<'_>| judged.refusals.contains(&SchedulerRefusal::Platform) || !self.is_large(judged);
         self.refused_only(can_change).min_by_key(|judged| (!satisfies_constraints(judged), needs_other_spec(judged)))
     }
 
@@ -427,12 +427,12 @@ impl<'a> RemedySearch<'a> {
 
     /// Lists every reason why a node cannot run the task, as one piece of advice.
     fn obstacles(&self, judged: &'a JudgedNode<'a>) -> Advice<'a> {
-        let describe = |refusal: &Refusal| match refusal {
-            Refusal::Unavailable => format!("{refusal} ({})", judged.node.standing()),
-            Refusal::Resources(_) if !self.is_large(judged) => {
+        let describe = |refusal: &SchedulerRefusal| match refusal {
+            SchedulerRefusal::Unavailable => format!("{refusal} ({})", judged.node.standing()),
+            SchedulerRefusal::Resources(_) if !self.is_large(judged) => {
                 format!("{refusal}, and too small even without other tasks")
             }
-            Refusal::HostModePort(port) => {
+            SchedulerRefusal::HostModePort(port) => {
                 let by =
                     self.input.loads.publishers(judged.node, port).find_map(|id| self.input.world.services.get(id));
                 match by {
@@ -462,7 +462,7 @@ fn docker_update(options: &str, service: &Service) -> Command {
 
 /// True if a node satisfies all of the service's placement constraints.
 fn satisfies_constraints(judged: &JudgedNode<'_>) -> bool {
-    !judged.refusals.iter().any(|refusal| matches!(refusal, Refusal::Constraint(_)))
+    !judged.refusals.iter().any(|refusal| matches!(refusal, SchedulerRefusal::Constraint(_)))
 }
 
 fn is_about_label(constraint: &str) -> bool {
@@ -470,8 +470,8 @@ fn is_about_label(constraint: &str) -> bool {
     constraint.starts_with("node.labels.") || constraint.starts_with("engine.labels.")
 }
 
-fn lacks_label(refusal: &Refusal) -> bool {
-    matches!(refusal, Refusal::Constraint(text) if demanded_label(text).is_some())
+fn lacks_label(refusal: &SchedulerRefusal) -> bool {
+    matches!(refusal, SchedulerRefusal::Constraint(text) if demanded_label(text).is_some())
 }
 
 /// Joins node names for use in a sentence. Returns `None` if there are no nodes.

@@ -55,8 +55,10 @@ impl Episode<'_> {
 /// Groups entries, given newest first, into episodes. Each episode takes the position of the entry that caused it.
 pub fn episodes<'a>(entries: &[HistoryEntry<'a>]) -> Vec<Episode<'a>> {
     let losses = entries.iter().enumerate().filter(|(_, entry)| takes_a_node(entry));
-    let mut causes =
-        Causes { losses: losses.filter_map(|(at, entry)| Some((entry.at()?, at))).collect(), ..Causes::default() };
+    let mut causes = EpisodeStarts {
+        losses: losses.filter_map(|(at, entry)| Some((entry.at()?, at))).collect(),
+        ..EpisodeStarts::default()
+    };
     let mut all: Vec<Option<Episode<'a>>> =
         entries.iter().map(|entry| Some(Episode { entry: *entry, parts: Vec::new() })).collect();
     for (at, entry) in entries.iter().enumerate().rev() {
@@ -84,18 +86,18 @@ fn takes_a_node(entry: &HistoryEntry<'_>) -> bool {
 
 /// The entries that later events may be attributed to. Each `usize` is an index into the list of entries.
 #[derive(Default)]
-struct Causes<'a> {
+struct EpisodeStarts<'a> {
     /// The entries in which a node went down or was drained, by time.
     losses: BTreeMap<Time, usize>,
     /// For each node id that is still down, the entry in which the node went down.
     down: BTreeMap<&'a str, usize>,
     /// For each unhealthy service, the node loss that its problem is attributed to.
-    troubled: BTreeMap<&'a ServiceId, usize>,
+    unhealthy: BTreeMap<&'a ServiceId, usize>,
     /// For each stack, the first entry of its newest deploy, the time of that entry, and the services updated so far.
     deploys: BTreeMap<&'a GroupKey, (usize, Time, BTreeSet<&'a ServiceId>)>,
 }
 
-impl<'a> Causes<'a> {
+impl<'a> EpisodeStarts<'a> {
     /// Returns the index of the entry that caused `event`, whose own index is `at`. Events must be passed oldest first.
     fn of(&mut self, at: usize, event: &'a ExternalEvent) -> Option<usize> {
         match &event.what {
@@ -107,12 +109,12 @@ impl<'a> Causes<'a> {
                 self.down.remove(id.as_str()).filter(|_| condition == "active")
             }
             ExternalEventKind::Health { service_id, state, .. } => {
-                let known = self.troubled.remove(service_id);
+                let known = self.unhealthy.remove(service_id);
                 if is_well(state) {
                     return known;
                 }
                 let cause = self.loss_near(event.at, state)?;
-                self.troubled.insert(service_id, cause);
+                self.unhealthy.insert(service_id, cause);
                 Some(cause)
             }
             // Edits that were merely discovered together may have happened at different times.

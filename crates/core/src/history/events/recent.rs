@@ -90,11 +90,11 @@ pub(crate) fn scalings<'a>(world: &'a World, service: &'a Service) -> Vec<Recent
     // The previous spec still shows the last scaling after Docker has dropped its event.
     let in_spec = service.previous_differs.iter().find_map(|edit| edit.before.zip(edit.after));
     let untold = in_spec.zip(service.updated.filter(|at| !events().any(|event| event.is_near(*at))));
-    let told = events().filter_map(|event| match event.kind {
+    let texts = events().filter_map(|event| match event.kind {
         ServiceEventKind::Scaled { from, to } => Some(scaling(event.at, from, to)),
         _ => None,
     });
-    untold.map(|((from, to), at)| scaling(at, from, to)).into_iter().chain(told).collect()
+    untold.map(|((from, to), at)| scaling(at, from, to)).into_iter().chain(texts).collect()
 }
 
 /// Returns the restart that gave a running service its current tasks. Returns `None` if a deploy created those tasks.

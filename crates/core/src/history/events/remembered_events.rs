@@ -26,16 +26,18 @@ pub(super) fn unlogged_removals_and_scalings(
         remembered.iter().map(|event| (&event.service, Vec::new())).collect();
     for event in known.all().iter().chain(found) {
         if let Some(service) = event.service()
-            && let Some(told) = by_service.get_mut(service.id)
+            && let Some(recorded) = by_service.get_mut(service.id)
         {
-            told.push(event);
+            recorded.push(event);
         }
     }
     let mut events = Vec::new();
     for (nth, event) in remembered.iter().enumerate() {
-        let (service, told) = (world.services.get(&event.service), &by_service[&event.service]);
+        let (service, recorded) = (world.services.get(&event.service), &by_service[&event.service]);
         let (action, edits) = match event.kind {
-            ServiceEventKind::Removed if service.is_none() && !told.iter().copied().any(ExternalEvent::is_removal) => {
+            ServiceEventKind::Removed
+                if service.is_none() && !recorded.iter().copied().any(ExternalEvent::is_removal) =>
+            {
                 (ServiceAction::Removed, Vec::new())
             }
             ServiceEventKind::Scaled { from, to } => {
@@ -46,7 +48,9 @@ pub(super) fn unlogged_removals_and_scalings(
                 // The service's spec shows its last update in more detail than the event does.
                 let is_last =
                     again.is_none() && service.is_some_and(|service| service.previous_differs.contains(&edit));
-                if is_last || told.iter().any(|told| has_edit(told, &edit) && is_same_time(told, event, again)) {
+                if is_last
+                    || recorded.iter().any(|recorded| has_edit(recorded, &edit) && is_same_time(recorded, event, again))
+                {
                     continue;
                 }
                 (ServiceAction::Edited, vec![edit])
@@ -55,7 +59,7 @@ pub(super) fn unlogged_removals_and_scalings(
         };
         let (group, member) = if let Some(service) = service {
             (GroupKey::of(service), member_of(service))
-        } else if let Some(service) = told.last().and_then(|told| told.service()) {
+        } else if let Some(service) = recorded.last().and_then(|recorded| recorded.service()) {
             (service.group.clone(), service.member.to_owned())
         } else {
             likely_place(world, &event.name)
@@ -167,8 +171,9 @@ fn has_edit(event: &ExternalEvent, edit: &SpecDifference) -> bool {
 /// events.
 ///
 /// If `told` only has the time at which pinnace noticed it, `told` matches the last identical edit before that time.
-fn is_same_time(told: &ExternalEvent, event: &ServiceEvent, again: Option<&ServiceEvent>) -> bool {
-    event.is_near(told.at) || (told.is_seen_time && event.at <= told.at && again.is_none_or(|again| told.at < again.at))
+fn is_same_time(recorded: &ExternalEvent, event: &ServiceEvent, again: Option<&ServiceEvent>) -> bool {
+    event.is_near(recorded.at)
+        || (recorded.is_seen_time && event.at <= recorded.at && again.is_none_or(|again| recorded.at < again.at))
 }
 
 /// Guesses the group and member of a removed service from its name, because its labels are gone.

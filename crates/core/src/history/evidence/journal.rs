@@ -32,8 +32,8 @@ impl Clues<'_> {
             if let Some(step) = step.service().filter(|step| *step.id == service.id && same(image, &step.from.image)) {
                 let at = entry.ticket.labels.at.or(entry.ticket.created);
                 // An image that worked when the step was planned had recovered from any earlier failures.
-                self.found.extend(step.fared.ran.then(|| Clue::seen(entry.ticket.created)));
-                self.found.extend(step.fared.failed.then_some(Clue::failed_change(at)));
+                self.found.extend(step.track_record.ran.then(|| Clue::seen(entry.ticket.created)));
+                self.found.extend(step.track_record.failed.then_some(Clue::failed_change(at)));
             }
         }
     }
@@ -167,7 +167,7 @@ fn failed_by_image(change: &ServiceChange<'_>) -> bool {
     // The last step that was touched is the one that failed. Earlier steps may have been rolled back only because of
     // it.
     let is_last = (at + 1..plan.steps.len()).all(|later| entry.step_state(later) == StepState::Untouched);
-    let has_other_parts = step.rewrite().is_some_and(|rewrite| rewrite.has_other_parts() || !step.tries_build());
+    let has_other_parts = step.rewrite().is_some_and(|rewrite| rewrite.has_other_parts() || !step.updates_image());
     if !entry.is_culprit(at).unwrap_or(is_last) || has_other_parts {
         return false;
     }

@@ -470,7 +470,7 @@ mod tests {
             let (mut ticket, mut record) = (entry.ticket.clone(), entry.record.clone().unwrap());
             let mut other = record.plan.steps[0].clone();
             let image = other.image_mut().unwrap();
-            (image.service, image.fared.failed) = ("other".into(), is_repaired);
+            (image.service, image.track_record.failed) = ("other".into(), is_repaired);
             record.plan.steps.insert(0, other);
             ticket.labels.units.insert(0, StepState::Done);
             ticket.labels.state = ChangeState::Partial;

@@ -90,7 +90,7 @@ impl<'a> Past<'a> {
 
     /// Returns the newest deploy that came after `change` and has not been rolled back. Returns `None` if the service
     /// still has the result of `change`.
-    pub(crate) fn standing_after(&self, change: &ChangeId) -> Option<&Deploy<'a>> {
+    pub(crate) fn deploy_in_effect_after(&self, change: &ChangeId) -> Option<&Deploy<'a>> {
         let is_of_change = |deploy: &Deploy<'_>| deploy.change.is_some_and(|own| own.entry.ticket.change == *change);
         let later = &self.deploys[..self.deploys.iter().position(is_of_change)?];
         later

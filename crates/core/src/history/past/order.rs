@@ -18,7 +18,7 @@ pub(in crate::history) const ROUNDING: Duration = Duration::from_millis(500);
 
 /// A deploy with the extra data that is needed while the list is being built.
 #[derive(Default)]
-pub(super) struct Entry<'a> {
+pub(super) struct DeployEntry<'a> {
     pub deploy: Deploy<'a>,
     /// The deploy happened between `earliest` and `latest`.
     pub earliest: Time,
@@ -35,7 +35,7 @@ pub(super) struct Sighting<'a> {
     pub source: Source<'a>,
 }
 
-impl<'a> Entry<'a> {
+impl<'a> DeployEntry<'a> {
     pub fn new(deploy: Deploy<'a>) -> Self {
         let earliest = if deploy.or_earlier { Time::default() } else { deploy.at.before(WRITE_TOLERANCE) };
         Self { earliest, latest: deploy.at.after(WRITE_TOLERANCE), deploy, ..Self::default() }
@@ -109,12 +109,12 @@ impl<'a> Entry<'a> {
 }
 
 /// The list of deploys under construction, oldest first.
-pub(super) struct Order<'a>(pub Vec<Entry<'a>>);
+pub(super) struct Order<'a>(pub Vec<DeployEntry<'a>>);
 
 impl<'a> Order<'a> {
     /// Inserts a write, or merges it into the entry for the same deploy. The writes of one source must be added newest
     /// first.
-    pub(crate) fn add_write(&mut self, write: Entry<'a>) {
+    pub(crate) fn add_write(&mut self, write: DeployEntry<'a>) {
         let place = self.0.partition_point(|entry| entry.deploy.at <= write.deploy.at);
         let known = (0..self.0.len()).rev().find(|at| {
             let entry = &self.0[*at];
@@ -146,7 +146,8 @@ impl<'a> Order<'a> {
         let before = self.0[..place].last().map(|entry| entry.deploy.image);
         let image = self.0.get(place).and_then(|next| next.deploy.replaced).or(before).unwrap_or(present_image);
         let traces = vec![Trace::RolloutEvent];
-        self.0.insert(place, Entry::new(Deploy { image, replaced: Some(image), at, traces, ..Deploy::default() }));
+        self.0
+            .insert(place, DeployEntry::new(Deploy { image, replaced: Some(image), at, traces, ..Deploy::default() }));
         place
     }
 
@@ -162,7 +163,7 @@ impl<'a> Order<'a> {
     /// newest first. `end` is a placeholder for a write that replaces the current spec, and is not returned.
     pub fn finish(
         mut self,
-        end: Entry<'a>,
+        end: DeployEntry<'a>,
         mut sightings: Vec<Sighting<'a>>,
         copies: &[RevisionCopy<'_>],
     ) -> Vec<Deploy<'a>> {
@@ -185,7 +186,7 @@ impl<'a> Order<'a> {
         self.0.pop();
 
         let mut deploys: Vec<Deploy<'a>> = Vec::new();
-        for Entry { mut deploy, .. } in self.0 {
+        for DeployEntry { mut deploy, .. } in self.0 {
             if let Some(before) = deploys.last_mut() {
                 let has_same_copy = matches!(deploy.template, Template::Copy(_)) && deploy.template == before.template;
                 if deploy.may_be_restart() && has_same_copy {
@@ -208,7 +209,7 @@ impl<'a> Order<'a> {
                 && !before.is_some_and(|before| before.may_have(image, entry.replaced_template))
             {
                 let earliest = before.map(|before| before.earliest).unwrap_or_default();
-                self.0.push(Entry::without_trace(image, entry.replaced_template, earliest, entry.deploy.at));
+                self.0.push(DeployEntry::without_trace(image, entry.replaced_template, earliest, entry.deploy.at));
             }
             self.0.push(entry);
         }
@@ -226,7 +227,8 @@ impl<'a> Order<'a> {
             known = known.or_else(|| (0..end).rfind(was_deployed));
         }
         let at = known.unwrap_or_else(|| {
-            self.0.insert(place, Entry::without_trace(sighting.image, sighting.template, sighting.at, sighting.at));
+            self.0
+                .insert(place, DeployEntry::without_trace(sighting.image, sighting.template, sighting.at, sighting.at));
             place
         });
         self.0[at].add_sighting(sighting);

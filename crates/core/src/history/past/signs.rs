@@ -2,7 +2,7 @@
 
 use super::copies::RevisionCopy;
 use super::deploy::{Deploy, RollbackBy, Source, Template, Trace};
-use super::order::{Entry, NEVER, Order, Sighting};
+use super::order::{DeployEntry, NEVER, Order, Sighting};
 use crate::history::{DockerRollback, Revision};
 use crate::journal::{ExternalEvent, ExternalEventKind, ServiceAction, ServiceChange};
 use crate::plan::StepState;
@@ -32,12 +32,12 @@ impl<'a> Signs<'a, '_> {
         self.add_rollouts(&mut order);
 
         let at = service.updated.max(order.0.last().map(|entry| entry.deploy.at)).unwrap_or_default();
-        let end = Entry {
+        let end = DeployEntry {
             deploy: Deploy { replaced: Some(service.image()), at, ..Deploy::default() },
             latest: NEVER,
             replaced_template: self.template_of(|_| true),
             replaced_sources: vec![Source::Spec],
-            ..Entry::default()
+            ..DeployEntry::default()
         };
         let mut deploys = order.finish(end, self.sightings(), self.copies);
 
@@ -70,7 +70,7 @@ impl<'a> Signs<'a, '_> {
     }
 
     /// Returns the writes that pinnace's changes made, oldest first. They are ordered by change number, not by time.
-    fn of_journal(&self) -> Vec<Entry<'a>> {
+    fn of_journal(&self) -> Vec<DeployEntry<'a>> {
         let mut entries = Vec::new();
         for change in self.world.history(self.group).updates_of(&self.service.id) {
             let is_written = match change.state {
@@ -90,9 +90,9 @@ impl<'a> Signs<'a, '_> {
         entries
     }
 
-    fn of_change(&self, change: ServiceChange<'a>) -> Entry<'a> {
+    fn of_change(&self, change: ServiceChange<'a>) -> DeployEntry<'a> {
         let (ticket, step) = (&change.entry.ticket, change.image);
-        let mut entry = Entry::new(Deploy {
+        let mut entry = DeployEntry::new(Deploy {
             image: &step.to.image,
             replaced: Some(&step.from.image),
             at: ticket.created.or(ticket.labels.at).unwrap_or_default(),
@@ -112,7 +112,7 @@ impl<'a> Signs<'a, '_> {
     }
 
     /// Returns the write with which a change rolled back its own step.
-    fn undoing(&self, change: ServiceChange<'a>) -> Entry<'a> {
+    fn undoing(&self, change: ServiceChange<'a>) -> DeployEntry<'a> {
         let mut entry = self.of_change(change);
         entry.deploy.image = &change.image.from.image;
         entry.deploy.replaced = Some(&change.image.to.image);
@@ -125,7 +125,7 @@ impl<'a> Signs<'a, '_> {
 
     /// Returns the service's last write if it was a deploy. Every write overwrites the previous spec, so the spec shows
     /// no earlier writes.
-    fn of_spec(&self) -> Option<Entry<'a>> {
+    fn of_spec(&self) -> Option<DeployEntry<'a>> {
         let service = self.service;
         let rollback = DockerRollback::of(self.world, self.group, service);
         let mut deploy = Deploy {
@@ -140,7 +140,7 @@ impl<'a> Signs<'a, '_> {
         if let Some(rollback) = rollback.filter(|rollback| rollback.by == RollbackOrigin::Engine) {
             // After an automatic rollback, Docker keeps the start time of the failed update, but no previous spec.
             deploy.replaced = rollback.image.or((!rollback.edits.is_empty()).then(|| service.image()));
-            let mut entry = Entry::new(deploy);
+            let mut entry = DeployEntry::new(deploy);
             entry.deploy.at = service.update.as_ref()?.completed.or(service.updated)?;
             entry.latest = entry.deploy.at.after(WRITE_TOLERANCE);
             return Some(entry);
@@ -154,14 +154,18 @@ impl<'a> Signs<'a, '_> {
             Template::Copy(_) if service.has_new_revision() && self.copies.len() > 1 => Template::Copy(1),
             template => template,
         };
-        Some(Entry { replaced_template, replaced_sources: vec![Source::PreviousSpec], ..Entry::new(deploy) })
+        Some(DeployEntry {
+            replaced_template,
+            replaced_sources: vec![Source::PreviousSpec],
+            ..DeployEntry::new(deploy)
+        })
     }
 
-    fn of_local_log(&self, event: &'a ExternalEvent) -> Option<Entry<'a>> {
+    fn of_local_log(&self, event: &'a ExternalEvent) -> Option<DeployEntry<'a>> {
         if *event.service()?.id != self.service.id {
             return None;
         }
-        let mut entry = Entry::new(Deploy {
+        let mut entry = DeployEntry::new(Deploy {
             at: event.at,
             or_earlier: event.is_seen_time,
             traces: vec![Trace::LocalLog],
@@ -194,7 +198,7 @@ impl<'a> Signs<'a, '_> {
         Some(entry)
     }
 
-    fn of_image_events(&self) -> impl Iterator<Item = Entry<'a>> {
+    fn of_image_events(&self) -> impl Iterator<Item = DeployEntry<'a>> {
         let events = self.world.service_events().iter().rev().filter(|event| event.service == self.service.id);
         events.filter_map(|event| {
             let ServiceEventKind::Image { from, to } = &event.kind else { return None };
@@ -206,7 +210,7 @@ impl<'a> Signs<'a, '_> {
                 sources: vec![Source::DockerEvents],
                 ..Deploy::default()
             };
-            Some(Entry { replaced_sources: vec![Source::DockerEvents], ..Entry::new(deploy) })
+            Some(DeployEntry { replaced_sources: vec![Source::DockerEvents], ..DeployEntry::new(deploy) })
         })
     }
 

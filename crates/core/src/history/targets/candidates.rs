@@ -33,7 +33,7 @@ pub struct RollbackCandidate {
     pub source: CandidateSource,
     /// When the service last had the image. For a tag that the service never had, this is the build time.
     pub last: Option<Time>,
-    pub fared: ImageRunOutcome,
+    pub run_outcome: ImageRunOutcome,
     /// The host names of the nodes that are known to have run the image.
     pub nodes: Vec<String>,
     /// True if the service's current spec has this candidate.
@@ -105,18 +105,18 @@ pub fn queries(world: &World, group: &GroupKey, service: &Service, facts: &Facts
 }
 
 /// Returns the open queries about one candidate: whether its image can be pulled, and how it was built.
-pub fn wants_of(one: &RollbackCandidate, facts: &Facts) -> BTreeSet<FactQuery> {
+pub fn wants_of(candidate: &RollbackCandidate, facts: &Facts) -> BTreeSet<FactQuery> {
     let mut wants = BTreeSet::new();
-    let Ok(image) = ImageRef::parse(&one.editable_fields.image) else { return wants };
+    let Ok(image) = ImageRef::parse(&candidate.editable_fields.image) else { return wants };
     if !facts.image(&image.text).answered() {
         wants.insert(FactQuery::Image(image.text.clone()));
     }
-    if let (CandidateSource::Registry, Some(digest)) = (&one.source, &one.digest)
+    if let (CandidateSource::Registry, Some(digest)) = (&candidate.source, &candidate.digest)
         && !facts.image_info(&image.by_digest(digest)).answered()
     {
         wants.insert(FactQuery::ImageInfo(image.by_digest(digest)));
     }
-    if one.source != CandidateSource::Registry && image.names_one_build() {
+    if candidate.source != CandidateSource::Registry && image.names_one_build() {
         wants.extend(Build::queries([image.text.as_str()], facts));
     }
     wants
@@ -147,7 +147,7 @@ pub fn known(world: &World, service: &Service, now: Time) -> Vec<RollbackCandida
             ..RollbackCandidate::new(editable_fields, source, deploy.until.or(Some(now)), outcome(&past, deploy.image))
         });
     }
-    all.sort_by_key(|candidate| (!candidate.is_now, candidate.fared.rank()));
+    all.sort_by_key(|candidate| (!candidate.is_now, candidate.run_outcome.rank()));
     all
 }
 
@@ -245,7 +245,7 @@ impl RollbackCandidate {
         editable_fields: EditableFields,
         source: CandidateSource,
         last: Option<Time>,
-        fared: ImageRunOutcome,
+        run_outcome: ImageRunOutcome,
     ) -> Self {
         let copy = EngineCopy::Unknown;
         Self {
@@ -253,7 +253,7 @@ impl RollbackCandidate {
             digest: None,
             source,
             last,
-            fared,
+            run_outcome,
             nodes: Vec::new(),
             is_now: false,
             is_rolled_back: false,
@@ -262,7 +262,11 @@ impl RollbackCandidate {
     }
 
     pub fn describe_outcome(&self) -> String {
-        if self.is_rolled_back && !self.fared.has_failed() { "rolled back".to_owned() } else { self.fared.describe() }
+        if self.is_rolled_back && !self.run_outcome.has_failed() {
+            "rolled back".to_owned()
+        } else {
+            self.run_outcome.describe()
+        }
     }
 
     /// Looks up the candidate's build details in `builds`. Returns `None` for a tag without a digest that may point to
@@ -526,8 +530,8 @@ pub(in crate::history) mod tests {
 
         fn list(&self, facts: &Facts) -> Vec<(String, String, &'static str)> {
             let all = earlier(&self.world, &self.service, facts, sample::NOW);
-            let row = |one: RollbackCandidate| {
-                let tag = one
+            let row = |candidate: RollbackCandidate| {
+                let tag = candidate
                     .editable_fields
                     .image
                     .trim_start_matches("r/web:")
@@ -535,22 +539,22 @@ pub(in crate::history) mod tests {
                     .next()
                     .unwrap_or_default()
                     .to_owned();
-                let source = match one.source {
+                let source = match candidate.source {
                     CandidateSource::Change(change) => change.to_string(),
                     other => format!("{other:?}"),
                 };
                 (
-                    format!("{tag} {}", one.fared.describe()),
+                    format!("{tag} {}", candidate.run_outcome.describe()),
                     source,
-                    if one.digest.is_some() { "digest" } else { "tag only" },
+                    if candidate.digest.is_some() { "digest" } else { "tag only" },
                 )
             };
             all.into_iter().map(row).collect()
         }
     }
 
-    fn row(told: &str, source: &str, digest: &'static str) -> (String, String, &'static str) {
-        (told.to_owned(), source.to_owned(), digest)
+    fn row(description: &str, source: &str, digest: &'static str) -> (String, String, &'static str) {
+        (description.to_owned(), source.to_owned(), digest)
     }
 
     #[test]
@@ -582,7 +586,7 @@ pub(in crate::history) mod tests {
             ]
         );
         let all = earlier(&tale.world, &tale.service, &Facts::default(), sample::NOW);
-        let nodes = |tag: &str| all.iter().find(|one| one.is_meant(tag)).unwrap().nodes.clone();
+        let nodes = |tag: &str| all.iter().find(|candidate| candidate.is_meant(tag)).unwrap().nodes.clone();
         assert_eq!((nodes("4"), nodes("2"), nodes("6")), (vec!["a".to_owned()], vec!["a".to_owned()], vec![]));
     }
 
@@ -625,7 +629,7 @@ pub(in crate::history) mod tests {
         tale.change(20, &pinned("4"), StepState::Done, Some("arm"));
         let all = earlier(&tale.world, &tale.service, &Facts::default(), sample::NOW);
         let platforms = |tag: &str| {
-            let editable_fields = &all.iter().find(|one| one.is_meant(tag)).unwrap().editable_fields;
+            let editable_fields = &all.iter().find(|candidate| candidate.is_meant(tag)).unwrap().editable_fields;
             editable_fields.platforms.value.as_ref().map(|value| value[0]["OS"].as_str().unwrap().to_owned())
         };
         let was = ["4", "3", "2", "1"].map(platforms);
@@ -666,12 +670,15 @@ pub(in crate::history) mod tests {
         let digest = digest_of(&pinned("1")).unwrap();
         let short = format!("@{}", digest.short());
         for text in [&pinned("1"), "r/web:1", "1", digest.as_str(), &short] {
-            let found: Vec<_> =
-                all.iter().filter(|one| one.is_meant(text)).map(|one| &one.editable_fields.image).collect();
+            let found: Vec<_> = all
+                .iter()
+                .filter(|candidate| candidate.is_meant(text))
+                .map(|candidate| &candidate.editable_fields.image)
+                .collect();
             assert_eq!(found, [&pinned("1")], "{text}");
         }
         for text in ["", "@", "@12", "r/web", "sha256:"] {
-            assert!(!all.iter().any(|one| one.is_meant(text)), "{text}");
+            assert!(!all.iter().any(|candidate| candidate.is_meant(text)), "{text}");
         }
     }
 
@@ -688,8 +695,8 @@ pub(in crate::history) mod tests {
         tale.tasks(Vec::new());
         let last = |tale: &HistorySample, tag: &str| {
             let all = earlier(&tale.world, &tale.service, &Facts::default(), sample::NOW);
-            let one = all.into_iter().find(|one| one.is_meant(tag)).unwrap();
-            (one.last, one.fared)
+            let candidate = all.into_iter().find(|candidate| candidate.is_meant(tag)).unwrap();
+            (candidate.last, candidate.run_outcome)
         };
         assert_eq!(last(&tale, "1"), (Some(at(100)), ImageRunOutcome::Ran(None)));
         assert_eq!(last(&tale, "2").0, Some(at(1)));
@@ -708,12 +715,12 @@ pub(in crate::history) mod tests {
         let lacked = tale.task(&pinned("1"), "a", TaskState::Rejected, 2, 2);
         let lacked = Task { error: format!("No such image: {}", pinned("1")).into(), ..lacked };
         tale.tasks(vec![lacked.clone()]);
-        let fared = |tale: &HistorySample| {
+        let run_outcome = |tale: &HistorySample| {
             let all = earlier(&tale.world, &tale.service, &Facts::default(), sample::NOW);
-            all.into_iter().find(|one| one.is_meant("1")).unwrap().fared
+            all.into_iter().find(|candidate| candidate.is_meant("1")).unwrap().run_outcome
         };
-        assert!(matches!(fared(&tale), ImageRunOutcome::Ran(_)), "{:?}", fared(&tale));
+        assert!(matches!(run_outcome(&tale), ImageRunOutcome::Ran(_)), "{:?}", run_outcome(&tale));
         tale.tasks(vec![Task { error: "task: non-zero exit (1)".into(), state: TaskState::Failed, ..lacked }]);
-        assert!(fared(&tale).has_failed());
+        assert!(run_outcome(&tale).has_failed());
     }
 }

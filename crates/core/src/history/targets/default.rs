@@ -31,14 +31,14 @@ impl RollbackTarget {
             .as_ref()
             .filter(|revision| self.undoes.is_none() || revision.verdict == RunVerdict::FailedHere)
         {
-            let fared = match revision.verdict {
+            let run_outcome = match revision.verdict {
                 RunVerdict::Ran if past.is_good() => past.describe(),
                 RunVerdict::Ran if revision.is_proven => "ran here".to_owned(),
                 RunVerdict::Ran => "likely ran here".to_owned(),
                 RunVerdict::FailedHere => "failed here".to_owned(),
                 RunVerdict::NotKnown => "not known to have run here".to_owned(),
             };
-            return format!("{fared}; {}", self.source.describe(history));
+            return format!("{run_outcome}; {}", self.source.describe(history));
         }
         if let Some(change) = &self.undoes {
             return format!(
@@ -152,7 +152,11 @@ fn search(past: &Past<'_>, facts: &Facts, copies: &[Revision], has_failed: bool)
 
     // Undoing the journal's change also restores the pins, so prefer that unless it would not help.
     let helps = |undo: &TargetSearch, worked: &LastWorked<'_, '_>| match undo {
-        TargetSearch::AlreadyRolledBack(change) if worked.revision.is_some_and(|it| took_out(past, change, it)) => true,
+        TargetSearch::AlreadyRolledBack(change)
+            if worked.revision.is_some_and(|revision| took_out(past, change, revision)) =>
+        {
+            true
+        }
         TargetSearch::Found(undo) if failure_with_present_parts(copies, &undo.editable_fields.image).is_some() => false,
         _ => !worked.has_other_parts(copies),
     };

@@ -33,7 +33,7 @@ pub fn revision_list(world: &World, service: &Service, facts: &Facts, now: Time)
     for seen in world.history(&GroupKey::of(service)).sightings_of(&service.id) {
         rows.extend(lost_row(seen, &all, &rows));
     }
-    rows.sort_by_key(|row| (!row.is_now, row.fared.rank(), Reverse(row.last)));
+    rows.sort_by_key(|row| (!row.is_now, row.run_outcome.rank(), Reverse(row.last)));
     rows.extend(tags);
     rows
 }
@@ -68,7 +68,7 @@ fn rows_of(image: RollbackCandidate, all: &[Revision], past: &Past<'_>) -> Vec<R
         if !is_alone || has_other_parts || before.is_some_and(|before| before.has_other_parts(revision)) {
             // A revision whose image could not be pulled gets no credit for the image's runs. A tag without a digest
             // may even have pointed to another build.
-            row.fared = outcome(revision.verdict, &row, is_alone && !revision.lacked_image);
+            row.run_outcome = outcome(revision.verdict, &row, is_alone && !revision.lacked_image);
         }
         row.is_rolled_back = revision.is_rolled_back;
         if !is_alone && !is_now {
@@ -96,7 +96,7 @@ fn lost_row(seen: &ExternalDeploy, all: &[Revision], rows: &[RollbackCandidate])
     Some(RollbackCandidate {
         source: CandidateSource::Seen(seen.by.clone()),
         last: seen.at,
-        fared: ImageRunOutcome::Ran(None),
+        run_outcome: ImageRunOutcome::Ran(None),
         is_now: false,
         is_rolled_back: false,
         copy: EngineCopy::Lost(ListedRevision {
@@ -111,14 +111,14 @@ fn lost_row(seen: &ExternalDeploy, all: &[Revision], rows: &[RollbackCandidate])
 /// Converts a revision's verdict to an outcome. Set `is_alone` if the image ran with no other revision. The image's
 /// more detailed outcome is then used, unless it contradicts the verdict.
 fn outcome(verdict: RunVerdict, image: &RollbackCandidate, is_alone: bool) -> ImageRunOutcome {
-    match (verdict, image.fared) {
+    match (verdict, image.run_outcome) {
         (_, ImageRunOutcome::Runs) if image.is_now => ImageRunOutcome::Runs,
         (RunVerdict::Ran, ImageRunOutcome::Ran(_) | ImageRunOutcome::RanThenFailed(_)) | (RunVerdict::NotKnown, _)
             if is_alone =>
         {
-            image.fared
+            image.run_outcome
         }
-        (RunVerdict::FailedHere, fared) if is_alone && fared.has_failed() => fared,
+        (RunVerdict::FailedHere, run_outcome) if is_alone && run_outcome.has_failed() => run_outcome,
         (RunVerdict::Ran, _) => ImageRunOutcome::Ran(None),
         (RunVerdict::FailedHere, _) => ImageRunOutcome::Failed,
         (RunVerdict::NotKnown, _) => ImageRunOutcome::Unknown,

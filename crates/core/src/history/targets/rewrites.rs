@@ -37,7 +37,7 @@ pub(crate) fn before_rewrite(past: &Past<'_>, change: &ServiceChange<'_>) -> Rol
 }
 
 /// Returns the hotfix edits that are still in a service's spec, based on the records read so far.
-pub(crate) fn standing_hotfixes<'a>(world: &'a World, group: &GroupKey, service: &Service) -> Vec<&'a PartChange> {
+pub(crate) fn hotfixes_in_effect<'a>(world: &'a World, group: &GroupKey, service: &Service) -> Vec<&'a PartChange> {
     let mut found: Vec<&PartChange> = Vec::new();
     let mut before: Option<&SpecCopy> = None;
     let changes = world.history(group).updates_of(&service.id);

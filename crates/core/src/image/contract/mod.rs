@@ -157,7 +157,7 @@ impl Contracts {
 mod tests {
     use super::*;
     use crate::image::contract_check::{PlatformImage, violations};
-    use crate::image::registry::{FileEntry, FileKind, ImageConfig, ImageInfo, ImageLayer, IndexEntry};
+    use crate::image::registry::{FileEntry, ImageConfig, ImageFileKind, ImageInfo, ImageLayer, IndexEntry};
     use crate::reference::{Digest, ImageRef};
 
     fn digest(nth: u8) -> Digest {
@@ -188,7 +188,7 @@ mod tests {
     }
 
     fn files(paths: &[&str]) -> Vec<FileEntry> {
-        let kind = |path: &str| if path.ends_with('/') { FileKind::Dir } else { FileKind::File };
+        let kind = |path: &str| if path.ends_with('/') { ImageFileKind::Dir } else { ImageFileKind::File };
         let file = |path: &&str| FileEntry { path: path.trim_end_matches('/').to_owned(), kind: kind(path), size: 1 };
         paths.iter().map(file).collect()
     }

@@ -9,7 +9,7 @@ use super::{
 };
 use crate::reference::Digest;
 use crate::swarm::databases::{DatabaseQuery, DatabaseReport};
-use crate::swarm::{Checkup, Comparison, ComparisonQuery};
+use crate::swarm::{CanaryComparison, Checkup, ComparisonQuery};
 use crate::time::Time;
 
 /// The new state of a [`FactQuery`], usually an answer. Each variant starts with the subject of its query, if there is
@@ -38,7 +38,7 @@ pub enum FactUpdate {
     Exists(FactQuery, Fact<bool>),
     /// The comparison of a held service's new and old tasks, and the time of the reading. `None` if the tasks could not
     /// be read.
-    Comparison(ComparisonQuery, Option<Comparison>, Time),
+    Comparison(ComparisonQuery, Option<CanaryComparison>, Time),
     /// The image ID and `repository@digest` names of the image that a task runs, by task id.
     Build(String, Fact<super::RunningBuild>),
     /// A task's id, the task's health check results, and the time at which the results were read.
@@ -70,7 +70,7 @@ impl FactUpdate {
         }
     }
 
-    pub(super) fn status(&self) -> Status<'_> {
+    pub(super) fn status(&self) -> FactStatus<'_> {
         match self {
             Self::Image(_, fact) | Self::Engine(_, fact) => fact.status(),
             Self::Digest(_, fact, _) => fact.status(),
@@ -83,26 +83,26 @@ impl FactUpdate {
             Self::Versions(fact) => fact.status(),
             Self::Login(_, fact) | Self::Exists(_, fact) => fact.status(),
             Self::Build(_, fact) => fact.status(),
-            Self::Comparison(_, None, _) => Status::Open,
-            Self::Comparison(..) | Self::Checkup(..) | Self::Database(..) => Status::Known,
+            Self::Comparison(_, None, _) => FactStatus::Open,
+            Self::Comparison(..) | Self::Checkup(..) | Self::Database(..) => FactStatus::Known,
         }
     }
 }
 
 /// The state of a fact, without its value.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Status<'a> {
+pub(super) enum FactStatus<'a> {
     Open,
     Known,
     Failed(&'a LookupError),
 }
 
 impl<T> Fact<T> {
-    fn status(&self) -> Status<'_> {
+    fn status(&self) -> FactStatus<'_> {
         match self {
-            Self::Unknown | Self::Pending => Status::Open,
-            Self::Known { .. } => Status::Known,
-            Self::Failed { why, .. } => Status::Failed(why),
+            Self::Unknown | Self::Pending => FactStatus::Open,
+            Self::Known { .. } => FactStatus::Known,
+            Self::Failed { why, .. } => FactStatus::Failed(why),
         }
     }
 }

@@ -9,7 +9,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use super::fact_query::Expiry;
-use super::fact_update::Status;
+use super::fact_update::FactStatus;
 use super::signature::{SignatureQuery, Signed, TrustRule};
 use super::typed_tag::{TypedTag, similar_tag};
 use super::{
@@ -19,7 +19,7 @@ use super::{
 use crate::image::contract::{Contract, Contracts};
 use crate::reference::{Digest, ImageRef, digest_of};
 use crate::swarm::databases::{DatabaseQuery, DatabaseReport, Effort};
-use crate::swarm::{Checkup, Comparison, ComparisonQuery, ControlPlaneSettings, GroupKey, Node, ServiceId};
+use crate::swarm::{CanaryComparison, Checkup, ComparisonQuery, ControlPlaneSettings, GroupKey, Node, ServiceId};
 use crate::text::Problem;
 use crate::time::Time;
 
@@ -37,7 +37,7 @@ struct AskedLog {
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-struct Entry {
+struct FactEntry {
     /// The latest answer, which is kept while the query is sent again. Answers from the cluster are stored in the
     /// `World` instead.
     answer: Option<FactUpdate>,
@@ -52,15 +52,15 @@ enum QueryState {
     Due(Time),
 }
 
-impl Entry {
-    fn status(&self) -> Status<'_> {
-        self.answer.as_ref().map_or(Status::Open, FactUpdate::status)
+impl FactEntry {
+    fn status(&self) -> FactStatus<'_> {
+        self.answer.as_ref().map_or(FactStatus::Open, FactUpdate::status)
     }
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Facts {
-    entries: BTreeMap<FactQuery, Entry>,
+    entries: BTreeMap<FactQuery, FactEntry>,
 
     /// The most recent log request of each service. Logs, like usage, are read in rounds, and each round is a distinct
     /// query, so only the latest request is kept.
@@ -169,7 +169,7 @@ impl Facts {
         fact!(self, FactQuery::Build(task.into()), FactUpdate::Build(_, fact) => fact)
     }
 
-    pub fn comparison(&self, query: &ComparisonQuery) -> Option<&Comparison> {
+    pub fn comparison(&self, query: &ComparisonQuery) -> Option<&CanaryComparison> {
         let FactUpdate::Comparison(_, found, _) = self.answer(&FactQuery::Comparison(query.clone()))? else {
             return None;
         };
@@ -197,7 +197,7 @@ impl Facts {
         for kind in [FactQuery::Date, FactQuery::Image, FactQuery::Local] {
             // `;` follows `:` in ASCII, so this range covers every `repository:tag`.
             for (query, entry) in self.entries.range(kind(format!("{repository}:"))..kind(format!("{repository};"))) {
-                if entry.status() == Status::Known {
+                if entry.status() == FactStatus::Known {
                     dated.extend(query.reference().filter(|reference| !reference.contains('@')));
                 }
             }
@@ -213,7 +213,7 @@ impl Facts {
     /// Iterates over the image references whose registry rejected the credentials or requires a login.
     pub fn refused(&self) -> impl Iterator<Item = &str> {
         self.entries.iter().filter_map(|(query, entry)| {
-            let is_refused = matches!(entry.status(), Status::Failed(why) if why.concerns_login());
+            let is_refused = matches!(entry.status(), FactStatus::Failed(why) if why.concerns_login());
             let holds_up_operator = query.is_awaited_from_registry() || matches!(query, FactQuery::Engine(_));
             query.reference().filter(|_| is_refused && holds_up_operator)
         })
@@ -253,11 +253,13 @@ impl Facts {
             FactQuery::ChartLogs(ref chart) => self.chart_asked = Some((chart.group.clone(), now)),
             FactQuery::Usage(ref usage) => return self.usage_round.replace(usage.round) != Some(usage.round),
             _ => match self.entries.get_mut(query) {
-                Some(Entry { state, .. }) => match *state {
+                Some(FactEntry { state, .. }) => match *state {
                     QueryState::Due(due) if due <= now => *state = QueryState::Sent(now),
                     _ => return false,
                 },
-                None => drop(self.entries.insert(query.clone(), Entry { answer: None, state: QueryState::Sent(now) })),
+                None => {
+                    drop(self.entries.insert(query.clone(), FactEntry { answer: None, state: QueryState::Sent(now) }));
+                }
             },
         }
         true
@@ -294,7 +296,7 @@ impl Facts {
                 for (tag, build) in &tags.dated {
                     let fact = Fact::Known { value: build.clone(), at: *at, via: *via };
                     let date = FactUpdate::Date(format!("{repository}:{tag}"), fact);
-                    self.entries.insert(date.query(), Entry { answer: Some(date), state });
+                    self.entries.insert(date.query(), FactEntry { answer: Some(date), state });
                 }
             }
             FactUpdate::Comparison(_, _, at) | FactUpdate::Checkup(_, _, at) => {
@@ -307,7 +309,7 @@ impl Facts {
             }
             _ => {}
         }
-        self.entries.insert(answer.query(), Entry { answer: Some(answer), state });
+        self.entries.insert(answer.query(), FactEntry { answer: Some(answer), state });
     }
 
     pub fn learn(&mut self, reference: &str, fact: Fact<ResolvedImage>) {
@@ -325,7 +327,7 @@ impl Facts {
     /// new manifest arrives.
     pub fn renew(&mut self, query: &FactQuery) {
         match self.entries.get_mut(query) {
-            Some(entry) if *query == FactQuery::Versions && entry.status() == Status::Known => {
+            Some(entry) if *query == FactQuery::Versions && entry.status() == FactStatus::Known => {
                 entry.state = QueryState::Due(Time(i64::MIN));
             }
             _ => drop(self.entries.remove(query)),
@@ -350,7 +352,7 @@ impl Facts {
             (Expiry::WithWorld, _) | (Expiry::AtRefresh | Expiry::AtNextPlan, Some(_)) => false,
             (Expiry::AfterPause, _) | (_, None) => true,
             (Expiry::Never, Some(FactUpdate::Signature(_, fact))) => matches!(fact.known(), Some(Ok(_))),
-            (Expiry::Never, Some(answer)) => answer.status() == Status::Known,
+            (Expiry::Never, Some(answer)) => answer.status() == FactStatus::Known,
         });
     }
 
@@ -391,7 +393,7 @@ impl Facts {
         self.exhausted.remove(host);
         let before = self.entries.len();
         self.entries.retain(|query, entry| {
-            entry.status() == Status::Known || matches!(query, FactQuery::Local(_)) || !is_about_host(query, host)
+            entry.status() == FactStatus::Known || matches!(query, FactQuery::Local(_)) || !is_about_host(query, host)
         });
         self.entries.len() < before
     }
@@ -400,7 +402,8 @@ impl Facts {
     /// change.
     pub fn forget(&mut self, reference: &str) {
         for query in [FactQuery::Image(reference.into()), FactQuery::Engine(reference.into())] {
-            if query.expiry() != Expiry::Never || self.answer(&query).map(FactUpdate::status) != Some(Status::Known) {
+            if query.expiry() != Expiry::Never || self.answer(&query).map(FactUpdate::status) != Some(FactStatus::Known)
+            {
                 self.entries.remove(&query);
             }
         }
@@ -432,8 +435,8 @@ impl Facts {
     /// Returns the digest in `reference`, or else the digest that the registry or the Docker Engine resolved the
     /// reference to.
     pub fn digest(&self, reference: &str) -> Option<Digest> {
-        let said = || self.image(reference).known().or_else(|| self.engine(reference).known());
-        digest_of(reference).or_else(|| Some(said()?.digest.clone()))
+        let resolved = || self.image(reference).known().or_else(|| self.engine(reference).known());
+        digest_of(reference).or_else(|| Some(resolved()?.digest.clone()))
     }
 
     /// True if the registry answered that the image does not exist.
@@ -629,7 +632,7 @@ impl Facts {
 
 /// True if the query has succeeded or failed. Always false for a query whose answer is stored in the `World`.
 pub(crate) fn is_answered(query: &FactQuery, facts: &Facts) -> bool {
-    facts.answer(query).is_some_and(|answer| answer.status() != Status::Open)
+    facts.answer(query).is_some_and(|answer| answer.status() != FactStatus::Open)
 }
 
 pub(crate) fn built(text: &str, facts: &Facts) -> Option<Time> {

@@ -152,14 +152,14 @@ impl ImageInfo {
 pub struct FileEntry {
     /// The absolute path, `/usr/lib/x.so`; control and invisible characters are escaped.
     pub path: String,
-    pub kind: FileKind,
+    pub kind: ImageFileKind,
     /// The size of a file in bytes; 0 for a second hard link to the same file, and for every other kind.
     pub size: u64,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
-pub enum FileKind {
+pub enum ImageFileKind {
     /// A file, or a hard link to one.
     File,
     Dir,

@@ -204,7 +204,8 @@ impl LookupError {
             Self::Credentials { cause, .. } => format!("{host} requires a login; {cause}"),
             Self::RateLimited => format!("{host} is rate-limiting requests"),
             Self::Unreachable(cause) => {
-                match [Self::refused_by(host), format!("{host}: ")].iter().find_map(|it| cause.strip_prefix(it)) {
+                match [Self::refused_by(host), format!("{host}: ")].iter().find_map(|prefix| cause.strip_prefix(prefix))
+                {
                     // The cause may already name this host, or may name another host such as the token server.
                     None if cause.split_whitespace().any(|word| word.trim_end_matches(':') == host) => cause.clone(),
                     rest => format!("{host} cannot be reached: {}", rest.unwrap_or(cause)),

@@ -41,8 +41,8 @@ pub use facts::Facts;
 pub(crate) use facts::{built, is_answered};
 pub(crate) use image_info::{BASE_NAME, named_base};
 pub use image_info::{
-    BuildStep, FileEntry, FileKind, ImageConfig, ImageFilesState, ImageInfo, ImageLayer, IndexEntry, LayerReadProgress,
-    Package, PackageList, PlatformPackages,
+    BuildStep, FileEntry, ImageConfig, ImageFileKind, ImageFilesState, ImageInfo, ImageLayer, IndexEntry,
+    LayerReadProgress, Package, PackageList, PlatformPackages,
 };
 pub(crate) use inherited_date::has_inherited_date;
 pub use known_builds::builds_without_shared_commits;

@@ -229,7 +229,7 @@ impl VersionManifest {
     /// Finds `image` in the manifest by repository and tag, and returns the component's name and the entry.
     pub fn of_image(&self, image: &ImageRef) -> Option<(&str, &VersionEntry)> {
         let mut all =
-            self.components.iter().flat_map(|(name, entries)| entries.iter().map(move |it| (name.as_str(), it)));
+            self.components.iter().flat_map(|(name, entries)| entries.iter().map(move |entry| (name.as_str(), entry)));
         all.find(|(_, entry)| same(&entry.image, image))
     }
 

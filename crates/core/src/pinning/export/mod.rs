@@ -18,8 +18,8 @@ use std::collections::BTreeMap;
 
 use serde::Serialize;
 
+use crate::history::hotfixes_in_effect;
 use crate::history::returned::{self, Restored};
-use crate::history::standing_hotfixes;
 use crate::image::registry::Facts;
 use crate::pinning::{EffectiveImage, ImageOrigin, effective};
 use crate::pins::{self, PinDoc};
@@ -120,8 +120,9 @@ pub(crate) fn temporary<'a>(group: &'a GroupKey, world: &'a World) -> Vec<(&'a S
         if image.is_some() || (doc.effective(group, service).is_some() && !is_owned) {
             parts.insert(0, crate::reference::short(service.image()));
         }
-        parts
-            .extend(Some(PartChange::join(standing_hotfixes(world, group, service))).filter(|words| !words.is_empty()));
+        parts.extend(
+            Some(PartChange::join(hotfixes_in_effect(world, group, service))).filter(|words| !words.is_empty()),
+        );
         (!parts.is_empty())
             .then(|| (service, format!("{} will be overwritten unless you also change {owner}", parts.join(" · "))))
     };
@@ -206,7 +207,7 @@ impl<'a> FixInput<'a> {
         let mut out = Vec::new();
         for service in self.world.members(self.group).filter(|service| self.scope.holds(service)) {
             match self.kept(service) {
-                Ok(one) => kept.push(one),
+                Ok(entry) => kept.push(entry),
                 Err(Omission::Unwished) => {}
                 Err(Omission::Out(why)) => out.push((why, clean(&service.name))),
             }
@@ -278,7 +279,7 @@ impl<'a> FixInput<'a> {
 
     fn hotfixes(&self, service: &Service) -> Vec<&'a PartChange> {
         if self.units.is_empty() {
-            return standing_hotfixes(self.world, self.group, service);
+            return hotfixes_in_effect(self.world, self.group, service);
         }
         self.units
             .iter()

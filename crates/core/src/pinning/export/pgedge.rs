@@ -15,7 +15,7 @@ use crate::swarm::{SERVICE_ID, Service, is_postgres, member_of};
 use crate::text::{clean, grouped};
 
 #[derive(Default, Serialize)]
-struct DatabaseSpec {
+struct ExportedDatabaseSpec {
     #[serde(skip_serializing_if = "Option::is_none")]
     postgres_version: Option<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -72,7 +72,7 @@ struct DatabaseNodeImage<'a> {
 
 /// Formats the fragment of the database spec as JSON. The text is empty if the fragment would set nothing.
 pub(super) fn fragment(source: &FixInput<'_>, kept: &[ExportedService<'_>]) -> RenderedFix {
-    let (mut spec, mut holds, mut notes) = (DatabaseSpec::default(), Vec::new(), Vec::new());
+    let (mut spec, mut holds, mut notes) = (ExportedDatabaseSpec::default(), Vec::new(), Vec::new());
     let found =
         grouped(kept.iter().filter(|kept| is_postgres(kept.service)).map(|kept| (member_of(kept.service), kept)));
     let mut members = Vec::new();
@@ -123,19 +123,19 @@ pub(super) fn fragment(source: &FixInput<'_>, kept: &[ExportedService<'_>]) -> R
             spec.nodes.push(DatabaseNode { name: clean(&member.name), postgres_version, orchestrator_opts });
         }
     }
-    for one in kept.iter().filter(|kept| !is_postgres(kept.service)) {
-        let Some(id) = one.service.label(SERVICE_ID).filter(|id| !id.is_empty()) else {
-            notes.push(format!("{} left out: it has no label {SERVICE_ID}", clean(&one.service.name)));
+    for entry in kept.iter().filter(|kept| !is_postgres(kept.service)) {
+        let Some(id) = entry.service.label(SERVICE_ID).filter(|id| !id.is_empty()) else {
+            notes.push(format!("{} left out: it has no label {SERVICE_ID}", clean(&entry.service.name)));
             continue;
         };
         if let Some(known) = spec.services.iter().find(|known| known.service_id == id) {
-            if known.orchestrator_opts.swarm.image != one.image.text {
-                let name = clean(&one.service.name);
+            if known.orchestrator_opts.swarm.image != entry.image.text {
+                let name = clean(&entry.service.name);
                 notes.push(format!("{name} left out: pgEdge allows one image for all instances of {}", clean(id)));
             }
             continue;
         }
-        spec.services.push(SupportingService { service_id: clean(id), orchestrator_opts: opts(&one.image.text) });
+        spec.services.push(SupportingService { service_id: clean(id), orchestrator_opts: opts(&entry.image.text) });
         holds.push(clean(id));
     }
     if !spec.nodes.iter().all(|node| node.orchestrator_opts.is_none()) {

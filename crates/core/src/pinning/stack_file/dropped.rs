@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use regex::Regex;
 
 use super::tree::Tree;
-use super::variables::{Part, Variables, names, parts, replaced};
+use super::variables::{TemplatePiece, Variables, names, parts, replaced};
 
 /// The stack file keys in which an unset variable can go unnoticed, each with its path in the service spec. Numeric
 /// keys are omitted, because Docker itself rejects an empty number.
@@ -124,13 +124,14 @@ impl UnsetUse {
     /// example, `app:` proves that `TAG` was empty in `app:${TAG}`. Other variables in the text may have had any value.
     pub fn was_empty_in(&self, value: &str) -> bool {
         let Ok(mut parts) = parts(&self.text) else { return false };
-        parts.retain(|part| *part != Part::Text(""));
-        let is_it = |part: &Part<'_>| matches!(part, Part::Variable(name, _) if *name == self.variable);
+        parts.retain(|part| *part != TemplatePiece::Text(""));
+        let is_it =
+            |part: &TemplatePiece<'_>| matches!(part, TemplatePiece::Variable(name, _) if *name == self.variable);
         let pattern = |own: &str| {
             let pieces = parts.iter().map(|part| match part {
-                Part::Text(text) => regex::escape(text),
+                TemplatePiece::Text(text) => regex::escape(text),
                 _ if is_it(part) => own.to_owned(),
-                Part::Variable(..) => ".*".to_owned(),
+                TemplatePiece::Variable(..) => ".*".to_owned(),
             });
             Regex::new(&format!("(?s)^{}$", pieces.collect::<String>())).is_ok_and(|pattern| pattern.is_match(value))
         };
@@ -146,7 +147,7 @@ fn unset<'a>(text: &'a str, variables: &Variables) -> BTreeSet<&'a str> {
         Some(value) => value.is_empty() && !rule.starts_with(':') && rule != "-",
     };
     let missing = |part| match part {
-        Part::Variable(name, rule) if is_missing(name, rule) => Some(name),
+        TemplatePiece::Variable(name, rule) if is_missing(name, rule) => Some(name),
         _ => None,
     };
     match parts(text) {

@@ -7,14 +7,14 @@ use granit_parser::{Event, Parser, ScalarStyle};
 /// The maximum number of mappings that one mapping may merge with `<<`. This limit bounds the work per service.
 const MERGES: usize = 256;
 
-pub(super) enum Node {
+pub(super) enum YamlNode {
     Text { value: String, start: usize, is_plain: bool },
-    Map(BTreeMap<String, Entry>),
+    Map(BTreeMap<String, YamlEntry>),
     List(Vec<usize>),
 }
 
 #[derive(Clone, Copy)]
-pub(super) struct Entry {
+pub(super) struct YamlEntry {
     /// The line number of the entry's key.
     pub line: usize,
     pub value: usize,
@@ -31,7 +31,7 @@ struct Open {
 /// to.
 #[derive(Default)]
 pub(super) struct Tree {
-    pub nodes: Vec<Node>,
+    pub nodes: Vec<YamlNode>,
     pub lines: Vec<usize>,
     /// The indexes of the YAML nodes that have an anchor and are used for something other than an `image`, either at
     /// their definition or through an alias.
@@ -49,7 +49,7 @@ impl Tree {
             let (event, span) = event.map_err(|error| format!("line {}: {}", error.marker().line(), error.info()))?;
             let (new, line) = (tree.nodes.len(), span.start.line());
             let is_under =
-                |open: Option<&Open>, name| open.and_then(|it| it.key.as_ref()).is_some_and(|key| key.0 == name);
+                |open: Option<&Open>, name| open.and_then(|open| open.key.as_ref()).is_some_and(|key| key.0 == name);
             let is_image = is_under(open.last(), "image");
             let (node, anchor) = match event {
                 Event::Scalar { value, anchor_id, style, .. } => {
@@ -57,7 +57,7 @@ impl Tree {
                         tree.used_otherwise.insert(new);
                     }
                     (
-                        Node::Text {
+                        YamlNode::Text {
                             value: value.into_owned(),
                             start: span.start.index(),
                             is_plain: matches!(style, ScalarStyle::Plain { .. }),
@@ -65,8 +65,8 @@ impl Tree {
                         anchor_id,
                     )
                 }
-                Event::MappingStart { anchor_id, .. } => (Node::Map(BTreeMap::new()), anchor_id),
-                Event::SequenceStart { anchor_id, .. } => (Node::List(Vec::new()), anchor_id),
+                Event::MappingStart { anchor_id, .. } => (YamlNode::Map(BTreeMap::new()), anchor_id),
+                Event::SequenceStart { anchor_id, .. } => (YamlNode::List(Vec::new()), anchor_id),
                 Event::Alias { anchor_id, .. } => {
                     let named = *anchors.get(&anchor_id).ok_or_else(|| format!("line {line}: unknown anchor"))?;
                     if !is_image {
@@ -84,7 +84,7 @@ impl Tree {
                 Event::DocumentEnd { .. } => break,
                 _ => continue,
             };
-            let is_text = matches!(node, Node::Text { .. });
+            let is_text = matches!(node, YamlNode::Text { .. });
             anchors.insert(anchor, new);
             tree.nodes.push(node);
             tree.lines.push(line);
@@ -100,17 +100,17 @@ impl Tree {
     fn attach(&mut self, parent: Option<&mut Open>, node: usize, line: usize) -> Result<(), String> {
         let Some(parent) = parent else { return Ok(()) };
         match (&mut self.nodes[parent.node], parent.key.take()) {
-            (Node::List(items), _) => items.push(node),
-            (Node::Map(entries), Some((key, line))) => {
+            (YamlNode::List(items), _) => items.push(node),
+            (YamlNode::Map(entries), Some((key, line))) => {
                 if let Some(first) = entries.get(&key) {
                     return Err(format!("line {line}: duplicate key `{key}`, already defined in line {}", first.line));
                 }
-                entries.insert(key, Entry { line, value: node });
+                entries.insert(key, YamlEntry { line, value: node });
             }
             _ => match &self.nodes[node] {
                 // This is YAML's own limit for a key. Without the limit, aliases could copy a huge key any number of
                 // times.
-                Node::Text { value, .. } if value.len() <= 1024 => parent.key = Some((value.clone(), line)),
+                YamlNode::Text { value, .. } if value.len() <= 1024 => parent.key = Some((value.clone(), line)),
                 _ => return Err(format!("line {line}: a key must be a string of at most 1024 bytes")),
             },
         }
@@ -118,18 +118,18 @@ impl Tree {
     }
 
     /// Returns a mapping and all mappings that it merges with `<<`, highest precedence first.
-    fn layers(&self, map: usize) -> Result<Vec<&BTreeMap<String, Entry>>, String> {
+    fn layers(&self, map: usize) -> Result<Vec<&BTreeMap<String, YamlEntry>>, String> {
         let (mut found, mut todo, mut seen) = (Vec::new(), vec![map], BTreeSet::new());
         while let Some(next) = todo.pop() {
             if !seen.insert(next) {
                 continue;
             }
             match self.nodes.get(next) {
-                Some(Node::Map(entries)) => {
+                Some(YamlNode::Map(entries)) => {
                     found.push(entries);
                     todo.extend(entries.get("<<").map(|entry| entry.value));
                 }
-                Some(Node::List(merged)) if next != map => todo.extend(merged.iter().rev()),
+                Some(YamlNode::List(merged)) if next != map => todo.extend(merged.iter().rev()),
                 _ => {}
             }
             if seen.len() + todo.len() > MERGES {
@@ -140,18 +140,18 @@ impl Tree {
     }
 
     /// Returns the entries of a mapping, including merged entries. The result is empty if the node is not a mapping.
-    pub(super) fn entries(&self, map: usize) -> Result<BTreeMap<&str, Entry>, String> {
+    pub(super) fn entries(&self, map: usize) -> Result<BTreeMap<&str, YamlEntry>, String> {
         let all = self.layers(map)?.into_iter().rev().flatten().filter(|(key, _)| *key != "<<");
         Ok(all.map(|(key, entry)| (key.as_str(), *entry)).collect())
     }
 
     pub(super) fn text(&self, node: usize) -> Option<&str> {
-        if let Node::Text { value, .. } = &self.nodes[node] { Some(value) } else { None }
+        if let YamlNode::Text { value, .. } = &self.nodes[node] { Some(value) } else { None }
     }
 
     /// Returns the items of a list, or an empty slice if the node is not a list.
     pub(super) fn items(&self, node: usize) -> &[usize] {
-        if let Node::List(items) = &self.nodes[node] { items } else { &[] }
+        if let YamlNode::List(items) = &self.nodes[node] { items } else { &[] }
     }
 
     pub(super) fn get(&self, map: usize, key: &str) -> Result<Option<usize>, String> {
@@ -159,6 +159,6 @@ impl Tree {
     }
 
     pub(super) fn is_null(&self, node: usize) -> bool {
-        matches!(&self.nodes[node], Node::Text { value, is_plain: true, .. } if ["", "~", "null"].contains(&value.as_str()))
+        matches!(&self.nodes[node], YamlNode::Text { value, is_plain: true, .. } if ["", "~", "null"].contains(&value.as_str()))
     }
 }

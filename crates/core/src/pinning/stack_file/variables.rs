@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 pub type Variables = BTreeMap<String, String>;
 
 #[derive(Debug, PartialEq, Eq)]
-pub(super) enum Part<'a> {
+pub(super) enum TemplatePiece<'a> {
     Text(&'a str),
     /// A variable's name, and the rest of the text inside the braces, such as `:-default`.
     Variable(&'a str, &'a str),
@@ -25,14 +25,14 @@ fn starts_with_rule(text: &str) -> bool {
     text.strip_prefix(':').unwrap_or(text).starts_with(['-', '?'])
 }
 
-pub(super) fn parts(mut text: &str) -> Result<Vec<Part<'_>>, String> {
+pub(super) fn parts(mut text: &str) -> Result<Vec<TemplatePiece<'_>>, String> {
     let mut all = Vec::new();
     while let Some((before, after)) = text.split_once('$') {
-        all.push(Part::Text(before));
+        all.push(TemplatePiece::Text(before));
         let (inner, rest) = match after.strip_prefix('{') {
             Some(braced) => braced.split_once('}').ok_or("a `${` has no closing `}`")?,
             None if after.starts_with('$') => {
-                all.push(Part::Text("$"));
+                all.push(TemplatePiece::Text("$"));
                 text = &after[1..];
                 continue;
             }
@@ -61,17 +61,17 @@ pub(super) fn parts(mut text: &str) -> Result<Vec<Part<'_>>, String> {
                 "Docker ignores {name} in `${{{inner}}}`, and uses the text after the `{sign}`: remove that part"
             ));
         }
-        all.push(Part::Variable(name, rule));
+        all.push(TemplatePiece::Variable(name, rule));
         text = rest;
     }
-    all.push(Part::Text(text));
+    all.push(TemplatePiece::Text(text));
     Ok(all)
 }
 
-pub(super) fn value<'a>(part: &Part<'a>, variables: &'a Variables) -> Result<&'a str, String> {
+pub(super) fn value<'a>(part: &TemplatePiece<'a>, variables: &'a Variables) -> Result<&'a str, String> {
     let (name, rule) = match part {
-        Part::Text(text) => return Ok(text),
-        Part::Variable(name, rule) => (*name, *rule),
+        TemplatePiece::Text(text) => return Ok(text),
+        TemplatePiece::Variable(name, rule) => (*name, *rule),
     };
     let set = variables.get(name).map(String::as_str).filter(|value| !value.is_empty() || !rule.starts_with(':'));
     // Docker would substitute an empty string for an unset variable, but that never produces the intended image.

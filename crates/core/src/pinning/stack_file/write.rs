@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
-use super::variables::{Part, Variables, parts, replaced, value};
+use super::variables::{TemplatePiece, Variables, parts, replaced, value};
 use super::yaml;
 use super::yaml::ImageLine;
 use crate::reference::is_equivalent;
@@ -143,11 +143,12 @@ struct Assignment<'a> {
 fn assignment<'a>(text: &'a str, image: &'a str, variables: &Variables) -> Option<Assignment<'a>> {
     let all = parts(text).ok()?;
     let (at, name) = all.iter().enumerate().rev().find_map(|(at, part)| match part {
-        Part::Variable(name, _) => Some((at, name)),
-        Part::Text(_) => None,
+        TemplatePiece::Variable(name, _) => Some((at, name)),
+        TemplatePiece::Text(_) => None,
     })?;
-    let joined =
-        |parts: &[Part<'_>]| parts.iter().map(|part| value(part, variables)).collect::<Result<String, _>>().ok();
+    let joined = |parts: &[TemplatePiece<'_>]| {
+        parts.iter().map(|part| value(part, variables)).collect::<Result<String, _>>().ok()
+    };
     let (before, after) = (joined(&all[..at])?, joined(&all[at + 1..])?);
     Some(Assignment { name, value: image.strip_prefix(&before)?.strip_suffix(&after)? })
 }

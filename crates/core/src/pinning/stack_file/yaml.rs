@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::ops::Range;
 
-use super::tree::{Node, Tree};
+use super::tree::{Tree, YamlNode};
 use super::variables::names;
 
 /// The images in a stack file, with their positions.
@@ -62,7 +62,7 @@ fn services(whole: &str) -> Result<Option<StackFile>, String> {
     }
     for (image, services) in users {
         let line = tree.lines[image];
-        let Node::Text { value, start, .. } = &tree.nodes[image] else {
+        let YamlNode::Text { value, start, .. } = &tree.nodes[image] else {
             return Err(format!("line {line}: the image of `{}` is not a string", services[0]));
         };
         let start = offsets.get(*start).copied().unwrap_or(whole.len());
@@ -72,7 +72,7 @@ fn services(whole: &str) -> Result<Option<StackFile>, String> {
         file.images.push(ImageLine { services, text: value.clone(), line, bytes, is_aliased });
     }
     for (node, line) in tree.nodes.iter().zip(&tree.lines) {
-        if let Node::Text { value, .. } = node {
+        if let YamlNode::Text { value, .. } = node {
             for name in names(value) {
                 file.variable_uses.entry(name.to_owned()).or_default().push(*line);
             }

@@ -60,7 +60,7 @@ pub struct NeededService {
 impl Step {
     /// True if the step runs a job, or waits for a job to complete.
     pub fn is_job(&self) -> bool {
-        self.expects.workload == Workload::Job || self.image().is_some_and(|image| image.fared.is_job)
+        self.expects.workload == Workload::Job || self.image().is_some_and(|image| image.track_record.is_job)
     }
 
     /// True if the step's tasks must stay up for the settle time.
@@ -79,7 +79,7 @@ impl Step {
 
     /// True if the step runs only after all long-running services work, because the step would not be undone if one of
     /// those services failed.
-    pub fn follows_servers(&self) -> bool {
+    pub fn runs_after_services_work(&self) -> bool {
         self.stage() >= Stage::Periodic
     }
 

@@ -94,7 +94,7 @@ impl PlannedGate {
             Self::Patroni(rule) if rule.switches_over => {
                 let name =
                     rule.cluster.iter().find(|member| member.id == rule.service).map(|member| clean(&member.member));
-                let watch = if step.tries_build() {
+                let watch = if step.updates_image() {
                     format!("; watch the new primary for {}", span(NEW_PRIMARY))
                 } else {
                     String::new()
@@ -170,7 +170,7 @@ impl Step {
     }
 
     /// True if the step is an update to a different image, as opposed to a rollback or a restart.
-    pub fn tries_build(&self) -> bool {
+    pub fn updates_image(&self) -> bool {
         self.action == StepAction::Update && self.image().is_some_and(|image| !image.keeps_image())
     }
 

@@ -293,7 +293,7 @@ pub struct StepService<'a> {
     pub from: &'a SpecImage,
     pub to: &'a SpecImage,
     /// Whether the image `from` was known to work or to fail when the plan was made.
-    pub fared: ImageRecord,
+    pub track_record: ImageRecord,
     /// The nodes that new tasks may run on.
     pub lands: &'a [CandidateNode],
 }

@@ -231,7 +231,7 @@ pub(super) fn identity(step: &Step) -> Value {
 impl From<&Step> for Unit {
     fn from(step: &Step) -> Self {
         let service = step.service();
-        let fared = service.map(|service| service.fared).unwrap_or_default();
+        let track_record = service.map(|service| service.track_record).unwrap_or_default();
         let mut common = Self {
             kind: tag(step),
             service: step.name.clone(),
@@ -247,9 +247,9 @@ impl From<&Step> for Unit {
             rest: step.spec().map_or_else(|| UntouchedHash(String::new()), |spec| spec.rest.clone()),
             notes: StoredNotes::of(step),
             lands: service.map(|service| service.lands.to_vec()).unwrap_or_default(),
-            from_ran: fared.ran,
-            from_failed: fared.failed,
-            job: fared.is_job,
+            from_ran: track_record.ran,
+            from_failed: track_record.failed,
+            job: track_record.is_job,
             seconds: step.seconds,
             monitor_seconds: step.monitor_seconds,
             wave: step.wave,
@@ -298,7 +298,7 @@ impl TryFrom<Unit> for Step {
 
     fn try_from(unit: Unit) -> Result<Self, Self::Error> {
         let Unit { service_id: id, from, to, edits, rest, lands, .. } = unit;
-        let fared = ImageRecord { ran: unit.from_ran, failed: unit.from_failed, is_job: unit.job };
+        let track_record = ImageRecord { ran: unit.from_ran, failed: unit.from_failed, is_job: unit.job };
         let only = |edits: Vec<SpecEdit>| {
             <[SpecEdit; 1]>::try_from(edits)
                 .map(|[edit]| edit)
@@ -314,16 +314,21 @@ impl TryFrom<Unit> for Step {
                     NodeStep { edits: vec![only(step.edits)?], ..step }
                 })
             }
-            UnitObject::Service if edits.iter().any(|edit| edit.path == REPLICAS) => {
-                StepKind::Scale(ScaleStep { service: id.into(), edit: only(edits)?, rest, image: from, fared, lands })
-            }
+            UnitObject::Service if edits.iter().any(|edit| edit.path == REPLICAS) => StepKind::Scale(ScaleStep {
+                service: id.into(),
+                edit: only(edits)?,
+                rest,
+                image: from,
+                track_record,
+                lands,
+            }),
             UnitObject::Service => StepKind::Image(ImageStep {
                 service: id.into(),
                 from,
                 to,
                 edits,
                 rest,
-                fared,
+                track_record,
                 engine_rolls_back: unit.engine_rolls_back,
                 credentials: unit.credentials,
                 lands,

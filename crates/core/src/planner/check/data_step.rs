@@ -26,7 +26,7 @@ fn has_versioned_data(product: &Product, service: &Service) -> bool {
 }
 
 /// Compares the image being checked with a current or earlier image of the same service.
-pub(super) struct Comparison<'a> {
+pub(super) struct ImageComparison<'a> {
     case: &'a ImageCheckInput<'a>,
     service: &'a Service,
     /// The service's current or earlier image, which serves as the baseline.
@@ -56,7 +56,7 @@ impl OneWay {
     /// Detects a one-way update from the service's current image, which a failed step would be rolled back to. Returns
     /// `None` unless the update is known to be one-way.
     pub(crate) fn of(case: &ImageCheckInput<'_>, service: &Service) -> Option<Self> {
-        let comparison = Comparison::with(case, service, service.image())?;
+        let comparison = ImageComparison::with(case, service, service.image())?;
         let product = comparison.common_product()?;
         let (older, newer) = comparison.versions(product);
         Self::between(product, service, older?, newer?)
@@ -68,7 +68,7 @@ impl OneWay {
     }
 }
 
-impl<'a> Comparison<'a> {
+impl<'a> ImageComparison<'a> {
     /// Creates a comparison with the last image that ran healthy. The image in the service's spec is unsuitable,
     /// because it may never have started.
     pub(crate) fn with_last_healthy(case: &'a ImageCheckInput<'a>, service: &'a Service) -> Option<Self> {
@@ -104,7 +104,7 @@ impl<'a> Comparison<'a> {
     /// data directory. A backup tool that is built on the server's image has the variables, but not the mount.
     pub fn product(&self) -> Option<&'static Product> {
         let is_in_image = |product: &&Product| {
-            self.about_before().and_then(|it| product.configured_version(&it.config.versions)).is_some()
+            self.about_before().and_then(|info| product.configured_version(&info.config.versions)).is_some()
         };
         self.named_product().or_else(|| self.mounted_products().find(is_in_image))
     }
@@ -212,15 +212,15 @@ impl<'a> Comparison<'a> {
 /// Reports a version change that affects the service's data, such as a major upgrade of PostgreSQL. For a rollback, the
 /// finding is at most a warning.
 pub(crate) fn check(case: &ImageCheckInput<'_>, service: &Service) -> Option<FindingWithoutSubject> {
-    let healthy = Comparison::with_last_healthy(case, service);
-    let present = Comparison::with(case, service, service.image());
+    let healthy = ImageComparison::with_last_healthy(case, service);
+    let present = ImageComparison::with(case, service, service.image());
     of_series(present.as_ref(), healthy.as_ref())
         .or_else(|| present.iter().chain(&healthy).find_map(refused_data))
         .or_else(|| other_spock(healthy.as_ref()?))
         .or_else(|| skipped_gitlab_stop(healthy.as_ref()?))
 }
 
-fn refused_data(comparison: &Comparison<'_>) -> Option<FindingWithoutSubject> {
+fn refused_data(comparison: &ImageComparison<'_>) -> Option<FindingWithoutSubject> {
     let product = comparison.common_product()?;
     let (newer, older) = comparison.versions(product);
     let OneWay { product, older, newer } = OneWay::between(product, comparison.service, older?, newer?)?;
@@ -229,7 +229,7 @@ fn refused_data(comparison: &Comparison<'_>) -> Option<FindingWithoutSubject> {
     comparison.has_started().then(|| FindingWithoutSubject::new(Severity::Warning, Code::Downgrade, message, hint))
 }
 
-fn other_spock(Comparison { case, service, before }: &Comparison<'_>) -> Option<FindingWithoutSubject> {
+fn other_spock(ImageComparison { case, service, before }: &ImageComparison<'_>) -> Option<FindingWithoutSubject> {
     let major = |image: &ImageRef| Some(Version::at_start(image.tag.as_deref()?.split_once("-spock")?.1)?.0.major());
     let (old, new) = major(before).zip(major(case.image)).filter(|(old, new)| old != new)?;
     let severity = if case.ran_in(service) { Severity::Warning } else { Severity::Error };
@@ -237,7 +237,9 @@ fn other_spock(Comparison { case, service, before }: &Comparison<'_>) -> Option<
     Some(FindingWithoutSubject::new(severity, Code::MajorJump, message, format!("pin an image with Spock {old}")))
 }
 
-fn skipped_gitlab_stop(Comparison { case, service, before }: &Comparison<'_>) -> Option<FindingWithoutSubject> {
+fn skipped_gitlab_stop(
+    ImageComparison { case, service, before }: &ImageComparison<'_>,
+) -> Option<FindingWithoutSubject> {
     let (old, new) = (leading(before.tag.as_deref()?)?, leading(case.image.tag.as_deref()?)?);
     let stop = ReleaseLines::of(before, &old).skipped_gitlab_stop(old.numbers(), new.numbers())?;
     let severity = if case.ran_in(service) { Severity::Warning } else { Severity::Error };
@@ -245,10 +247,13 @@ fn skipped_gitlab_stop(Comparison { case, service, before }: &Comparison<'_>) ->
     Some(FindingWithoutSubject::new(severity, Code::MajorJump, message, format!("update to {stop} first")))
 }
 
-fn of_series<'a>(present: Option<&Comparison<'a>>, healthy: Option<&Comparison<'a>>) -> Option<FindingWithoutSubject> {
+fn of_series<'a>(
+    present: Option<&ImageComparison<'a>>,
+    healthy: Option<&ImageComparison<'a>>,
+) -> Option<FindingWithoutSubject> {
     let [present, healthy] =
         [present, healthy].map(|comparison| comparison.filter(|comparison| comparison.may_hold_data()));
-    let Comparison { case, service, .. } = healthy.or(present)?;
+    let ImageComparison { case, service, .. } = healthy.or(present)?;
     if !case.ran_in(service) {
         return of_new_image(healthy?);
     }
@@ -262,7 +267,7 @@ fn of_series<'a>(present: Option<&Comparison<'a>>, healthy: Option<&Comparison<'
     Some(FindingWithoutSubject { severity: Severity::Warning, ..found })
 }
 
-fn of_new_image(comparison: &Comparison<'_>) -> Option<FindingWithoutSubject> {
+fn of_new_image(comparison: &ImageComparison<'_>) -> Option<FindingWithoutSubject> {
     if let Some((old, new)) = comparison.products_that_differ() {
         let message = format!("the service's data was written by {}; {} may not read it", old.name, new.name);
         let hint = format!("move the data by dump and restore, or stay on {}", old.name);
@@ -275,8 +280,8 @@ fn of_new_image(comparison: &Comparison<'_>) -> Option<FindingWithoutSubject> {
 }
 
 /// Warns if the version that wrote the data is unknown, and the product needs a migration between versions.
-fn unknown_origin(comparison: &Comparison<'_>) -> Option<FindingWithoutSubject> {
-    let Comparison { case, service, before } = comparison;
+fn unknown_origin(comparison: &ImageComparison<'_>) -> Option<FindingWithoutSubject> {
+    let ImageComparison { case, service, before } = comparison;
     let product = comparison.product()?;
     let step = product.data_step.as_ref().filter(|step| step.upgrade == Upgrade::Migration)?;
     let (None, Some(new)) = comparison.versions(product) else { return None };
@@ -299,8 +304,8 @@ fn unknown_origin(comparison: &Comparison<'_>) -> Option<FindingWithoutSubject> 
 
 /// Warns if the new image's version is unknown, for example with `latest` in a registry that only Docker Engine can
 /// reach.
-fn unknown_target(comparison: &Comparison<'_>) -> Option<FindingWithoutSubject> {
-    let Comparison { case, service, before } = comparison;
+fn unknown_target(comparison: &ImageComparison<'_>) -> Option<FindingWithoutSubject> {
+    let ImageComparison { case, service, before } = comparison;
     let product = comparison.product().filter(|product| product.data_step.is_some() && service.keeps_data())?;
     let (_, None) = comparison.versions(product) else { return None };
     let Fact::Known { value, via, .. } = case.facts.image(&case.image.text) else { return None };
@@ -320,9 +325,9 @@ impl Crossing {
         self.old.compare(&self.new) == Ordering::Less
     }
 
-    fn upgrade(&self, comparison: &Comparison<'_>) -> FindingWithoutSubject {
+    fn upgrade(&self, comparison: &ImageComparison<'_>) -> FindingWithoutSubject {
         let Self { product: Product { name, .. }, step, old, new, skipped, .. } = self;
-        let Comparison { case, service, before } = comparison;
+        let ImageComparison { case, service, before } = comparison;
         let known = if evidence(case.world, service, &before.text).ran_healthy() {
             "the service last ran healthy on"
         } else if comparison.has_run() {
@@ -367,7 +372,7 @@ impl Crossing {
 /// Warns if the service's tag points to a new version that affects the data. The image in `case` must be the tag
 /// without a digest.
 pub(super) fn behind_moved_tag(case: &ImageCheckInput<'_>, service: &Service) -> Option<FindingWithoutSubject> {
-    let Crossing { product, old, new, .. } = Comparison::with(case, service, service.image())?.crossing()?;
+    let Crossing { product, old, new, .. } = ImageComparison::with(case, service, service.image())?.crossing()?;
     let (tag, name) = (case.image.tag_or_latest(), product.name);
     let message =
         format!("`{tag}` now points to {name} {new}, but the service has {old}: the next deploy installs {new}");
@@ -383,10 +388,11 @@ pub(crate) fn queries_beyond_tags(case: &ImageCheckInput<'_>, service: &Service)
     if !matches!(case.facts.image(&case.image.text), Fact::Known { via: FactSource::Registry, .. }) {
         return BTreeSet::new();
     }
-    let earlier = [Comparison::with(case, service, service.image()), Comparison::with_last_healthy(case, service)];
-    let is_open = |comparison: &Comparison<'_>| {
+    let earlier =
+        [ImageComparison::with(case, service, service.image()), ImageComparison::with_last_healthy(case, service)];
+    let is_open = |comparison: &ImageComparison<'_>| {
         let may_wait = case.by != ImageCheckReason::Back || comparison.before.host == case.image.host;
         may_wait && comparison.may_hold_data() && !comparison.is_decided_by_tags()
     };
-    earlier.iter().flatten().filter(|comparison| is_open(comparison)).flat_map(Comparison::descriptions).collect()
+    earlier.iter().flatten().filter(|comparison| is_open(comparison)).flat_map(ImageComparison::descriptions).collect()
 }

@@ -1,15 +1,15 @@
 //! Warns if deploying a stack file would undo an operator's earlier decision: a replica count, a rollback or a hotfix.
 
 use crate::finding::{Code, Finding, Severity};
-use crate::history::{returned, standing_hotfixes};
+use crate::history::{hotfixes_in_effect, returned};
 use crate::plan::{PartChange, ProposedService, Replicas, Rewrite, ServiceFate};
-use crate::planner::check::Checked;
+use crate::planner::check::CheckResult;
 use crate::planner::{Draft, Inputs, about};
 use crate::swarm::{GroupKind, Service};
 use crate::text::command::Command;
 
-pub(super) fn check(input: &Inputs<'_>, draft: &Draft<'_>) -> Checked {
-    let mut checked = Checked::default();
+pub(super) fn check(input: &Inputs<'_>, draft: &Draft<'_>) -> CheckResult {
+    let mut checked = CheckResult::default();
     for proposed in input.proposal.iter().flat_map(|proposal| &proposal.services) {
         if let ServiceFate::Changed { rewrite, .. } = &proposed.fate
             && let Some(service) = input.world.services.get(&proposed.after.id)
@@ -56,7 +56,7 @@ fn undone(input: &Inputs<'_>, service: &Service, proposed: &ProposedService, rew
         let message = format!("the file repeats the change to {parts}, which was rolled back");
         warn(Code::BringsBack, message, "undo that change in the file too".to_owned());
     }
-    let mut undone = standing_hotfixes(world, group, service);
+    let mut undone = hotfixes_in_effect(world, group, service);
     undone.retain(|fix| rewrite.changes.iter().any(|change| change.key == fix.key));
     if !undone.is_empty() {
         let message = format!("the file overwrites the hotfix for {}", PartChange::join(undone));

@@ -1,15 +1,15 @@
 //! Reports two things that `docker stack deploy` does silently: replacing unset variables with empty strings, and
 //! deploying an image whose digest could not be resolved.
 
-use super::Checked;
+use super::CheckResult;
 use crate::finding::{Code, Finding, Severity};
 use crate::plan::{EmptiedValue, FailedLookup, ProposedService, ServiceFate, VariableGap};
 use crate::planner::{Draft, Inputs, NAMED, about};
 use crate::reference::ImageRef;
 use crate::text::{clean, grouped_as_met, join_names, quoted};
 
-pub(super) fn check(input: &Inputs<'_>, draft: &Draft<'_>) -> Checked {
-    let mut checked = Checked::default();
+pub(super) fn check(input: &Inputs<'_>, draft: &Draft<'_>) -> CheckResult {
+    let mut checked = CheckResult::default();
     for proposed in draft.proposed(input) {
         checked.findings.extend(unresolved(input, proposed));
         let is_told = |value: &&EmptiedValue| value.is_live || proposed.fate != ServiceFate::Unchanged;

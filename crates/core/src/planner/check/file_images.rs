@@ -9,15 +9,15 @@ use crate::plan::ServiceFate;
 use crate::planner::check::image_check_input::ImageCheckReason;
 use crate::planner::check::similar_stack::similar_stack;
 use crate::planner::check::stack_file::FileImage;
-use crate::planner::check::{Checked, local_images, retries, signatures, stack_file, tags};
+use crate::planner::check::{CheckResult, local_images, retries, signatures, stack_file, tags};
 use crate::planner::{Draft, Inputs};
 use crate::reference::{ImageRef, same, short_named};
 use crate::swarm::Service;
 use crate::text::Hint;
 use crate::text::command::Flag;
 
-pub(super) fn check(input: &Inputs<'_>, draft: &Draft<'_>) -> Checked {
-    let mut checked = Checked::default();
+pub(super) fn check(input: &Inputs<'_>, draft: &Draft<'_>) -> CheckResult {
+    let mut checked = CheckResult::default();
     if !input.deploys_file() {
         return checked;
     }
@@ -146,7 +146,7 @@ fn as_placed_after(input: &Inputs<'_>, draft: &Draft<'_>, finding: Finding) -> F
 
 /// Warns if the stack file changes a service's tag but keeps the digest. The new tag was probably meant to select a
 /// different build.
-fn check_new_tag(input: &Inputs<'_>, after: &Service, checked: &mut Checked) {
+fn check_new_tag(input: &Inputs<'_>, after: &Service, checked: &mut CheckResult) {
     let Ok(image) = ImageRef::parse(after.image()) else { return };
     let case = input.image_case(after, &image, ImageCheckReason::Pin(&input.pins));
     if image.tag.is_some() && !input.restores_release() && tags::changes_only_tag(&case) {

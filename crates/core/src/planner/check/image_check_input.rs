@@ -71,7 +71,7 @@ impl<'a> ImageCheckInput<'a> {
     /// Runs the check `look` for each service. Services with the same result share one finding.
     pub fn each(&self, look: impl Fn(&Service) -> Option<FindingWithoutSubject>) -> Vec<Finding> {
         let found = grouped_as_met(self.services.iter().filter_map(|service| Some((look(service)?, *service))));
-        found.into_iter().map(|(said, services)| said.about(&services, self.world)).collect()
+        found.into_iter().map(|(finding, services)| finding.about(&services, self.world)).collect()
     }
 }
 

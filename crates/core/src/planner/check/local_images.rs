@@ -42,7 +42,10 @@ pub(crate) fn queries(case: &ImageCheckInput<'_>, service: &Service) -> Vec<Fact
         return Vec::from_iter(is_unverified.then(|| FactQuery::Local(case.image.text.clone())));
     }
     let present = ImageRef::parse(service.image()).ok().filter(|present| present.digest.is_none());
-    [FactQuery::Local(case.image.text.clone())].into_iter().chain(present.map(|it| FactQuery::Image(it.text))).collect()
+    [FactQuery::Local(case.image.text.clone())]
+        .into_iter()
+        .chain(present.map(|image| FactQuery::Image(image.text)))
+        .collect()
 }
 
 /// Returns an informational finding if the image needs no registry, because it is a local build on the only node that

@@ -1,14 +1,14 @@
 //! Warns if an update could not be rolled back, because the registry no longer has the current image.
 
-use super::Checked;
+use super::CheckResult;
 use super::rollback_without_registry::is_on_all_nodes;
 use crate::finding::{Code, Severity};
 use crate::image::registry::{Fact, FactQuery, FactSource, LookupError};
 use crate::planner::{Draft, Inputs, about};
 use crate::reference::{ImageRef, same};
 
-pub(super) fn check(input: &Inputs<'_>, draft: &Draft<'_>) -> Checked {
-    let mut checked = Checked::default();
+pub(super) fn check(input: &Inputs<'_>, draft: &Draft<'_>) -> CheckResult {
+    let mut checked = CheckResult::default();
     let Inputs { world, group, facts, .. } = *input;
     for step in draft.steps.iter().filter(|step| step.action.is_active() && !input.is_rollback()) {
         let Some((image, service)) = step.image().zip(input.service(step)) else { continue };

@@ -71,14 +71,14 @@ use crate::world::World;
 
 /// The findings of a check, and the queries that must be answered before the findings are complete.
 #[derive(Default)]
-pub(super) struct Checked {
+pub(super) struct CheckResult {
     pub findings: Vec<Finding>,
     pub wants: Vec<FactQuery>,
     /// The concurrent changes that the check has already warned about. The executor prompts only about other changes.
     pub concurrent: Vec<ChangeId>,
 }
 
-pub(super) const CHECKS: [fn(&Inputs<'_>, &Draft<'_>) -> Checked; 13] = [
+pub(super) const CHECKS: [fn(&Inputs<'_>, &Draft<'_>) -> CheckResult; 13] = [
     decisions::check,
     docker_traps::check,
     file_images::check,

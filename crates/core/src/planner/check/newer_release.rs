@@ -2,7 +2,7 @@
 
 use crate::image::registry::{Facts, built};
 use crate::reference::ImageRef;
-use crate::reference::release::{Release, is_older};
+use crate::reference::release::{ReleaseTag, is_older};
 use crate::swarm::{STACK_IMAGE, Service};
 
 /// True if `image` is a newer release than the pinned image that the service runs.
@@ -19,7 +19,7 @@ pub(super) fn supersedes(image: &ImageRef, service: &Service, facts: &Facts) -> 
     {
         return false;
     }
-    if Release::parse(tag).is_some() && Release::parse(pinned).is_some() {
+    if ReleaseTag::parse(tag).is_some() && ReleaseTag::parse(pinned).is_some() {
         return is_older(pinned, tag);
     }
     built(&pin.text, facts).zip(built(&image.text, facts)).is_some_and(|(pin, image)| pin < image)

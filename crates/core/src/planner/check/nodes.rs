@@ -6,7 +6,7 @@
 use crate::diagnosis::rejections::remedy;
 use crate::finding::{Code, Finding, Severity};
 use crate::plan::{NodeAction, OtherInstances, Step, TaskFate, TaskForecast};
-use crate::planner::check::Checked;
+use crate::planner::check::CheckResult;
 use crate::planner::{Draft, Inputs};
 use crate::reference::short;
 use crate::swarm::{
@@ -21,8 +21,8 @@ use crate::world::rejections::Rejections;
 pub const REJOIN: &str = "to use the machine again, run `docker swarm leave --force` on it, then `docker swarm join`: \
     it joins as a new node";
 
-pub(super) fn check(input: &Inputs<'_>, draft: &Draft<'_>) -> Checked {
-    let mut checked = Checked::default();
+pub(super) fn check(input: &Inputs<'_>, draft: &Draft<'_>) -> CheckResult {
+    let mut checked = CheckResult::default();
     let mut votes = ManagerVotes::new(input.world.nodes.values());
     let managers = votes.members;
     for step in draft.steps.iter().filter(|step| step.action.is_active()) {

@@ -34,7 +34,7 @@ pub(crate) fn enable_releases_hint(world: &World) -> Hint {
 
 /// Returns a hint if the service's rollout is paused after a change to something other than the image. Only rolling
 /// back that change ends the pause.
-pub(crate) fn way_out_of_pause(world: &World, service: &Service) -> Option<Hint> {
+pub(crate) fn paused_update_hint(world: &World, service: &Service) -> Option<Hint> {
     if !service.is_rollout_paused() {
         return None;
     }

@@ -5,15 +5,15 @@ use crate::finding::Finding;
 use crate::finding::{Code, Severity};
 use crate::image::registry::FactQuery;
 use crate::journal::{ChangeEntry, ChangeTicket, Interference, may_touch, touched_services};
-use crate::planner::check::Checked;
+use crate::planner::check::CheckResult;
 use crate::planner::{Draft, Inputs};
 use crate::reference::{apart, same};
 use crate::text::clean;
 use crate::text::command::Command;
 use crate::text::hint::Hint;
 
-pub(crate) fn check(input: &Inputs<'_>, draft: &Draft<'_>) -> Checked {
-    let mut checked = Checked::default();
+pub(crate) fn check(input: &Inputs<'_>, draft: &Draft<'_>) -> CheckResult {
+    let mut checked = CheckResult::default();
 
     // A change that has not started does not block the plan. The next claim closes such a change if its owner is gone.
     if let Some(ChangeEntry { ticket, .. }) = input.history.unfinished()

@@ -3,15 +3,15 @@
 
 use std::collections::BTreeSet;
 
-use super::Checked;
+use super::CheckResult;
 use crate::finding::{Code, Finding, Severity};
 use crate::plan::{ObjectStep, Proposal, Resource, Rotation, ServiceFate};
 use crate::planner::{Draft, Inputs, NAMED, about};
 use crate::swarm::{GroupKey, Service};
 use crate::text::{clean, join_names};
 
-pub(super) fn check(input: &Inputs<'_>, draft: &Draft<'_>) -> Checked {
-    let mut checked = Checked::default();
+pub(super) fn check(input: &Inputs<'_>, draft: &Draft<'_>) -> CheckResult {
+    let mut checked = CheckResult::default();
     let Some(proposal) = input.proposal.filter(|_| input.deploys_file()) else { return checked };
     checked.findings.extend(old_versions(input, proposal));
     for proposed in draft.proposed(input) {

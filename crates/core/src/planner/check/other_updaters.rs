@@ -2,7 +2,7 @@
 //! which reverts a rollback to an earlier build of the same tag.
 
 use crate::finding::{Code, Severity};
-use crate::planner::check::Checked;
+use crate::planner::check::CheckResult;
 use crate::planner::{Draft, Inputs, about};
 use crate::reference::{ImageRef, without_digest};
 use crate::swarm::{Service, ServiceMode};
@@ -60,8 +60,8 @@ fn how_to_stop(updater: &Service) -> Hint {
     command + " stops the updater"
 }
 
-pub(super) fn check(input: &Inputs<'_>, draft: &Draft<'_>) -> Checked {
-    let mut checked = Checked::default();
+pub(super) fn check(input: &Inputs<'_>, draft: &Draft<'_>) -> CheckResult {
+    let mut checked = CheckResult::default();
     let goes_back = input.is_rollback() || input.restores_release();
     if !goes_back && !input.is_refresh {
         return checked;

@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 
 use crate::finding::{Code, Finding, Severity};
-use crate::planner::check::Checked;
+use crate::planner::check::CheckResult;
 use crate::planner::{Draft, Inputs, about};
 use crate::swarm::safety_labels::PROBE_LABEL;
 use crate::swarm::{Port, PortClaims, Probe, PublishMode, PublishedPort, Service, member_of};
@@ -16,8 +16,8 @@ fn excludes(claims: &PortClaims, port: &Port, mode: PublishMode) -> bool {
 
 /// Reports an error for each newly published port that conflicts with another service's port, unless some order of the
 /// steps frees the port first. Also warns about ports that the probe no longer covers.
-pub(super) fn check(input: &Inputs<'_>, draft: &Draft<'_>) -> Checked {
-    let mut checked = Checked::default();
+pub(super) fn check(input: &Inputs<'_>, draft: &Draft<'_>) -> CheckResult {
+    let mut checked = CheckResult::default();
     if !input.deploys_file() {
         return checked;
     }

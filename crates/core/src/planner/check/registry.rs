@@ -28,10 +28,10 @@ pub fn check(case: &ImageCheckInput<'_>) -> Vec<Finding> {
                 .or_else(|| Some(rollback_without_registry::assess(case, service, why)))
         }),
         Fact::Failed { why, .. } => {
-            let said = mistyped_tag(case).unwrap_or_else(|| failure(case.image, why, case.ran_here()));
+            let finding = mistyped_tag(case).unwrap_or_else(|| failure(case.image, why, case.ran_here()));
             case.each(|service| match local_images::assess(case, service) {
-                Some(local) if said.severity == Severity::Error || local.severity == Severity::Info => Some(local),
-                _ => Some(said.clone()),
+                Some(local) if finding.severity == Severity::Error || local.severity == Severity::Info => Some(local),
+                _ => Some(finding.clone()),
             })
         }
         Fact::Known { value, .. } => {
@@ -54,12 +54,12 @@ pub fn check(case: &ImageCheckInput<'_>) -> Vec<Finding> {
 /// registry.
 fn broken(case: &ImageCheckInput<'_>, service: &Service) -> Option<FindingWithoutSubject> {
     let why = case.facts.why_unpullable(&case.image.text, case.world.candidates(service))?;
-    let mut said = failure(case.image, &why, false);
+    let mut finding = failure(case.image, &why, false);
     // Never block a rollback: other nodes may be able to pull the image, or may have it cached.
     if case.by == ImageCheckReason::Back {
-        said.severity = Severity::Warning;
+        finding.severity = Severity::Warning;
     }
-    Some(said)
+    Some(finding)
 }
 
 fn mistyped_tag(case: &ImageCheckInput<'_>) -> Option<FindingWithoutSubject> {

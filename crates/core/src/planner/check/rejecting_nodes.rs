@@ -6,14 +6,14 @@ use crate::diagnosis::rejections::{queries, remedy};
 use crate::finding::{Code, Severity};
 use crate::image::registry::FactQuery;
 use crate::plan::{CredentialOrigin, Step};
-use crate::planner::check::Checked;
+use crate::planner::check::CheckResult;
 use crate::planner::{Draft, Inputs, about};
 use crate::reference::{same, without_digest};
 use crate::swarm::ServiceMode;
 use crate::world::rejections::{Lack, Rejections};
 
-pub(super) fn check(input: &Inputs<'_>, draft: &Draft<'_>) -> Checked {
-    let (world, mut checked) = (input.world, Checked::default());
+pub(super) fn check(input: &Inputs<'_>, draft: &Draft<'_>) -> CheckResult {
+    let (world, mut checked) = (input.world, CheckResult::default());
     let starts_tasks = |step: &&Step| step.action.is_active() && step.effect.restarts + step.effect.starts > 0;
     for step in
         draft.steps.iter().filter(starts_tasks).filter(|step| step.image().is_some() || step.replicas().is_some())

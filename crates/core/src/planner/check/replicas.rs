@@ -23,8 +23,8 @@ use crate::world::rejections::Rejections;
 const PLACED: u64 = 1000;
 
 pub(crate) fn check(group: &GroupKey, service: &Service, from: u64, to: u64, world: &World) -> Vec<Finding> {
-    let said = [databases(service, to), shared_storage(service, from, to), control_plane(service, from, to)];
-    let found = said.into_iter().flatten().map(|said| said.about(&[service], world));
+    let result = [databases(service, to), shared_storage(service, from, to), control_plane(service, from, to)];
+    let found = result.into_iter().flatten().map(|result| result.about(&[service], world));
     found.chain(resets(group, service, to, world)).collect()
 }
 

@@ -15,13 +15,13 @@ use crate::swarm::{PartsHash, RollbackOrigin, Service};
 /// that the image failed with.
 pub(super) fn lower_if_settings_changed(input: &Inputs<'_>, draft: &Draft<'_>, finding: Finding) -> Finding {
     let named = || draft.proposed(input).filter(|proposed| finding.services.contains(&proposed.after.name));
-    let is_mended = if finding.is(Code::FailedHere) || finding.is(Code::BringsBack) {
+    let is_repaired = if finding.is(Code::FailedHere) || finding.is(Code::BringsBack) {
         named().all(|proposed| is_untried(input, proposed))
     } else {
         finding.is(Code::FailsElsewhere)
             && named().all(|proposed| changes_all_that_fail(input, draft, proposed.after.image()))
     };
-    if !is_mended || named().next().is_none() || input.restores_release() {
+    if !is_repaired || named().next().is_none() || input.restores_release() {
         return finding;
     }
     let message = "this image has failed before, but with other settings".to_owned();

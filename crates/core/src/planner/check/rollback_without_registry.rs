@@ -23,15 +23,15 @@ use crate::world::World;
 /// If the registry reports the image as missing, the warning also requires that every node that may get a task has run
 /// the image. The previous spec of a failing service is exempt from this requirement.
 pub(crate) fn assess(case: &ImageCheckInput<'_>, service: &Service, why: &LookupError) -> FindingWithoutSubject {
-    let said = failure(case.image, why, true);
-    if said.severity != Severity::Error {
-        return said;
+    let finding = failure(case.image, why, true);
+    if finding.severity != Severity::Error {
+        return finding;
     }
     if (why.is_missing() || *why == LookupError::ImageId) && is_on_no_node(case, service) {
-        let message = said.message + &whereabouts(case, service);
+        let message = finding.message + &whereabouts(case, service);
         return FindingWithoutSubject::new(
             Severity::Error,
-            said.code,
+            finding.code,
             message,
             "build or push the image again, or choose another image",
         );
@@ -44,7 +44,7 @@ pub(crate) fn assess(case: &ImageCheckInput<'_>, service: &Service, why: &Lookup
     let is_last_hope = is_previous(service, case.image) && case.world.is_unsettled(service);
     let may_be_cached = (ran || has_copy(case.world, service, case.image)) && !is_gone;
     if !is_last_hope && !may_be_cached {
-        return said;
+        return finding;
     }
     let message = format!("{}{}", reason(case.image, why), whereabouts(case, service));
     let hint = "use " + Flag::Unverified + " to continue without the registry";

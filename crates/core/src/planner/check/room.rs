@@ -5,7 +5,8 @@
 
 use crate::finding::{Code, FindingWithoutSubject, Severity};
 use crate::swarm::{
-    Availability, EditableFields, Node, NodeLoads, OwnTasks, Refusal, Service, ServiceMode, UpdateState, admits, listed,
+    Availability, EditableFields, Node, NodeLoads, OwnTasks, SchedulerRefusal, Service, ServiceMode, UpdateState,
+    admits, listed,
 };
 use crate::text::command::Command;
 use crate::text::command::Flag;
@@ -88,18 +89,18 @@ pub(super) fn check(
 }
 
 /// Returns a hint on how to make room for a task. `refusals` lists why each eligible node cannot take the task.
-pub(super) fn remedy(refusals: &[(&Node, Refusal)]) -> Hint {
+pub(super) fn remedy(refusals: &[(&Node, SchedulerRefusal)]) -> Hint {
     let is_inactive = refusals.iter().any(|(node, _)| node.availability != Availability::Active);
     // An unavailable node is the cause only if no other node refuses.
-    let first = refusals.iter().map(|(_, refusal)| refusal).find(|refusal| **refusal != Refusal::Unavailable);
+    let first = refusals.iter().map(|(_, refusal)| refusal).find(|refusal| **refusal != SchedulerRefusal::Unavailable);
     let advice = match first {
-        Some(Refusal::Resources(_)) => "free resources on a node, or lower the service's reservations",
-        Some(Refusal::HostModePort(_)) => "free the port on a node, or publish another one",
-        Some(Refusal::MaxPerNode(_)) if is_inactive => {
+        Some(SchedulerRefusal::Resources(_)) => "free resources on a node, or lower the service's reservations",
+        Some(SchedulerRefusal::HostModePort(_)) => "free the port on a node, or publish another one",
+        Some(SchedulerRefusal::MaxPerNode(_)) if is_inactive => {
             "make another node available, or raise the service's `max_replicas_per_node`"
         }
-        Some(Refusal::MaxPerNode(_)) => "add a node, or raise the service's `max_replicas_per_node`",
-        Some(Refusal::Plugin(_)) => "install the plugin on a node first",
+        Some(SchedulerRefusal::MaxPerNode(_)) => "add a node, or raise the service's `max_replicas_per_node`",
+        Some(SchedulerRefusal::Plugin(_)) => "install the plugin on a node first",
         _ if is_inactive => return format!("make a node available first: {}", Command::activate_a_node()).into(),
         _ if refusals.is_empty() => "add a node that matches the service's constraints and platforms, or change those",
         _ => "start the nodes that do not respond, or add another one",
@@ -147,12 +148,13 @@ mod tests {
     fn a_node_is_to_be_activated_only_if_one_is_not_active() {
         let active = sample::node("a");
         let paused = Node { availability: Availability::Pause, ..sample::node("b") };
-        let hint = |nodes: &[(&Node, Refusal)]| remedy(nodes).split([' ', ':']).take(3).collect::<Vec<_>>().join(" ");
-        let full = Refusal::MaxPerNode(1);
-        assert_eq!(hint(&[(&active, full.clone()), (&paused, Refusal::Unavailable)]), "make another node");
+        let hint =
+            |nodes: &[(&Node, SchedulerRefusal)]| remedy(nodes).split([' ', ':']).take(3).collect::<Vec<_>>().join(" ");
+        let full = SchedulerRefusal::MaxPerNode(1);
+        assert_eq!(hint(&[(&active, full.clone()), (&paused, SchedulerRefusal::Unavailable)]), "make another node");
         assert_eq!(hint(&[(&active, full)]), "add a node,");
-        assert_eq!(hint(&[(&paused, Refusal::Unavailable)]), "make a node");
-        assert_eq!(hint(&[(&active, Refusal::Unavailable)]), "start the nodes");
+        assert_eq!(hint(&[(&paused, SchedulerRefusal::Unavailable)]), "make a node");
+        assert_eq!(hint(&[(&active, SchedulerRefusal::Unavailable)]), "start the nodes");
         assert_eq!(hint(&[]), "add a node");
     }
 

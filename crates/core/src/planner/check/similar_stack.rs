@@ -21,7 +21,8 @@ pub fn similar_stack(group: &GroupKey, images: &[FileImage], world: &World) -> O
     }
     let names: BTreeSet<&String> = images.iter().map(|file| &file.service).collect();
     let alike = world.groups().filter(|(other, ids)| {
-        let shared = world.members(other).filter(|it| names.contains(&format!("{}_{}", group.name, member_of(it))));
+        let shared =
+            world.members(other).filter(|service| names.contains(&format!("{}_{}", group.name, member_of(service))));
         other.kind == GroupKind::Stack && 2 * shared.count() > ids.len().min(names.len())
     });
     let meant = nearest(

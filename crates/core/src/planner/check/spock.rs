@@ -4,7 +4,7 @@
 //! pgEdge's control plane writes the setting when it updates a database. The version in the database spec also follows
 //! a direct update, so the spec does not show whether the setting is present.
 
-use super::data_step::Comparison;
+use super::data_step::ImageComparison;
 use super::image_check_input::ImageCheckReason;
 use crate::finding::{Code, Finding, Severity};
 use crate::plan::{PlanKind, Step};
@@ -41,7 +41,7 @@ pub(super) fn check(input: &Inputs<'_>, draft: &Draft<'_>, step: &Step, service:
     }
 
     let case = input.image_case(service, &target, ImageCheckReason::Back);
-    let (running, new) = Comparison::with_last_healthy(&case, service)?.versions(Product::postgresql());
+    let (running, new) = ImageComparison::with_last_healthy(&case, service)?.versions(Product::postgresql());
     let (running, new) = running.zip(new)?;
     let needs = needs_setting(&new)?;
     if needs == needs_setting(&running)? {

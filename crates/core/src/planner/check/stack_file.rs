@@ -96,8 +96,10 @@ pub fn check(group: &GroupKey, images: &[FileImage], in_force: &PinDoc, world: &
                 .or_else(|| facts.why_unpullable(&image.text, world.nodes.values()));
             let failed = why.map(|why| image::failure(image, &why, false));
             // Report both the failed lookup and the missing signature, because the operator may override the first.
-            let said = failed.into_iter().chain(signatures::unsigned(image, facts));
-            found.extend(said.map(|said| about(said.severity, said.code, said.message).hint(said.hint)));
+            let problem = failed.into_iter().chain(signatures::unsigned(image, facts));
+            found.extend(
+                problem.map(|problem| about(problem.severity, problem.code, problem.message).hint(problem.hint)),
+            );
             continue;
         };
         let digest = facts.digest(&image.text);

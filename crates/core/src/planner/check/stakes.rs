@@ -8,7 +8,7 @@ use std::collections::BTreeSet;
 use crate::finding::{Code, Finding, Severity};
 use crate::image::registry::{Fact, FactQuery, FactSource, Facts, ImageConfig, is_answered};
 use crate::plan::{Step, StepState};
-use crate::planner::check::Checked;
+use crate::planner::check::CheckResult;
 use crate::planner::interruptions::{How, Interruption, interruptions};
 use crate::planner::{Draft, Inputs, NAMED, about};
 use crate::reference::ImageRef;
@@ -131,14 +131,14 @@ fn image_config<'a>(facts: &'a Facts, reference: &str, wants: &mut Vec<FactQuery
 fn lost_data(
     input: &Inputs<'_>,
     draft: &Draft<'_>,
-    one: &Interruption<'_>,
+    interruption: &Interruption<'_>,
     wants: &mut Vec<FactQuery>,
 ) -> Option<Finding> {
-    let exposure = Exposure::of(input.world, one.service);
-    if one.at_once == 0 || !exposure.runs() || draft.subject(one.service).is_disposable() {
+    let exposure = Exposure::of(input.world, interruption.service);
+    if interruption.at_once == 0 || !exposure.runs() || draft.subject(interruption.service).is_disposable() {
         return None;
     }
-    unprotected_data(exposure, input.facts, one.service, wants)
+    unprotected_data(exposure, input.facts, interruption.service, wants)
 }
 
 fn unprotected_data(
@@ -195,25 +195,25 @@ fn data_stays(service: &Service, exposure: Exposure<'_>, hosts: &BTreeSet<&str>,
 }
 
 /// Reports the plan's risks to data, to database primaries and to cluster majorities.
-pub(super) fn check(input: &Inputs<'_>, draft: &Draft<'_>) -> Checked {
-    let mut checked = Checked::default();
+pub(super) fn check(input: &Inputs<'_>, draft: &Draft<'_>) -> CheckResult {
+    let mut checked = CheckResult::default();
     let all = interruptions(input, draft);
     let mut weighed: Vec<Voters<'_>> = Vec::new();
-    for one in &all {
+    for interruption in &all {
         let found = [
-            lost_data(input, draft, one, &mut checked.wants),
-            left_data(input, draft, one, &mut checked.wants),
-            unguarded_primary(input, draft, one, &all),
+            lost_data(input, draft, interruption, &mut checked.wants),
+            left_data(input, draft, interruption, &mut checked.wants),
+            unguarded_primary(input, draft, interruption, &all),
         ];
-        let step = &draft.steps[one.at];
+        let step = &draft.steps[interruption.at];
         for mut finding in found.into_iter().flatten() {
             if step.node().is_some() {
-                finding.subject = clean(&one.service.name);
+                finding.subject = clean(&interruption.service.name);
             }
             checked.findings.push(finding.on([step.name.clone()]));
         }
-        if !weighed.iter().any(|voters| voters.includes(one.service)) {
-            weighed.extend(Voters::of(input.world, one.service));
+        if !weighed.iter().any(|voters| voters.includes(interruption.service)) {
+            weighed.extend(Voters::of(input.world, interruption.service));
         }
     }
     checked.findings.extend(weighed.iter().filter_map(|voters| lost_majority(input, voters, &all)));
@@ -224,18 +224,19 @@ pub(super) fn check(input: &Inputs<'_>, draft: &Draft<'_>) -> Checked {
 fn left_data(
     input: &Inputs<'_>,
     draft: &Draft<'_>,
-    one: &Interruption<'_>,
+    interruption: &Interruption<'_>,
     wants: &mut Vec<FactQuery>,
 ) -> Option<Finding> {
     let world = input.world;
-    let before = Exposure::of(world, one.service);
+    let before = Exposure::of(world, interruption.service);
     // For a restart, the labels in the new spec decide whether the data matters.
-    let data = if one.how == How::Restart { &one.service.needs.local_data } else { before.local_data() };
+    let data =
+        if interruption.how == How::Restart { &interruption.service.needs.local_data } else { before.local_data() };
     let data = Some(data).filter(|data| !data.is_empty()).map(|data| clean(&data.join(", ")))?;
-    match one.how {
+    match interruption.how {
         How::Restart => {
-            let subject = draft.subject(one.service);
-            if subject.constraints != one.service.constraints && !world.knows_history(&subject.id) {
+            let subject = draft.subject(interruption.service);
+            if subject.constraints != interruption.service.constraints && !world.knows_history(&subject.id) {
                 wants.push(FactQuery::Tasks(subject.id.clone()));
             }
             let hosts = Some(before.hosts()).filter(|hosts| !hosts.is_empty())?;
@@ -249,10 +250,12 @@ fn left_data(
             Some(finding)
         }
         How::Drain { moves } => {
-            let message =
-                format!("the task moves, but the data in {data} stays on {}", clean(&draft.steps[one.at].name));
+            let message = format!(
+                "the task moves, but the data in {data} stays on {}",
+                clean(&draft.steps[interruption.at].name)
+            );
             let hint = "make sure that the storage is shared, or that the service can run without this data";
-            moves.then(|| about(one.service, Severity::Warning, Code::DataStays, message).hint(hint))
+            moves.then(|| about(interruption.service, Severity::Warning, Code::DataStays, message).hint(hint))
         }
         How::Stop | How::Shrink => {
             let hosts = Some(before.hosts()).filter(|hosts| !hosts.is_empty() && before.may_roam())?;
@@ -260,11 +263,13 @@ fn left_data(
                 "the data in {data} stays on {}, but the service may later start on another node",
                 named(&hosts)
             );
-            Some(about(one.service, Severity::Info, Code::DataStays, message))
+            Some(about(interruption.service, Severity::Info, Code::DataStays, message))
         }
         // A service that was created with 0 replicas and never updated has no data yet.
-        How::Start if one.service.previous.is_none() => None,
-        How::Start => data_stays(one.service, before, &hosts_at_stop(input, one.service, wants), "start"),
+        How::Start if interruption.service.previous.is_none() => None,
+        How::Start => {
+            data_stays(interruption.service, before, &hosts_at_stop(input, interruption.service, wants), "start")
+        }
     }
 }
 
@@ -291,38 +296,40 @@ fn hosts_at_stop<'a>(input: &Inputs<'a>, service: &Service, wants: &mut Vec<Fact
 fn unguarded_primary(
     input: &Inputs<'_>,
     draft: &Draft<'_>,
-    one: &Interruption<'_>,
+    interruption: &Interruption<'_>,
     all: &[Interruption<'_>],
 ) -> Option<Finding> {
-    let (exposure, step) = (Exposure::of(input.world, one.service), &draft.steps[one.at]);
-    if !one.stops_member() || step.via().is_some() || step.guards(&one.service.id) || !exposure.runs() {
+    let (exposure, step) = (Exposure::of(input.world, interruption.service), &draft.steps[interruption.at]);
+    if !interruption.stops_member() || step.via().is_some() || step.guards(&interruption.service.id) || !exposure.runs()
+    {
         return None;
     }
     let followers = exposure.followers();
     let goes_too =
-        |follower: &&Service| all.iter().any(|other| other.service.id == follower.id && other.how == one.how);
+        |follower: &&Service| all.iter().any(|other| other.service.id == follower.id && other.how == interruption.how);
     // `roles-unknown` already covers an update of several members, and an operator who stops all members expects writes
     // to stop.
-    let is_told = if one.how == How::Restart { followers.iter().any(goes_too) } else { followers.iter().all(goes_too) };
+    let is_told =
+        if interruption.how == How::Restart { followers.iter().any(goes_too) } else { followers.iter().all(goes_too) };
     if followers.is_empty() || is_told {
         return None;
     }
     let message = "the primary stops without a switchover: writes stop until it is back or a replica takes over";
     // A pgEdge instance fails over automatically.
-    if is_postgres(one.service) || input.is_rollback() {
-        return Some(about(one.service, Severity::Info, Code::WritesStop, message));
+    if is_postgres(interruption.service) || input.is_rollback() {
+        return Some(about(interruption.service, Severity::Info, Code::WritesStop, message));
     }
     let hint = format!("switch over first, or give the service the label `{STEP_DOWN_LABEL}`");
-    Some(about(one.service, Severity::Warning, Code::WritesStop, message).hint(hint))
+    Some(about(interruption.service, Severity::Warning, Code::WritesStop, message).hint(hint))
 }
 
 /// Warns if so many voting members of a cluster, such as etcd, would be down at once that the rest lose their majority.
 fn lost_majority(input: &Inputs<'_>, voters: &Voters<'_>, all: &[Interruption<'_>]) -> Option<Finding> {
     let (mut running, mut least) = (voters.running, voters.running);
-    for one in all.iter().filter(|interruption| voters.includes(interruption.service)) {
-        let health = input.world.health(&one.service.id)?;
-        let left = running.saturating_sub(one.at_once.min(health.running));
-        match one.how {
+    for voter in all.iter().filter(|interruption| voters.includes(interruption.service)) {
+        let health = input.world.health(&voter.service.id)?;
+        let left = running.saturating_sub(voter.at_once.min(health.running));
+        match voter.how {
             // Restarting a cluster's only member is no worse than restarting any other single-task service.
             How::Restart if voters.members == 1 => {}
             // The next step starts only after the tasks of this step are running.

@@ -3,7 +3,7 @@
 use super::image_check_input::ImageCheckReason;
 use super::planned_update::PlannedUpdate;
 use super::{
-    Checked, ReplacementOrder, data_step, database_order, other_causes, planned_update, removed_secrets, replicas,
+    CheckResult, ReplacementOrder, data_step, database_order, other_causes, planned_update, removed_secrets, replicas,
     spock, versions,
 };
 use crate::finding::{Code, Finding, FindingWithoutSubject, Severity};
@@ -19,8 +19,8 @@ use crate::text::command::{Command, Flag};
 use crate::text::{Hint, join_names, quoted};
 use crate::timeline::{JobState, Workload};
 
-pub(super) fn check(input: &Inputs<'_>, draft: &Draft<'_>) -> Checked {
-    let mut checked = Checked::default();
+pub(super) fn check(input: &Inputs<'_>, draft: &Draft<'_>) -> CheckResult {
+    let mut checked = CheckResult::default();
     let Inputs { world, facts, .. } = *input;
     let loads = world.loads();
     let pins = draft.pins_afterwards();
@@ -78,11 +78,11 @@ fn rollout(input: &Inputs<'_>, step: &Step, service: &Service) -> Option<Finding
     let tasks = world.tasks(&service.id);
     let found = if let Some(count) = step.replicas() {
         let found = replicas::rollout(service, tasks, count.to, input.now)?;
-        FindingWithoutSubject { hint: other_causes::way_out_of_pause(world, service).unwrap_or(found.hint), ..found }
+        FindingWithoutSubject { hint: other_causes::paused_update_hint(world, service).unwrap_or(found.hint), ..found }
     } else {
         // A new task template is the usual way to recover from a paused rollout or an interrupted deploy.
         let is_left = service.is_rollout_paused() || last_deploy_of(world, input.service(step)?).is_some();
-        let mends = step.expects.workload != Workload::Server
+        let repairs = step.expects.workload != Workload::Server
             || (is_left
                 && step.rewrite().is_some_and(|rewrite| rewrite.replaces == crate::plan::Replaced::ForTemplate));
         // New constraints are the way to recover from an update that is waiting for a node.
@@ -91,7 +91,7 @@ fn rollout(input: &Inputs<'_>, step: &Step, service: &Service) -> Option<Finding
         planned_update::rollout(
             service,
             tasks,
-            mends || finds_node || input.is_rollback() || input.restores_release(),
+            repairs || finds_node || input.is_rollback() || input.restores_release(),
             world.heard.unwrap_or_default(),
         )?
     };
@@ -167,9 +167,9 @@ fn overwritten(
 ) -> Option<Finding> {
     let target = redone(&service.editable_fields, &edit.edits, &edit.to.image);
     // The control plane does not overwrite a change that it made itself.
-    let said = planned_update::owner(input.group, service, &target).filter(|_| step.via().is_none())?;
+    let finding = planned_update::owner(input.group, service, &target).filter(|_| step.via().is_none())?;
     let image = &target.image;
-    let Some(managed) = draft.managed.filter(|managed| managed.takes_images()) else { return Some(said) };
+    let Some(managed) = draft.managed.filter(|managed| managed.takes_images()) else { return Some(finding) };
     let is_of_manifest = || {
         input
             .facts

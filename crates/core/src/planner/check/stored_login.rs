@@ -7,7 +7,7 @@ use crate::finding::{Code, Finding, Severity};
 use crate::history::unread;
 use crate::image::registry::FactQuery;
 use crate::plan::{CredentialOrigin, CredentialPolicy, Step, StepState};
-use crate::planner::check::Checked;
+use crate::planner::check::CheckResult;
 use crate::planner::{Draft, Inputs, about};
 use crate::reference::ImageRef;
 use crate::swarm::{Service, Task};
@@ -15,8 +15,8 @@ use crate::text::command::Flag;
 use crate::time::Time;
 
 /// Suggests sending the operator's registry credentials for each service whose stored credentials seem to be refused.
-pub(super) fn check(input: &Inputs<'_>, draft: &Draft<'_>) -> Checked {
-    let mut checked = Checked::default();
+pub(super) fn check(input: &Inputs<'_>, draft: &Draft<'_>) -> CheckResult {
+    let mut checked = CheckResult::default();
     for step in draft.steps.iter().filter(|step| step.action.is_active()).filter_map(Step::image) {
         if input.options.sending == CredentialPolicy::Auto
             && step.credentials == CredentialOrigin::Stored

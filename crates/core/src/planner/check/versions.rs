@@ -9,10 +9,10 @@ use crate::history::images_had;
 use crate::image::registry::{FactQuery, ImageInfo, Stability, VersionEntry, VersionManifest, named_base};
 use crate::pinning::{image_of_manifest, requested_versions};
 use crate::pins::PinDoc;
-use crate::planner::check::data_step::{self, Comparison};
+use crate::planner::check::data_step::{self, ImageComparison};
 use crate::planner::check::image_check_input::{ImageCheckInput, ImageCheckReason};
 use crate::reference::base_system::BaseSystem;
-use crate::reference::release::{Release, is_older};
+use crate::reference::release::{ReleaseTag, is_older};
 use crate::reference::tag::{PgEdgeTag, TagScheme, Version};
 use crate::reference::{ImageRef, apart, same, short};
 use crate::swarm::{Service, is_postgres};
@@ -36,10 +36,14 @@ pub fn check(case: &ImageCheckInput<'_>) -> Vec<Finding> {
 
 /// Returns the queries for comparing a new image with the last image that ran healthy.
 pub(crate) fn queries(case: &ImageCheckInput<'_>, service: &Service) -> BTreeSet<FactQuery> {
-    let is_needed = |comparison: &Comparison<'_>| {
+    let is_needed = |comparison: &ImageComparison<'_>| {
         comparison.may_hold_data() || releases_of_two_schemes(&comparison.before, case.image).is_some()
     };
-    Comparison::with_last_healthy(case, service).filter(is_needed).iter().flat_map(Comparison::descriptions).collect()
+    ImageComparison::with_last_healthy(case, service)
+        .filter(is_needed)
+        .iter()
+        .flat_map(ImageComparison::descriptions)
+        .collect()
 }
 
 fn pg_tag(image: &ImageRef) -> Option<PgEdgeTag> {
@@ -83,15 +87,15 @@ fn mismatch(case: &ImageCheckInput<'_>, doc: &PinDoc, service: &Service) -> Opti
 
 /// Returns both parsed tags if a repository has switched between version numbers and dates, so that the tags cannot be
 /// compared directly.
-fn releases_of_two_schemes(old: &ImageRef, new: &ImageRef) -> Option<(Release, Release)> {
-    let releases = Release::parse(old.tag.as_deref()?).zip(Release::parse(new.tag.as_deref()?));
+fn releases_of_two_schemes(old: &ImageRef, new: &ImageRef) -> Option<(ReleaseTag, ReleaseTag)> {
+    let releases = ReleaseTag::parse(old.tag.as_deref()?).zip(ReleaseTag::parse(new.tag.as_deref()?));
     releases.filter(|(of_old, of_new)| old.same_repository(new) && !of_old.scheme.is_comparable(of_new.scheme))
 }
 
 /// True if the image being checked dates from an earlier year than the service's earlier image. Applies only if one tag
 /// is a date and the other is a version number.
-fn is_of_earlier_year(case: &ImageCheckInput<'_>, comparison: &Comparison<'_>) -> bool {
-    let year = |release: &Release, about: Option<&ImageInfo>| {
+fn is_of_earlier_year(case: &ImageCheckInput<'_>, comparison: &ImageComparison<'_>) -> bool {
+    let year = |release: &ReleaseTag, about: Option<&ImageInfo>| {
         // A reproducible build has a fake timestamp, such as 1970, which `TagScheme::year` rejects.
         let built = || TagScheme::year(about?.created()?.date(0).get(..4)?);
         TagScheme::year(&release.version.major().to_string()).or_else(built)
@@ -103,7 +107,7 @@ fn is_of_earlier_year(case: &ImageCheckInput<'_>, comparison: &Comparison<'_>) -
 /// Reports a downgrade from the last image that ran healthy. The finding is informational if the older image has run in
 /// the service before, and a warning otherwise.
 fn older(case: &ImageCheckInput<'_>, service: &Service) -> Option<FindingWithoutSubject> {
-    let comparison = Comparison::with_last_healthy(case, service)?;
+    let comparison = ImageComparison::with_last_healthy(case, service)?;
     let before = &comparison.before;
     let by_tags = is_older(case.image.tag_or_latest(), before.tag_or_latest());
     let versions = comparison.product().map(|product| comparison.versions(product));
@@ -138,7 +142,7 @@ fn was_scheduled_with(case: &ImageCheckInput<'_>, service: &Service, image: &str
 /// Warns if a database's image changes its base system, such as from Alpine to Debian. A different C library sorts text
 /// differently, which can corrupt indexes.
 fn family(case: &ImageCheckInput<'_>, service: &Service) -> Option<FindingWithoutSubject> {
-    let comparison = Comparison::with_last_healthy(case, service)?;
+    let comparison = ImageComparison::with_last_healthy(case, service)?;
     if !comparison.product()?.sorts_by_c_library || case.ran_in(service) {
         return None;
     }
@@ -212,8 +216,8 @@ fn compare_with_manifest(case: &ImageCheckInput<'_>, doc: &PinDoc, service: &Ser
         let hint = format!("nothing to do; `image = \"manifest\"` would pull it from {}", of_entry.host);
         return Some(FindingWithoutSubject::new(Severity::Info, Code::EqualsManifest, message, hint));
     }
-    if let Some(said) = newer_build(entry, case.image) {
-        return Some(said);
+    if let Some(finding) = newer_build(entry, case.image) {
+        return Some(finding);
     }
     let theirs = if of_entry.same_repository(case.image) { of_entry.tag_or_latest() } else { &entry.image };
     let message = format!("the version manifest lists another image for {}: {theirs}", entry.label());

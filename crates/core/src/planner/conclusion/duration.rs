@@ -91,7 +91,9 @@ fn of_member(step: &Step) -> Duration {
     let replication = if step.awaits_replication() { STEADY_REPLICATION } else { Duration::ZERO };
     replication
         + match step.member_rule() {
-            Some(rule) if rule.switches_over && step.tries_build() && step.via().is_none() => MEMBER * 2 + NEW_PRIMARY,
+            Some(rule) if rule.switches_over && step.updates_image() && step.via().is_none() => {
+                MEMBER * 2 + NEW_PRIMARY
+            }
             Some(rule) if rule.switches_over => MEMBER * 2,
             _ if step.is_member() => MEMBER,
             _ => Duration::ZERO,

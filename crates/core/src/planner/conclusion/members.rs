@@ -45,7 +45,8 @@ fn unwatched_members(input: &Inputs<'_>, members: &[(&Step, &Service)]) -> Optio
     } else {
         "pinnace does not know their roles, and cannot check their replication"
     };
-    let checks: Vec<Option<bool>> = members.iter().map(|(step, one)| has_health_check(input, step, one)).collect();
+    let checks: Vec<Option<bool>> =
+        members.iter().map(|(step, member)| has_health_check(input, step, member)).collect();
     let health = match checks.iter().filter(|check| **check == Some(false)).count() {
         0 if checks.contains(&None) => "; with no known health check, a member counts as ready as soon as it starts",
         0 => "",

@@ -69,8 +69,8 @@ fn accept_returned(input: &Inputs<'_>, draft: &mut Draft<'_>, scope: &Scope) {
     draft.wants.extend(found.wants);
     for service in input.members_in(scope) {
         let Some(returned) = found.services.get(&service.id) else { continue };
-        let told = returned.describe(|at| format!("on {} {} UTC", at.date(0), &at.clock(0)[..5]));
-        draft.findings.push(about(service, Severity::Info, Code::Drifted, format!("accepts that {told}")));
+        let description = returned.describe(|at| format!("on {} {} UTC", at.date(0), &at.clock(0)[..5]));
+        draft.findings.push(about(service, Severity::Info, Code::Drifted, format!("accepts that {description}")));
         draft.accepts.push(returned.acceptance(service));
     }
 }
@@ -95,8 +95,9 @@ fn accept(input: &Inputs<'_>, draft: &mut Draft<'_>, drifted: &[(&Service, Drift
     let mut text = input.pins_before.clone().unwrap_or_default();
     let (mut edits, mut keys) = (Vec::new(), BTreeSet::new());
     for (service, drift) in drifted {
-        let same =
-            |other: &Service| drifted.iter().any(|(one, _)| one.id == other.id && one.image() == service.image());
+        let same = |other: &Service| {
+            drifted.iter().any(|(drifting, _)| drifting.id == other.id && drifting.image() == service.image())
+        };
         let mut covered = pinning::covered_by(&drift.key, input.group, input.world).into_iter();
         let key = if covered.all(same) { drift.key.clone() } else { input.own_key(&input.pins, service) };
         if keys.insert(key.clone()) {

@@ -81,7 +81,7 @@ fn image_step(input: &Inputs<'_>, service: &Service, target: &EditableFields) ->
     let from = SpecImage::new(service.image());
     ImageStep {
         edits: edits(&service.editable_fields, target),
-        fared: ImageRecord { ran: past.is_good() && !past.in_sibling, failed: past.has_failed(), is_job },
+        track_record: ImageRecord { ran: past.is_good() && !past.in_sibling, failed: past.has_failed(), is_job },
         ..ImageStep::new(service.id.clone(), from, SpecImage::new(&target.image), service.rest.clone())
     }
 }

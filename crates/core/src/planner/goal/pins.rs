@@ -83,9 +83,9 @@ pub(crate) fn pin(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Service, 
         return;
     }
     if is_equivalent(service.image(), &image.text) {
-        if let Some(said) = check::running_image_checks::by_tag(&image) {
-            let finding = Finding::new(said.severity, Code::RunsByTag, member_of(service), said.message);
-            draft.findings.push(finding.hint(said.hint));
+        if let Some(warning) = check::running_image_checks::by_tag(&image) {
+            let finding = Finding::new(warning.severity, Code::RunsByTag, member_of(service), warning.message);
+            draft.findings.push(finding.hint(warning.hint));
         }
         return keep(input, draft, service, StepAction::None, vec![reason, Note::HasImage]);
     }

@@ -144,8 +144,8 @@ fn set_replicas<'a>(
         }
     }
     let kind = match super::image_step(input, service, &service.editable_fields) {
-        ImageStep { service, rest, from: image, fared, .. } if is_change => {
-            StepKind::Scale(ScaleStep { service, edit, rest, image, fared, lands })
+        ImageStep { service, rest, from: image, track_record, .. } if is_change => {
+            StepKind::Scale(ScaleStep { service, edit, rest, image, track_record, lands })
         }
         idle => StepKind::Image(idle),
     };

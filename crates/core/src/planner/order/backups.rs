@@ -16,7 +16,7 @@ pub(super) fn back_up_first(input: &Inputs<'_>, draft: &mut Draft<'_>) {
     if input.is_rollback() || input.restores_release() {
         return;
     }
-    for step in draft.steps.iter_mut().filter(|step| step.tries_build() && !step.is_job()) {
+    for step in draft.steps.iter_mut().filter(|step| step.updates_image() && !step.is_job()) {
         let Some(service) = input.service(step).filter(|service| service.has_backup_command()) else { continue };
         let why_not = if input.allows(Code::NoBackup) {
             "you allowed the update without a backup"

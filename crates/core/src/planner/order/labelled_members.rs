@@ -51,36 +51,36 @@ pub(crate) fn guard_labelled_members(input: &Inputs<'_>, draft: &mut Draft<'_>) 
     }
     let mut all = interruptions(input, draft);
     all.retain(|interruption| interruption.stops_member() && draft.steps[interruption.at].via().is_none());
-    for one in &all {
+    for stop in &all {
         // For an update, `add_precautions` has already reported these labels.
-        if one.how != How::Restart {
-            let name = &draft.steps[one.at].name;
-            draft.findings.extend(ignored_labels(one.service, Severity::Info).map(|found| found.on([name.clone()])));
+        if stop.how != How::Restart {
+            let name = &draft.steps[stop.at].name;
+            draft.findings.extend(ignored_labels(stop.service, Severity::Info).map(|found| found.on([name.clone()])));
         }
         let [asks, steps_down] =
-            [READY_LABEL, STEP_DOWN_LABEL].map(|label| one.service.member_command(label).is_some());
+            [READY_LABEL, STEP_DOWN_LABEL].map(|label| stop.service.member_command(label).is_some());
         if !asks && !steps_down {
             continue;
         }
-        let cluster = members(world, one.service);
+        let cluster = members(world, stop.service);
         let stays = |member: &&Service| {
             Exposure::of(world, member).runs() && !all.iter().any(|other| other.service.id == member.id)
         };
         // An operator who stops all members does not expect the cluster to keep working.
-        if one.how != How::Restart && asks && !cluster.iter().any(stays) {
+        if stop.how != How::Restart && asks && !cluster.iter().any(stays) {
             continue;
         }
-        draft.findings.extend(absent_members(input, &draft.steps[one.at], one, &cluster, &all));
-        draft.findings.push(rule_in_words(one, &cluster, [asks, steps_down]));
+        draft.findings.extend(absent_members(input, &draft.steps[stop.at], stop, &cluster, &all));
+        draft.findings.push(rule_in_words(stop, &cluster, [asks, steps_down]));
         let named = |member: &&Service| NamedMember { id: member.id.clone(), member: member_of(member) };
         let rule = LabelledMember {
-            service: one.service.id.clone(),
+            service: stop.service.id.clone(),
             cluster: cluster.iter().map(named).collect(),
             allows_not_whole: input.allows(Code::ClusterNotWhole),
         };
 
-        super::add_member_gate(&mut draft.steps[one.at], asks.then(|| PlannedGate::Ready(rule.clone())));
-        super::add_member_gate(&mut draft.steps[one.at], steps_down.then_some(PlannedGate::StepDown(rule)));
+        super::add_member_gate(&mut draft.steps[stop.at], asks.then(|| PlannedGate::Ready(rule.clone())));
+        super::add_member_gate(&mut draft.steps[stop.at], steps_down.then_some(PlannedGate::StepDown(rule)));
     }
 }
 
@@ -89,36 +89,36 @@ pub(crate) fn guard_labelled_members(input: &Inputs<'_>, draft: &mut Draft<'_>) 
 fn absent_members(
     input: &Inputs<'_>,
     step: &Step,
-    one: &Interruption<'_>,
+    interruption: &Interruption<'_>,
     cluster: &[&Service],
     all: &[Interruption<'_>],
 ) -> Option<Finding> {
     let goes_back = input.is_rollback() || step.action == StepAction::Rollback;
-    if goes_back || !Exposure::of(input.world, one.service).runs() {
+    if goes_back || !Exposure::of(input.world, interruption.service).runs() {
         return None;
     }
     let is_absent = |member: &&&Service| {
         let runs = Exposure::of(input.world, member).runs();
         match all.iter().find(|other| other.service.id == member.id) {
             Some(other) if other.how == How::Restart => false,
-            Some(other) if other.at < one.at => other.how != How::Drain { moves: true },
-            Some(other) => other.at == one.at || !runs,
+            Some(other) if other.at < interruption.at => other.how != How::Drain { moves: true },
+            Some(other) => other.at == interruption.at || !runs,
             None => !runs,
         }
     };
-    let others = cluster.iter().filter(|member| member.id != one.service.id);
+    let others = cluster.iter().filter(|member| member.id != interruption.service.id);
     let absent: Vec<String> = others.filter(is_absent).map(|member| member_of(member)).collect();
     absent.first()?;
     // This member may be failing too, which would make its restart a repair. Only its `pinnace.ready` command can show
     // that.
-    if one.how == How::Restart && !input.allows(Code::ClusterNotWhole) {
+    if interruption.how == How::Restart && !input.allows(Code::ClusterNotWhole) {
         let message = format!(
             "with {} down, this member restarts only if it fails `{READY_LABEL}` too",
             join_names(&absent, NAMED)
         );
-        return Some(Finding::new(Severity::Info, Code::ClusterNotWhole, member_of(one.service), message));
+        return Some(Finding::new(Severity::Info, Code::ClusterNotWhole, member_of(interruption.service), message));
     }
     let message = format!("the cluster would be degraded: {} would be down too", join_names(&absent, NAMED));
-    let finding = Finding::new(Severity::Error, Code::ClusterNotWhole, member_of(one.service), message);
+    let finding = Finding::new(Severity::Error, Code::ClusterNotWhole, member_of(interruption.service), message);
     Some(finding.hint("start the other members first, or stop one member at a time").on([step.name.clone()]))
 }

@@ -11,8 +11,8 @@ use crate::plan::{PlanKind, PlannedGate, Step};
 use crate::planner::interruptions::interruptions;
 use crate::planner::{Draft, Inputs, NAMED};
 use crate::swarm::databases::patroni::{
-    Doubt, Member, MemberRule, MemberService, MemberState, PatroniCluster, PlannedRole, Source, StopDecision, Survey,
-    doubts, members_at_any_scale,
+    Doubt, Member, MemberRule, MemberService, MemberState, PatroniCluster, PlannedRole, StopDecision, Survey,
+    SurveySource, doubts, members_at_any_scale,
 };
 use crate::swarm::databases::{DatabaseReport, Effort, Situation};
 use crate::swarm::safety_labels::PATRONI_LABEL;
@@ -225,7 +225,7 @@ fn predict_gate(
     input: &Inputs<'_>,
     draft: &mut Draft<'_>,
     cluster: &PatroniCluster,
-    one: &Stopped<'_>,
+    stopped: &Stopped<'_>,
     rule: &mut MemberRule,
     before: &[ServiceId],
 ) {
@@ -242,10 +242,10 @@ fn predict_gate(
     }
     let waiting = if is_drain { before.to_vec() } else { Vec::new() };
     let situation = Situation { waiting, goes_back, is_drain, ..Situation::default() };
-    let name = draft.steps[one.at].name.clone();
+    let name = draft.steps[stopped.at].name.clone();
     let about = |severity, code, message: &str| {
-        let subject = cluster.db_node.as_ref().filter(|_| cluster.members.len() == 1).unwrap_or(&one.member.title);
-        Finding::new(severity, code, subject.clone(), with_database(input, cluster, &one.service, message))
+        let subject = cluster.db_node.as_ref().filter(|_| cluster.members.len() == 1).unwrap_or(&stopped.member.title);
+        Finding::new(severity, code, subject.clone(), with_database(input, cluster, &stopped.service, message))
             .on([name.clone()])
     };
     let mut way = then.way(rule, &situation);
@@ -323,8 +323,8 @@ fn rule_in_words(
         }
     };
     let message = match survey.source {
-        Source::Port | Source::Exec => rule.to_owned(),
-        Source::Job | Source::Log => {
+        SurveySource::Port | SurveySource::Exec => rule.to_owned(),
+        SurveySource::Job | SurveySource::Log => {
             format!("{rule}. The roles were read from the logs, and are checked again first")
         }
     };

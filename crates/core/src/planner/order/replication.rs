@@ -47,7 +47,7 @@ pub(super) fn guard_database(input: &Inputs<'_>, draft: &mut Draft<'_>) {
 /// that image.
 fn spreads_trouble(input: &Inputs<'_>, step: &Step) -> Option<Finding> {
     let world = input.world;
-    let service = input.service(step).filter(|service| is_postgres(service) && step.tries_build())?;
+    let service = input.service(step).filter(|service| is_postgres(service) && step.updates_image())?;
     let image = &step.image()?.to.image;
     let has_image = |other: &&Service| is_postgres(other) && is_named(other.image(), image);
     let other = input.members().filter(has_image).find(|other| {

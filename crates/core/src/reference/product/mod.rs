@@ -18,7 +18,7 @@ pub use layout::directory_setting;
 use table::{POSTGRESQL, PRODUCTS, TOOLS};
 
 use crate::reference::ImageRef;
-use crate::reference::release::Release;
+use crate::reference::release::ReleaseTag;
 use crate::reference::tag::{TagScheme, Version};
 
 /// A known program, usually a database, whose data has to survive upgrades.
@@ -63,7 +63,7 @@ pub(crate) struct UpgradeRules {
     pub upgrade: Upgrade,
     /// Intermediate releases that only some upgrade paths must pass through.
     detours: &'static [Detour],
-    refusal: Refusal,
+    refusal: OneWayUpdates,
     /// The product's own upgrade instructions, worded as the start of a hint.
     pub advice: &'static str,
 }
@@ -80,7 +80,7 @@ struct Detour {
 /// Which updates cannot be rolled back, because the older server refuses the data once the newer server has started on
 /// it.
 #[derive(Debug, PartialEq, Eq)]
-enum Refusal {
+enum OneWayUpdates {
     NotKnown,
     AnyUpdate,
     /// An update to another minor version within this major version cannot be rolled back.
@@ -177,7 +177,7 @@ impl Product {
         let marked = tag.split(['-', '_']).find_map(|word| Version::parse(word.strip_prefix(self.version_marker?)?));
         let leading = |text: &str| {
             // `20.04` is the date of a build, or the label that an image inherits from Ubuntu.
-            let release = Release::parse(text).filter(|release| release.scheme != TagScheme::ShortDate)?;
+            let release = ReleaseTag::parse(text).filter(|release| release.scheme != TagScheme::ShortDate)?;
             text.trim_start_matches('v').starts_with(|c: char| c.is_ascii_digit()).then_some(release.version)
         };
         let label = label.and_then(leading);
@@ -243,7 +243,7 @@ impl UpgradeRules {
 
     /// True if the version is precise enough to determine the data format. The version in `mysql:8` is not.
     pub(crate) fn is_decided_by(&self, version: &Version) -> bool {
-        version.numbers().len() >= if self.refusal == Refusal::NotKnown { self.numbers(version) } else { 3 }
+        version.numbers().len() >= if self.refusal == OneWayUpdates::NotKnown { self.numbers(version) } else { 3 }
     }
 
     /// True if the data must be converted or migrated between the two versions.
@@ -265,10 +265,10 @@ impl UpgradeRules {
         }
         let is_patch = old.first(2) == new.first(2);
         match self.refusal {
-            Refusal::NotKnown => false,
-            Refusal::AnyUpdate => true,
-            Refusal::MinorOf(major) => !is_patch && old.major() == major && new.major() == major,
-            Refusal::ExceptPatchesFrom(firsts) => {
+            OneWayUpdates::NotKnown => false,
+            OneWayUpdates::AnyUpdate => true,
+            OneWayUpdates::MinorOf(major) => !is_patch && old.major() == major && new.major() == major,
+            OneWayUpdates::ExceptPatchesFrom(firsts) => {
                 let is_from = |first: &[u64; 3]| old.numbers().starts_with(&first[..2]) && old.numbers() >= &first[..];
                 !(is_patch && firsts.iter().any(is_from))
             }

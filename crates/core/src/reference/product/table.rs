@@ -3,7 +3,7 @@
 //! The directories and environment variables are those of the products' official images and of Bitnami's images.
 //! `docs/reference/upgrade-rules.md` gives the source of each rule.
 
-use super::{Detour, Product, Refusal, Upgrade, UpgradeRules};
+use super::{Detour, OneWayUpdates, Product, Upgrade, UpgradeRules};
 
 /// The defaults for an entry in the table: a database without any upgrade rules.
 const DATABASE: Product = Product {
@@ -28,7 +28,7 @@ const BY_MAJOR: UpgradeRules = UpgradeRules {
     minor_is_safe_from: ALWAYS,
     upgrade: Upgrade::InPlace,
     detours: &[],
-    refusal: Refusal::NotKnown,
+    refusal: OneWayUpdates::NotKnown,
     advice: "",
 };
 
@@ -114,7 +114,14 @@ pub(super) static PRODUCTS: &[Product] = &[
             minor_is_safe_from: NEVER,
             upgrade: Upgrade::InPlaceThrough(&["5.6", "5.7", "8.0", "8.4", "9.7"]),
             // The number of a calendar version does not say whether its line has long-term support.
-            refusal: Refusal::ExceptPatchesFrom(&[[5, 5, 0], [5, 6, 0], [5, 7, 0], [8, 0, 35], [8, 4, 0], [9, 7, 0]]),
+            refusal: OneWayUpdates::ExceptPatchesFrom(&[
+                [5, 5, 0],
+                [5, 6, 0],
+                [5, 7, 0],
+                [8, 0, 35],
+                [8, 4, 0],
+                [9, 7, 0],
+            ]),
             advice: "back up, and run util.checkForServerUpgrade() in MySQL Shell first",
             ..BY_MAJOR
         }),
@@ -159,7 +166,7 @@ pub(super) static PRODUCTS: &[Product] = &[
                 Detour { from: &[8], through: &[8, 19], to: &[9, 1] },
                 Detour { from: &[8], through: &[8, 18], to: &[9] },
             ],
-            refusal: Refusal::AnyUpdate,
+            refusal: OneWayUpdates::AnyUpdate,
             advice: "update to the last minor version, run the Upgrade Assistant and take a snapshot first",
             ..BY_MAJOR
         }),
@@ -173,7 +180,7 @@ pub(super) static PRODUCTS: &[Product] = &[
         directory_settings: &["-Epath.data", "path.data"],
         data_step: Some(UpgradeRules {
             upgrade: Upgrade::InPlaceByMajor,
-            refusal: Refusal::AnyUpdate,
+            refusal: OneWayUpdates::AnyUpdate,
             advice: "update to the last minor version and take a snapshot first",
             ..BY_MAJOR
         }),
@@ -226,7 +233,7 @@ pub(super) static PRODUCTS: &[Product] = &[
         version_variables: &["INFLUXDB_VERSION"],
         data_step: Some(UpgradeRules {
             upgrade: Upgrade::Migration,
-            refusal: Refusal::MinorOf(2),
+            refusal: OneWayUpdates::MinorOf(2),
             advice: "migrate the data first (influxd upgrade, or export and import)",
             ..BY_MAJOR
         }),
@@ -240,7 +247,7 @@ pub(super) static PRODUCTS: &[Product] = &[
         majors: 9..=99,
         data_step: Some(UpgradeRules {
             upgrade: Upgrade::InPlaceByMajor,
-            refusal: Refusal::AnyUpdate,
+            refusal: OneWayUpdates::AnyUpdate,
             advice: "back up its database and its files first",
             ..BY_MAJOR
         }),

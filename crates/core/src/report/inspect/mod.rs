@@ -85,7 +85,7 @@ impl<'a> InspectionInput<'a> {
     }
 
     /// Returns the image for each inspected platform, in the order of the index.
-    pub fn made(&self) -> Result<Vec<PlatformDetails<'a>>, MissingInfo> {
+    pub fn platform_details(&self) -> Result<Vec<PlatformDetails<'a>>, MissingInfo> {
         let about = self.image_info()?;
         if about.entries.is_empty() {
             let platform = about.platform.as_ref();
@@ -140,7 +140,7 @@ impl<'a> InspectionInput<'a> {
             Err(MissingInfo::Pending) => return BTreeSet::from([FactQuery::Image(self.image.text.clone())]),
             Err(_) => return BTreeSet::new(),
         };
-        match self.made() {
+        match self.platform_details() {
             Err(MissingInfo::Pending) => BTreeSet::from([by_digest(&named.digest)]),
             Err(_) => BTreeSet::new(),
             Ok(made) => {
@@ -163,7 +163,7 @@ impl<'a> InspectionInput<'a> {
         if !self.contract.is_some_and(Contract::wants_files) {
             return Vec::new();
         }
-        let made = self.made().unwrap_or_default();
+        let made = self.platform_details().unwrap_or_default();
         let open = made.into_iter().filter(|made| !self.files.contains_key(made.manifest));
         open.filter_map(|made| made.about.ok()).collect()
     }
@@ -172,7 +172,8 @@ impl<'a> InspectionInput<'a> {
     pub fn verdict(&self) -> Option<ContractVerdict> {
         let contract = self.contract?;
         let index = self.image_info().ok()?;
-        let abouts: Vec<&ImageInfo> = self.made().ok()?.iter().map(|made| made.about.ok()).collect::<Option<_>>()?;
+        let abouts: Vec<&ImageInfo> =
+            self.platform_details().ok()?.iter().map(|made| made.about.ok()).collect::<Option<_>>()?;
         // The entries of the index list all platforms, even if only one platform is inspected.
         let abouts: Vec<ImageInfo> =
             abouts.into_iter().map(|about| ImageInfo { entries: index.entries.clone(), ..about.clone() }).collect();
@@ -213,7 +214,7 @@ mod tests {
     use super::{file as file_line, *};
     use crate::image::contract::Contracts;
     use crate::image::registry::{
-        BuildStep, FactSource, FactUpdate, FileEntry, FileKind, ImageConfig, ImageLayer, LayerReadProgress,
+        BuildStep, FactSource, FactUpdate, FileEntry, ImageConfig, ImageFileKind, ImageLayer, LayerReadProgress,
     };
     use crate::sample::NOW;
     use crate::time::Time;
@@ -495,8 +496,11 @@ mod tests {
         assert_eq!(asked.view().wire(false).unwrap().contract.unwrap().kept, None);
 
         let file = |path: &str, kind| FileEntry { path: path.into(), kind, size: 7 };
-        let paths =
-            Arc::new(vec![file("/lib", FileKind::Dir), file("/lib/a.so", FileKind::File), file("/x", FileKind::Link)]);
+        let paths = Arc::new(vec![
+            file("/lib", ImageFileKind::Dir),
+            file("/lib/a.so", ImageFileKind::File),
+            file("/x", ImageFileKind::Link),
+        ]);
         asked.files.insert(digest(2), ImageFilesState::Known(paths.clone()));
         asked.files.insert(
             digest(3),

@@ -5,7 +5,8 @@ use std::time::Duration;
 use super::{ContractVerdict, InspectionInput, MissingInfo, PlatformDetails, images, platforms};
 use crate::image::failure;
 use crate::image::registry::{
-    BASE_DIGEST, BASE_NAME, BaseStatus, FileEntry, FileKind, ImageFilesState, ImageInfo, ImageLayer, LayerReadProgress,
+    BASE_DIGEST, BASE_NAME, BaseStatus, FileEntry, ImageFileKind, ImageFilesState, ImageInfo, ImageLayer,
+    LayerReadProgress,
 };
 use crate::reference::tag::guess_mutability;
 use crate::text::hint::Hint;
@@ -124,8 +125,8 @@ impl InspectionInput<'_> {
         match lack {
             MissingInfo::Pending => vec![toned(LineTone::Quiet, "", format!("asking {} …", self.image.host))],
             MissingInfo::Failed(why) => {
-                let said = failure(self.image, why, false);
-                vec![toned(LineTone::Bad, "error", said.message), toned(LineTone::Quiet, "hint", said.hint)]
+                let finding = failure(self.image, why, false);
+                vec![toned(LineTone::Bad, "error", finding.message), toned(LineTone::Quiet, "hint", finding.hint)]
             }
             MissingInfo::OtherPlatforms(platform, made) => {
                 let made: Vec<String> = made.iter().map(ToString::to_string).collect();
@@ -176,7 +177,7 @@ impl InspectionInput<'_> {
                 }
             }
         }
-        let unread = self.made().unwrap_or_default();
+        let unread = self.platform_details().unwrap_or_default();
         for made in unread.iter().filter(|_| contract.wants_files()) {
             if let Some(state @ (ImageFilesState::Reading(_) | ImageFilesState::Failed(_))) =
                 self.files.get(made.manifest)
@@ -194,11 +195,11 @@ impl InspectionInput<'_> {
 
     /// Lists each platform with its size and digest, then the other entries of the index.
     fn sizes(&self, about: &ImageInfo) -> Vec<LabelledLine> {
-        let mut lines: Vec<LabelledLine> = self.made().unwrap_or_default().iter().map(one_size).collect();
+        let mut lines: Vec<LabelledLine> = self.platform_details().unwrap_or_default().iter().map(one_size).collect();
         let others = about.entries.len() - images(about).count();
         if others > 0 {
             let mut kinds: Vec<&str> =
-                about.entries.iter().filter(|it| !it.kind.is_empty()).map(|it| it.kind.as_str()).collect();
+                about.entries.iter().filter(|entry| !entry.kind.is_empty()).map(|entry| entry.kind.as_str()).collect();
             kinds.sort_unstable();
             kinds.dedup();
             lines.push(toned(LineTone::Quiet, "", format!("other entries: {others} ({})", kinds.join(", "))));
@@ -286,22 +287,22 @@ fn layers(layers: &[ImageLayer]) -> Vec<LabelledLine> {
         let known = ["gzip", "zstd"].into_iter().find(|packing| kind.ends_with(packing));
         known.unwrap_or(if kind.contains("tar") { "tar" } else { "?" }).to_owned()
     };
-    let one = |(nth, layer): (usize, &ImageLayer)| {
+    let layer_line = |(nth, layer): (usize, &ImageLayer)| {
         line(
             format!("{:>2}", nth + 1),
             format!("{:>8}  {:<4}  {}", size(layer.size), packing(&layer.media_type), layer.digest),
         )
     };
-    layers.iter().enumerate().map(one).collect()
+    layers.iter().enumerate().map(layer_line).collect()
 }
 
 fn history(about: &ImageInfo, offset: i32) -> Vec<LabelledLine> {
-    let one = |step: &crate::image::registry::BuildStep| {
+    let step_line = |step: &crate::image::registry::BuildStep| {
         let when = step.created.map(|at| at.date(offset)).unwrap_or_default();
         let tone = if step.empty { LineTone::Quiet } else { LineTone::Plain };
         toned(tone, when, if step.by.is_empty() { "(not recorded)" } else { step.by.as_str() })
     };
-    about.config.history.iter().map(one).collect()
+    about.config.history.iter().map(step_line).collect()
 }
 
 fn files(files: &ImageFilesState) -> Vec<LabelledLine> {
@@ -323,15 +324,15 @@ fn files(files: &ImageFilesState) -> Vec<LabelledLine> {
 
 /// Returns the entries to show in a file listing, which are all entries except directories.
 pub fn listed(files: &[FileEntry]) -> impl Iterator<Item = &FileEntry> {
-    files.iter().filter(|file| file.kind != FileKind::Dir)
+    files.iter().filter(|file| file.kind != ImageFileKind::Dir)
 }
 
 /// Formats a file as a line with its size and path. Links and special files show their kind instead of a size.
 pub fn file(file: &FileEntry) -> LabelledLine {
     let key = match file.kind {
-        FileKind::Link => "link".to_owned(),
-        FileKind::Special => "special".to_owned(),
-        FileKind::File | FileKind::Dir => size(file.size),
+        ImageFileKind::Link => "link".to_owned(),
+        ImageFileKind::Special => "special".to_owned(),
+        ImageFileKind::File | ImageFileKind::Dir => size(file.size),
     };
     line(format!("{key:>8}"), &file.path)
 }

@@ -202,7 +202,8 @@ impl EndedChange<'_> {
     /// Returns the index of a step whose service crashes with both the old and the new version.
     fn failed_both_ways(&self) -> Option<usize> {
         let has_failed_twice = |(at, step): &(usize, &Step)| {
-            let has_new_failed = !self.plan.is_rollback() || step.image().is_some_and(|image| image.fared.failed);
+            let has_new_failed =
+                !self.plan.is_rollback() || step.image().is_some_and(|image| image.track_record.failed);
             self.progress.state(*at) == StepState::Failed
                 && has_new_failed
                 && !step.is_member()
@@ -306,13 +307,17 @@ impl EndedChange<'_> {
             }
         }
         let mut parts = Vec::new();
-        for (names, one, several) in [
+        for (names, singular, several) in [
             (updated, "has the new spec", "have the new spec"),
             (unsure, "may have the new spec", "may have the new spec"),
             (others, "does not", "do not"),
         ] {
             if !names.is_empty() {
-                parts.push(format!("{} {}", join_names(&names, NAMED), if names.len() == 1 { one } else { several }));
+                parts.push(format!(
+                    "{} {}",
+                    join_names(&names, NAMED),
+                    if names.len() == 1 { singular } else { several }
+                ));
             }
         }
         if parts.is_empty() { "some services were removed".to_owned() } else { clean(&parts.join("; ")) }

@@ -9,7 +9,7 @@
 //! They are read only if the caller wants details, or if nothing else orders the builds and the registry does not count
 //! pulls.
 //!
-//! Start at [`Survey::of`], which returns an [`Outdated`] for one service.
+//! Start at [`UpdateFinder::of`], which returns an [`Outdated`] for one service.
 //!
 //! - `moved_tag` finds a new digest for the same tag.
 //! - `newer_tags` finds tags with a higher version.
@@ -133,7 +133,7 @@ pub struct Outdated {
     pub(crate) versions: Option<TagVersions>,
     /// The queries for the build dates and other image metadata that are needed to tell builds apart.
     pub date_queries: BTreeSet<FactQuery>,
-    pub unread: BTreeSet<Unread>,
+    pub unread: BTreeSet<UnreadRegistryData>,
     /// The abbreviated commit from the running image's labels, unless the tag already contains a commit.
     pub commit: Option<String>,
     /// True while a registry query for this service is unanswered.
@@ -148,7 +148,7 @@ pub struct Outdated {
 
 /// Registry data that was not read, and that may hide a newer image.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Unread {
+pub enum UnreadRegistryData {
     /// The build dates of commit tags, which are read only on request.
     Dates,
     /// The end of a tag list that was too long to read completely.
@@ -158,7 +158,7 @@ pub enum Unread {
 /// Finds the updates for services. Caches the newer tags of each image until the tag list changes, because a list can
 /// have 20,000 tags.
 #[derive(Clone, Debug, Default)]
-pub struct Survey {
+pub struct UpdateFinder {
     images: BTreeMap<String, SurveyedTags>,
     pub reach: DateReach,
     /// The largest update that the caller would take. Build dates are not read for larger updates.
@@ -204,7 +204,7 @@ fn is_word(tag: &str) -> bool {
     !tag.contains(|letter: char| letter.is_ascii_digit())
 }
 
-impl Survey {
+impl UpdateFinder {
     pub fn reaching(reach: DateReach) -> Self {
         Self { reach, ..Self::default() }
     }
@@ -243,7 +243,7 @@ impl Survey {
                     Err(_) if row.moved.is_some() && is_moving_name(&image, facts) => {}
                     Err(why) => row.unknown = Some(why.clone()),
                 }
-                row.unread.extend(tags.cut.then_some(Unread::Tags));
+                row.unread.extend(tags.cut.then_some(UnreadRegistryData::Tags));
                 row.notes.extend(tags.cut.then(|| "the registry has more tags than were read".to_owned()));
             }
             Fact::Failed { why, .. } => {

@@ -17,7 +17,10 @@ impl Outdated {
                 .push("not checked for a new build: the service was deployed without a digest".to_owned());
         };
         let is_part = |now: &Digest| {
-            facts.image(text).known().is_some_and(|it| it.digest == *now && it.children.contains(running))
+            facts
+                .image(text)
+                .known()
+                .is_some_and(|resolved| resolved.digest == *now && resolved.children.contains(running))
         };
         match facts.head(text) {
             Fact::Known { value: now, .. } if now == running || is_part(now) => self.moved = Some(false),

@@ -1,6 +1,6 @@
 //! Finds updates that have no version number: later commits, and local images that were rebuilt.
 
-use super::{Level, Offer, Outdated, Subject, Unread};
+use super::{Level, Offer, Outdated, Subject, UnreadRegistryData};
 use crate::history::rebuilt::local_name;
 use crate::image::registry::Build;
 use crate::image::registry::tags::{CommitTags, DateReach};
@@ -26,7 +26,7 @@ impl Outdated {
         let read = commits.read(facts);
         let coverage = commits.coverage(facts);
         if coverage.is_some() && reach == DateReach::Usual && facts.has_free_lookups(&image.host) {
-            self.unread.insert(Unread::Dates);
+            self.unread.insert(UnreadRegistryData::Dates);
         }
         let running = Build::of(&image.text, facts).filter(|build| build.time.is_some());
         let later =

@@ -8,7 +8,7 @@ use serde::Serialize;
 
 use crate::reference::ImageRef;
 use crate::reference::product::release_lines::ReleaseLines;
-use crate::reference::release::{Place, Release, compile_tag_pattern, numbers_by};
+use crate::reference::release::{Place, ReleaseTag, compile_tag_pattern, numbers_by};
 use crate::reference::tag::TagScheme;
 
 /// The size of an update, such as a patch or a new major version.
@@ -33,7 +33,7 @@ impl Level {
 
     /// Returns the size of the update from version `old` to version `new`. `None` if `new` is the older version.
     pub(super) fn between(image: &ImageRef, old: &str, new: &str) -> Option<Self> {
-        let Some((old, new)) = Release::parse(old).zip(Release::parse(new)) else { return Some(Self::Digest) };
+        let Some((old, new)) = ReleaseTag::parse(old).zip(ReleaseTag::parse(new)) else { return Some(Self::Digest) };
         // A date cannot be compared with a version number. This happens when one comes from a tag and the other from a
         // label.
         if (old.scheme == TagScheme::Date) != (new.scheme == TagScheme::Date) {
@@ -86,7 +86,7 @@ impl NewerTags {
             Some(pattern) => Self::by_pattern(tag, tags, &compile_tag_pattern(pattern)?),
             None => Self::by_form(
                 image,
-                &Release::parse(tag).ok_or_else(|| "the tag has no version number".to_owned())?,
+                &ReleaseTag::parse(tag).ok_or_else(|| "the tag has no version number".to_owned())?,
                 tags,
             ),
         }
@@ -107,13 +107,13 @@ impl NewerTags {
         })
     }
 
-    fn by_form(image: &ImageRef, running: &Release, tags: &[String]) -> Result<Self, String> {
+    fn by_form(image: &ImageRef, running: &ReleaseTag, tags: &[String]) -> Result<Self, String> {
         let (lines, (shape, old)) = (ReleaseLines::of(image, &running.version), running.shape());
         let is_timestamp = is_timestamp(running, lines);
         let is_welcome = |new: &[u64]| !lines.is_short_lived(new) || lines.is_short_lived(&old.version);
         let (mut newer, mut others, mut has_kin) = (Vec::new(), Vec::new(), false);
         let ((names, bundled), mut suffixed) = (running.bundled(), Vec::new());
-        for (tag, release) in tags.iter().filter_map(|tag| Some((tag, Release::parse(tag)?))) {
+        for (tag, release) in tags.iter().filter_map(|tag| Some((tag, ReleaseTag::parse(tag)?))) {
             if !release.is_comparable(running) {
                 continue;
             }
@@ -166,7 +166,7 @@ impl NewerTags {
     }
 }
 
-fn is_timestamp(release: &Release, lines: ReleaseLines) -> bool {
+fn is_timestamp(release: &ReleaseTag, lines: ReleaseLines) -> bool {
     release.scheme == TagScheme::Date && release.shape().1.version.len() == 1 && !lines.is_version()
 }
 

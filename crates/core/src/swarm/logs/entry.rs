@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use super::StyledText;
+use super::ColouredText;
 use crate::text::sanitize::clean;
 use crate::time::Time;
 
@@ -13,7 +13,7 @@ pub struct LogEntry {
     pub task: Arc<LoggedTask>,
     pub origin: LogOrigin,
     /// The sanitized text of the line, with its colours.
-    pub text: StyledText,
+    pub text: ColouredText,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

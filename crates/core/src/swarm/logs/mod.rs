@@ -13,4 +13,4 @@ pub use entry::{LogEntry, LogGap, LogNews, LogOrigin, LoggedTask};
 pub use reorder::{ReorderBuffer, WINDOW, is_late};
 pub use search::find;
 pub use since::parse_since;
-pub use styled_text::{LONGEST_LINE, StyledText, TextStyle, Tint};
+pub use styled_text::{ColouredText, LONGEST_LINE, TextStyle, Tint};

@@ -10,7 +10,7 @@ pub const LONGEST_LINE: usize = 1_000_000;
 
 /// A sanitized text, with the positions at which its colour or weight changes.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct StyledText {
+pub struct ColouredText {
     text: Box<str>,
     styles: Box<[TextStyle]>,
     is_cut: bool,
@@ -38,7 +38,7 @@ pub enum Tint {
     Grey,
 }
 
-impl StyledText {
+impl ColouredText {
     /// Sanitizes a text with ANSI escape sequences, keeping colour and bold as styles.
     pub fn read(text: &str) -> Self {
         let mut styles: Vec<TextStyle> = Vec::new();
@@ -169,7 +169,7 @@ mod tests {
     use super::*;
 
     fn styled(text: &str) -> (String, Vec<(u32, Option<Tint>, bool)>) {
-        let read = StyledText::read(text);
+        let read = ColouredText::read(text);
         (read.as_str().to_owned(), read.styles().iter().map(|style| (style.from, style.tint, style.bold)).collect())
     }
 
@@ -202,7 +202,7 @@ mod tests {
     proptest::proptest! {
         #[test]
         fn nothing_is_left_that_a_terminal_obeys(text in "[\\x1b\\[;0-9mKa-c\\n]*") {
-            let read = StyledText::read(&text);
+            let read = ColouredText::read(&text);
             proptest::prop_assert!(!read.as_str().chars().any(char::is_control));
             proptest::prop_assert_eq!(read.as_str(), crate::text::sanitize::clean(&text));
             proptest::prop_assert!(read.styles().iter().all(|style| read.as_str().is_char_boundary(style.from as usize)));

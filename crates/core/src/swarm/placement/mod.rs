@@ -78,7 +78,7 @@ fn same(architecture: &str) -> &str {
 
 /// Why the scheduler refuses a node for a task. The variants are in the order of the scheduler's filters.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Refusal {
+pub enum SchedulerRefusal {
     Unavailable,
     /// The node has too few unreserved resources, by these amounts.
     Resources(Vec<Shortage>),
@@ -91,7 +91,7 @@ pub enum Refusal {
     MaxPerNode(u64),
 }
 
-impl fmt::Display for Refusal {
+impl fmt::Display for SchedulerRefusal {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Unavailable => f.write_str("accepts no new tasks"),
@@ -200,7 +200,7 @@ impl<'a> NodeLoads<'a> {
         service: &Service,
         editable_fields: &EditableFields,
         own: OwnTasks,
-    ) -> Option<Refusal> {
+    ) -> Option<SchedulerRefusal> {
         self.refusals(node, service, editable_fields, own).next()
     }
 
@@ -212,14 +212,14 @@ impl<'a> NodeLoads<'a> {
         service: &Service,
         editable_fields: &EditableFields,
         own: OwnTasks,
-    ) -> impl Iterator<Item = Refusal> {
+    ) -> impl Iterator<Item = SchedulerRefusal> {
         let needs = &service.needs;
-        let unavailable = (!node.takes_tasks()).then_some(Refusal::Unavailable);
+        let unavailable = (!node.takes_tasks()).then_some(SchedulerRefusal::Unavailable);
         let (_, short) = self.resources_for(node, service, own);
-        let resources = (!short.is_empty()).then_some(Refusal::Resources(short));
-        let plugins = needs.plugins.iter().filter(|plugin| lacks(node, plugin)).cloned().map(Refusal::Plugin);
+        let resources = (!short.is_empty()).then_some(SchedulerRefusal::Resources(short));
+        let plugins = needs.plugins.iter().filter(|plugin| lacks(node, plugin)).cloned().map(SchedulerRefusal::Plugin);
         let constraints = service.constraints.iter().filter(|constraint| !constraint::holds(node, constraint));
-        let platform = (!admits(editable_fields, node)).then_some(Refusal::Platform);
+        let platform = (!admits(editable_fields, node)).then_some(SchedulerRefusal::Platform);
         let by_others = move |by: &ServiceId| own == OwnTasks::Stay || by != &service.id;
         let ports = needs.ports.iter().filter(move |port| self.publishers(node, port).any(by_others));
         let is_full = needs.max_per_node > 0 && self.present(node, service, own) >= needs.max_per_node;
@@ -227,10 +227,10 @@ impl<'a> NodeLoads<'a> {
             .into_iter()
             .chain(resources)
             .chain(plugins)
-            .chain(constraints.cloned().map(Refusal::Constraint))
+            .chain(constraints.cloned().map(SchedulerRefusal::Constraint))
             .chain(platform)
-            .chain(ports.cloned().map(Refusal::HostModePort))
-            .chain(is_full.then_some(Refusal::MaxPerNode(needs.max_per_node)))
+            .chain(ports.cloned().map(SchedulerRefusal::HostModePort))
+            .chain(is_full.then_some(SchedulerRefusal::MaxPerNode(needs.max_per_node)))
     }
 
     /// Returns how many tasks of a service would fit on a node if the service's existing tasks were gone.
@@ -362,7 +362,7 @@ impl NodeLoads<'_> {
 }
 
 /// Groups the refused nodes by reason, such as `node-1, node-2 (port 80/tcp in use)`.
-pub(crate) fn listed(refusals: &[(&Node, Refusal)]) -> String {
+pub(crate) fn listed(refusals: &[(&Node, SchedulerRefusal)]) -> String {
     const MOST: usize = 3;
     let by_reason = grouped(refusals.iter().map(|(node, refusal)| (refusal.to_string(), node.hostname.as_str())));
     let part = |(reason, mut names): (String, Vec<&str>)| {
@@ -452,7 +452,7 @@ mod tests {
         task.reserved = Some(std::sync::Arc::new(service.needs.reserved.clone()));
         let tasks = [task.clone()];
         let loads = NodeLoads::new([(&service, &tasks[..])].into_iter());
-        let short = Refusal::Resources(vec![Shortage { kind: ResourceKind::Memory, by: 1 << 30 }]);
+        let short = SchedulerRefusal::Resources(vec![Shortage { kind: ResourceKind::Memory, by: 1 << 30 }]);
         assert_eq!(loads.refusal(&node("a"), &service, editable_fields, OwnTasks::Stay), Some(short));
         assert_eq!(loads.refusal(&node("a"), &service, editable_fields, OwnTasks::Leave), None);
         assert_eq!(
@@ -461,7 +461,10 @@ mod tests {
         );
         let mut spread = sample::service("db", "r/db:1");
         spread.needs.max_per_node = 1;
-        assert_eq!(loads.refusal(&node("a"), &spread, editable_fields, OwnTasks::Stay), Some(Refusal::MaxPerNode(1)));
+        assert_eq!(
+            loads.refusal(&node("a"), &spread, editable_fields, OwnTasks::Stay),
+            Some(SchedulerRefusal::MaxPerNode(1))
+        );
         // A stopping task frees its place too, and a pending task has no place yet.
         let stopping = Task { desired: TaskState::Shutdown, ..task.clone() };
         for task in [stopping, Task { state: TaskState::Pending, ..task }] {

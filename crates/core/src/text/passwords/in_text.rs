@@ -37,7 +37,7 @@ const REASONS: [&str; 9] =
 const ABOUT_SECRET: &str =
     "file|path|dir|url|uri|host|port|user|username|name|id|type|method|mode|ttl|length|header|prefix|enabled";
 
-struct Patterns {
+struct TextPatterns {
     /// Matches an assignment such as `password="x"`, and captures the name, the separator and the value. Quotes are
     /// optional.
     assignment: Regex,
@@ -51,9 +51,9 @@ struct Patterns {
     marked_key: Regex,
 }
 
-static PATTERNS: LazyLock<Option<Patterns>> = LazyLock::new(|| {
+static PATTERNS: LazyLock<Option<TextPatterns>> = LazyLock::new(|| {
     let value = r#"\\?"([^"\\]*)|'([^']*)|((?:(?i-u:bearer|basic|token) +)?[^\s&;,"'\\)}]+)"#;
-    Some(Patterns {
+    Some(TextPatterns {
         assignment: Regex::new(&format!(r#"(?:^|[^[:word:]./@-])({NAME})(\\?["']?\s*(?:=>?|:)\s*)(?:{value})"#))
             .ok()?,
         option: Regex::new(&format!(r"(?:^|\s)--{NAME} +([^\s-]\S*)")).ok()?,
@@ -155,9 +155,11 @@ pub(crate) fn passwords_in_line(line: &str) -> Vec<Range<usize>> {
     let mut places: Vec<Range<usize>> = keys_in(line).collect();
     // In `http://host:8080/users/a@b`, the text that looks like a password is a port and a path.
     let is_port = |text: &str| text.split_once('/').is_some_and(|(port, _)| port.parse::<u16>().is_ok());
-    places.extend(patterns.logins.iter().flat_map(groups).filter(|it| !is_port(it.as_str())).map(|it| it.range()));
-    places.extend(groups(&patterns.option).filter(|it| !is_no_secret(it.as_str())).map(|it| it.range()));
-    places.extend(groups(&patterns.scheme).filter(|it| !is_plain(it.as_str())).map(|it| it.range()));
+    places.extend(
+        patterns.logins.iter().flat_map(groups).filter(|found| !is_port(found.as_str())).map(|found| found.range()),
+    );
+    places.extend(groups(&patterns.option).filter(|found| !is_no_secret(found.as_str())).map(|found| found.range()));
+    places.extend(groups(&patterns.scheme).filter(|found| !is_plain(found.as_str())).map(|found| found.range()));
     for found in patterns.assignment.captures_iter(line) {
         let Some(value) = found.iter().skip(3).flatten().next().filter(|value| !is_no_secret(value.as_str())) else {
             continue;

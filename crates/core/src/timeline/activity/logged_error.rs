@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use super::counts::{Counts, Second, start_of_second, total};
 use super::stretch::ErrorPast;
-use super::{Activity, Answer, Event, Period, Requests, Route, SPAN, Stretch};
+use super::{Activity, LogRecordClass, Period, Requests, ResponseClass, Route, SPAN, Stretch};
 use crate::swarm::postmortem::{LastWords, Topic};
 use crate::time::{Time, span};
 use crate::timeline::limits::{
@@ -24,21 +24,23 @@ const JUDGED: usize = 12;
 /// Identifies the log events that are counted as one error: a kind of line, or failed requests.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum ErrorSign {
-    Line(Event),
+    Line(LogRecordClass),
     /// The failed requests to these routes.
     Requests(BTreeSet<Route>),
 }
 
 impl ErrorSign {
-    pub(super) fn is(&self, event: Event) -> bool {
+    pub(super) fn is(&self, event: LogRecordClass) -> bool {
         match self {
             Self::Line(own) => *own == event,
-            Self::Requests(_) => self.has_route_of(event) && matches!(event, Event::Request(_, Answer::Failed)),
+            Self::Requests(_) => {
+                self.has_route_of(event) && matches!(event, LogRecordClass::Request(_, ResponseClass::Failed))
+            }
         }
     }
 
-    pub(super) fn has_route_of(&self, event: Event) -> bool {
-        matches!((self, event), (Self::Requests(routes), Event::Request(route, _)) if routes.contains(&route))
+    pub(super) fn has_route_of(&self, event: LogRecordClass) -> bool {
+        matches!((self, event), (Self::Requests(routes), LogRecordClass::Request(route, _)) if routes.contains(&route))
     }
 }
 
@@ -67,7 +69,7 @@ pub struct LoggedError {
     pub words: LastWords,
     /// For failed requests that an error line explains: the event of that line, and the text of the newest failed
     /// request.
-    pub(crate) explained: Option<(Event, String)>,
+    pub(crate) explained: Option<(LogRecordClass, String)>,
     pub(crate) weight: Weight,
     pub count: usize,
     /// The number of different seconds in which the error occurred.
@@ -180,14 +182,14 @@ impl Activity {
     /// failure. All failing routes together form one more error.
     pub(crate) fn errors(&self, now: Time) -> Vec<LoggedError> {
         let events = self.by_frequency();
-        let errors = events.iter().filter(|event| matches!(event, Event::Error(_))).take(JUDGED);
-        let warnings = events.iter().filter(|event| matches!(event, Event::Warning(_))).take(JUDGED);
+        let errors = events.iter().filter(|event| matches!(event, LogRecordClass::Error(_))).take(JUDGED);
+        let warnings = events.iter().filter(|event| matches!(event, LogRecordClass::Warning(_))).take(JUDGED);
         let mut signs: Vec<ErrorSign> = errors.chain(warnings).copied().map(ErrorSign::Line).collect();
 
-        let failures = self.counts_of(|event| matches!(event, Event::Request(_, Answer::Failed)));
+        let failures = self.counts_of(|event| matches!(event, LogRecordClass::Request(_, ResponseClass::Failed)));
         if let Some(last) = failures.all().last() {
             let routes = events.iter().filter_map(|event| match event {
-                Event::Request(route, Answer::Failed) => {
+                LogRecordClass::Request(route, ResponseClass::Failed) => {
                     self.counts[event].within(Period::ending(last.at, SPAN)).first().map(|_| *route)
                 }
                 _ => None,
@@ -214,7 +216,7 @@ impl Activity {
         let is_small = count * SMALL_SHARE < requests.map_or_else(|| self.records(since), |requests| requests.all);
         let interval = self.covered(Period { from: first, to: last }) / u32::try_from(count.max(2) - 1).ok()?;
         let weight = match sign {
-            ErrorSign::Line(Event::Warning(_)) => Weight::Warning,
+            ErrorSign::Line(LogRecordClass::Warning(_)) => Weight::Warning,
             ErrorSign::Line(_) if !self.errors_outnumber_requests(since) => Weight::AmongRequests,
             _ if counts.within(Period::since(oldest.max(now.before(SPAN)))).len() < RECURRING => Weight::Seldom,
             _ if interval > LONGEST_INTERVAL => Weight::Seldom,
@@ -250,7 +252,8 @@ impl Activity {
     }
 
     fn errors_outnumber_requests(&self, period: Period) -> bool {
-        self.total_of(period, |event| matches!(event, Event::Error(_))) >= OUTNUMBERED * self.visits(period).all
+        self.total_of(period, |event| matches!(event, LogRecordClass::Error(_)))
+            >= OUTNUMBERED * self.visits(period).all
     }
 
     /// Iterates over the pauses between consecutive entries of `seconds`, counting only the time for which the log was
@@ -277,7 +280,7 @@ impl Activity {
 
     /// Finds the error line that explains failed requests, because the line occurs in the same seconds as the failures
     /// and rarely at other times.
-    fn explanation(&self, failures: &[Second]) -> Option<(Event, &LastWords)> {
+    fn explanation(&self, failures: &[Second]) -> Option<(LogRecordClass, &LastWords)> {
         let period =
             Period { from: start_of_second(failures.first()?.at), to: failures.last()?.at.after(SHORTEST_PAUSE) };
         let failing: BTreeSet<Time> = failures.iter().map(|second| start_of_second(second.at)).collect();
@@ -287,7 +290,10 @@ impl Activity {
             let both = own.iter().filter(|second| failing.contains(&start_of_second(second.at))).count();
             100 * both / (own.len() + failing.len() - both)
         };
-        let lines = self.examples.iter().filter(|(event, _)| matches!(event, Event::Error(_) | Event::Warning(_)));
+        let lines = self
+            .examples
+            .iter()
+            .filter(|(event, _)| matches!(event, LogRecordClass::Error(_) | LogRecordClass::Warning(_)));
         let rated = lines.filter_map(|(event, words)| Some((in_common(self.counts.get(event)?), *event, &**words)));
         // A generic failure message occurs as often as the line with the actual cause, so prefer a line with a specific
         // topic.

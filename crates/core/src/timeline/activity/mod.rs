@@ -63,7 +63,7 @@ pub(crate) struct Route {
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Answer {
+pub(crate) enum ResponseClass {
     Served,
     /// The request was answered with a 4xx status.
     Refused,
@@ -77,15 +77,15 @@ pub(crate) struct LineKind(pub u64);
 
 /// The classification of one log record, under which the record is counted.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Event {
-    Request(Route, Answer),
+pub(crate) enum LogRecordClass {
+    Request(Route, ResponseClass),
     Error(LineKind),
     /// A line that mentions an exception, but has a log level below error and no stack trace.
     Warning(LineKind),
     Other(LineKind),
 }
 
-impl Event {
+impl LogRecordClass {
     /// True if the event is a request that did not come from a health check or a monitor.
     fn is_visit(self) -> bool {
         matches!(self, Self::Request(route, _) if !route.is_probe)
@@ -113,9 +113,9 @@ impl Event {
 pub struct Activity {
     /// The periods of the log that were read, in order. Nothing is known about the gaps between the periods.
     covers: Vec<Period>,
-    counts: BTreeMap<Event, Counts>,
+    counts: BTreeMap<LogRecordClass, Counts>,
     /// The newest example of each frequent error, failed request and refused request, with secrets masked.
-    examples: BTreeMap<Event, Arc<LastWords>>,
+    examples: BTreeMap<LogRecordClass, Arc<LastWords>>,
     /// True if the counts reach back to the start of every included task.
     pub has_start: bool,
     /// True if the access log has the format of a proxy.
@@ -123,11 +123,11 @@ pub struct Activity {
 }
 
 impl Activity {
-    pub(crate) fn count(&mut self, event: Event, at: Time) {
+    pub(crate) fn count(&mut self, event: LogRecordClass, at: Time) {
         self.counts.entry(event).or_default().count(at);
     }
 
-    pub(crate) fn quote(&mut self, event: Event, words: LastWords) {
+    pub(crate) fn quote(&mut self, event: LogRecordClass, words: LastWords) {
         self.examples.insert(event, Arc::new(words));
     }
 
@@ -161,11 +161,11 @@ impl Activity {
     pub fn sum<'a>(tasks: impl IntoIterator<Item = &'a Self>) -> Self {
         let mut sum = Self::default();
         let mut has_all_starts = true;
-        let mut of_starts: BTreeMap<Event, Counts> = BTreeMap::new();
+        let mut of_starts: BTreeMap<LogRecordClass, Counts> = BTreeMap::new();
         for task in tasks {
             let mut task = task.clone();
             let started = task.begin().filter(|_| task.has_start).map(|at| at.after(USUAL_START));
-            let is_of_start = |event: &Event, counts: &mut Counts| {
+            let is_of_start = |event: &LogRecordClass, counts: &mut Counts| {
                 !event.is_visit() && counts.all().last().map(|last| last.at) < started
             };
             for (event, counts) in task.counts.extract_if(.., is_of_start) {
@@ -201,7 +201,7 @@ impl Activity {
     /// Merges the rarest routes and line kinds into one entry per category, to limit memory use.
     fn keep_frequent(&mut self) {
         self.counts.retain(|_, counts| !counts.all().is_empty());
-        let mut ranks: BTreeMap<Event, usize> = BTreeMap::new();
+        let mut ranks: BTreeMap<LogRecordClass, usize> = BTreeMap::new();
         for event in self.by_frequency() {
             let rank = ranks.entry(event.sort()).or_default();
             *rank += 1;
@@ -271,9 +271,9 @@ impl Activity {
 
     /// Lists the events, most frequent first. Events are ranked by the latest [`SPAN`] first, so that old events cannot
     /// hide a new event.
-    pub(crate) fn by_frequency(&self) -> Vec<Event> {
+    pub(crate) fn by_frequency(&self) -> Vec<LogRecordClass> {
         let latest = Period::ending(self.last_record().unwrap_or_default(), SPAN);
-        let mut events: Vec<Event> = self.counts.keys().copied().collect();
+        let mut events: Vec<LogRecordClass> = self.counts.keys().copied().collect();
         events.sort_by_cached_key(|event| {
             let counts = &self.counts[event];
             Reverse((total(counts.within(latest)), total(counts.all())))
@@ -281,11 +281,11 @@ impl Activity {
         events
     }
 
-    fn counts_of(&self, is_meant: impl Fn(Event) -> bool) -> Counts {
+    fn counts_of(&self, is_meant: impl Fn(LogRecordClass) -> bool) -> Counts {
         Counts::sum(self.counts.iter().filter(|(event, _)| is_meant(**event)).map(|(_, counts)| counts))
     }
 
-    fn total_of(&self, period: Period, is_meant: impl Fn(Event) -> bool) -> usize {
+    fn total_of(&self, period: Period, is_meant: impl Fn(LogRecordClass) -> bool) -> usize {
         let meant = self.counts.iter().filter(|(event, _)| is_meant(**event));
         meant.map(|(_, counts)| total(counts.within(period))).sum()
     }
@@ -296,12 +296,14 @@ impl Activity {
 
     /// Counts the requests in `period`, excluding health checks.
     pub(crate) fn visits(&self, period: Period) -> Requests {
-        let has_failed = |event: Event| event.is_visit() && matches!(event, Event::Request(_, Answer::Failed));
-        Requests { failed: self.total_of(period, has_failed), all: self.total_of(period, Event::is_visit) }
+        let has_failed = |event: LogRecordClass| {
+            event.is_visit() && matches!(event, LogRecordClass::Request(_, ResponseClass::Failed))
+        };
+        Requests { failed: self.total_of(period, has_failed), all: self.total_of(period, LogRecordClass::is_visit) }
     }
 
     pub(crate) fn first_visit(&self) -> Option<Time> {
-        Some(self.counts_of(Event::is_visit).all().first()?.at)
+        Some(self.counts_of(LogRecordClass::is_visit).all().first()?.at)
     }
 
     /// Returns the routes that were requested in at least `seconds` different seconds of `period`, excluding health
@@ -309,7 +311,7 @@ impl Activity {
     pub(crate) fn routes(&self, period: Period, seconds: usize) -> BTreeSet<Route> {
         let frequent = self.counts.iter().filter(|(_, counts)| counts.within(period).len() >= seconds);
         let routes = frequent.filter_map(|(event, _)| match event {
-            Event::Request(route, _) if !route.is_probe && *route != Route::default() => Some(*route),
+            LogRecordClass::Request(route, _) if !route.is_probe && *route != Route::default() => Some(*route),
             _ => None,
         });
         routes.collect()

@@ -6,7 +6,9 @@ use std::time::Duration;
 use super::counts::{start_of_second, total};
 use super::logged_error::ErrorSign;
 use super::stretch::ErrorPast;
-use super::{Activity, Baseline, ErrorOnset, Event, LoggedError, Period, PreviousLog, Requests, SPAN, Stretch, Weight};
+use super::{
+    Activity, Baseline, ErrorOnset, LogRecordClass, LoggedError, Period, PreviousLog, Requests, SPAN, Stretch, Weight,
+};
 use crate::time::Time;
 use crate::timeline::limits::{
     EXPECTED, GROWTH, NEW_REVISION, RECENT, RECURRING, ROLLOUT, SETTLED, UNATTENDED, USUAL_START,
@@ -24,7 +26,7 @@ impl Activity {
     pub(crate) fn stretch(&self, error: &LoggedError, period: Period) -> Stretch {
         let errors = self.total_of(period, |event| error.sign.is(event));
         let all = self.total_of(period, |event| error.sign.has_route_of(event));
-        let has_access_log = self.counts.keys().any(|event| matches!(event, Event::Request(..)));
+        let has_access_log = self.counts.keys().any(|event| matches!(event, LogRecordClass::Request(..)));
         let requests = error.requests.filter(|_| has_access_log).map(|_| Requests { failed: errors, all });
         Stretch { errors, duration: self.covered(period), requests }
     }
@@ -45,8 +47,8 @@ impl Activity {
     pub(crate) fn compared_errors(&self, tasks: &[&Self], baseline: &Baseline, now: Time) -> Vec<LoggedError> {
         let mut errors = self.errors(now);
         for error in &mut errors {
-            let erring = Self::failing_since_rollout(tasks, error, baseline.deployed);
-            error.past = Some(erring.as_ref().unwrap_or(self).past(error, baseline));
+            let failing = Self::failing_since_rollout(tasks, error, baseline.deployed);
+            error.past = Some(failing.as_ref().unwrap_or(self).past(error, baseline));
             if error.weight == Weight::Undecided {
                 error.weight = self.weigh_small_share(error, now);
             }
@@ -82,9 +84,9 @@ impl Activity {
     /// started. Returns `None` if all tasks log the error, or if a failing task started after the rollout.
     fn failing_since_rollout(tasks: &[&Self], error: &LoggedError, deployed: Time) -> Option<Self> {
         let has_error = |task: &&Self| task.counts.keys().any(|event| error.sign.is(*event));
-        let erring: Vec<&Self> = tasks.iter().copied().filter(has_error).collect();
-        let are_of_rollout = erring.iter().all(|task| task.begin() <= Some(deployed.after(ROLLOUT)));
-        (erring.len() < tasks.len() && are_of_rollout).then(|| Self::sum(erring))
+        let failing: Vec<&Self> = tasks.iter().copied().filter(has_error).collect();
+        let are_of_rollout = failing.iter().all(|task| task.begin() <= Some(deployed.after(ROLLOUT)));
+        (failing.len() < tasks.len() && are_of_rollout).then(|| Self::sum(failing))
     }
 
     fn past(&self, error: &LoggedError, baseline: &Baseline) -> ErrorPast {

@@ -4,7 +4,7 @@
 use std::ops::AddAssign;
 use std::time::Duration;
 
-use super::{Activity, Answer, Event, Period, QueriedTask, Unread};
+use super::{Activity, LogRecordClass, Period, QueriedTask, ResponseClass, Unread};
 use crate::swarm::{GroupKey, ServiceId};
 use crate::time::Time;
 
@@ -63,17 +63,19 @@ impl AddAssign for Tally {
 }
 
 impl Tally {
-    fn of(event: Event, count: usize) -> Self {
+    fn of(event: LogRecordClass, count: usize) -> Self {
         let count_if = |is_meant: bool| if is_meant { count } else { 0 };
         match event {
             _ if event.is_probe() => Self::default(),
-            Event::Request(_, answer) => Self {
+            LogRecordClass::Request(_, answer) => Self {
                 requests: count,
-                refused: count_if(answer == Answer::Refused),
-                failed: count_if(answer == Answer::Failed),
+                refused: count_if(answer == ResponseClass::Refused),
+                failed: count_if(answer == ResponseClass::Failed),
                 ..Self::default()
             },
-            line => Self { lines: count, errors: count_if(matches!(line, Event::Error(_))), ..Self::default() },
+            line => {
+                Self { lines: count, errors: count_if(matches!(line, LogRecordClass::Error(_))), ..Self::default() }
+            }
         }
     }
 }

@@ -4,7 +4,7 @@
 use std::time::Duration;
 
 use super::counts::{Counts, total};
-use super::{Activity, Answer, Baseline, Event, Period, Route, SPAN};
+use super::{Activity, Baseline, LogRecordClass, Period, ResponseClass, Route, SPAN};
 use crate::time::Time;
 use crate::timeline::limits::{
     DEFAULT_WAIT, EXPECTED, NEW_REVISION, RECURRING, SETTLED, SHORTEST_SILENCE, UNATTENDED, USUAL_START,
@@ -60,8 +60,8 @@ impl Activity {
     pub(crate) fn refuses_former_route(&self, old: &Self, end: Time) -> bool {
         let count = |log: &Self, period, event| log.total_of(period, |other| other == event);
         self.counts.keys().any(|event| {
-            let Event::Request(route, Answer::Refused) = *event else { return false };
-            let (span, served) = (Period::ending(end, SPAN), Event::Request(route, Answer::Served));
+            let LogRecordClass::Request(route, ResponseClass::Refused) = *event else { return false };
+            let (span, served) = (Period::ending(end, SPAN), LogRecordClass::Request(route, ResponseClass::Served));
             count(self, Period::ALWAYS, served) == 0
                 && count(old, span, served) >= EXPECTED * (count(old, span, *event) + 1)
         })
@@ -69,13 +69,15 @@ impl Activity {
 
     /// True if a request other than a health check was served during `period`.
     pub(crate) fn has_served(&self, period: Period) -> bool {
-        self.total_of(period, |event| event.is_visit() && matches!(event, Event::Request(_, Answer::Served))) > 0
+        self.total_of(period, |event| {
+            event.is_visit() && matches!(event, LogRecordClass::Request(_, ResponseClass::Served))
+        }) > 0
     }
 
     fn refusals(&self, now: Time) -> impl Iterator<Item = Refusals> {
         self.counts.iter().filter_map(move |(event, refused)| {
-            let Event::Request(route, Answer::Refused) = *event else { return None };
-            let served = self.counts.get(&Event::Request(route, Answer::Served));
+            let LogRecordClass::Request(route, ResponseClass::Refused) = *event else { return None };
+            let served = self.counts.get(&LogRecordClass::Request(route, ResponseClass::Served));
             let last_served = served.and_then(|served| Some(served.all().last()?.at));
             let since = last_served.map(|at| at.after(Duration::from_secs(1))).max(Some(now.before(SPAN)))?;
             let seconds = refused.within(Period::since(since));
@@ -89,13 +91,13 @@ impl Activity {
         let Refusals { route, count, since, last_served } = *refusals;
         let (log, end) = last_served.map(|at| (self, at)).or(before)?;
         let span = Period::ending(end, SPAN);
-        let [served, refused] = [Answer::Served, Answer::Refused]
-            .map(|answer| log.total_of(span, |event| event == Event::Request(route, answer)));
+        let [served, refused] = [ResponseClass::Served, ResponseClass::Refused]
+            .map(|answer| log.total_of(span, |event| event == LogRecordClass::Request(route, answer)));
         // Some routes refuse many requests, and a bot may try passwords while nobody else logs in.
         let is_no_chance = count * served >= 2 * EXPECTED * (refused + 1);
         let waited = self.covered(Period { from: end, to: now }).as_millis();
         let is_missed = served as u128 * waited >= EXPECTED as u128 * log.covered(span).as_millis();
-        let request = self.examples.get(&Event::Request(route, Answer::Refused))?.text.clone();
+        let request = self.examples.get(&LogRecordClass::Request(route, ResponseClass::Refused))?.text.clone();
         (served >= EXPECTED && is_no_chance && is_missed).then_some(StoppedWork::Refused {
             request,
             count,
@@ -135,7 +137,7 @@ impl Activity {
         let silence = self.silence_since_start(now)?;
         let period = Period { from: log.begin()?.after(SETTLED).max(end.before(UNATTENDED)), to: end };
         // Ignore errors, because ending them is the purpose of a repair.
-        let work = log.counts_of(|event| !event.is_probe() && !matches!(event, Event::Error(_)));
+        let work = log.counts_of(|event| !event.is_probe() && !matches!(event, LogRecordClass::Error(_)));
         let lines = work.within(period);
         let interval = log.covered(period).checked_div(u32::try_from(total(lines)).ok()?)?;
         let longest = log.gaps(lines).max()?.max(end.since(lines.last()?.at));

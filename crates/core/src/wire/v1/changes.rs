@@ -8,7 +8,7 @@ use serde_json::Value;
 use crate::change::{Harm, NewError, Progress, ServiceEffect};
 use crate::diagnosis::Diagnosis;
 use crate::plan::Plan;
-use crate::swarm::{ChangeId, Comparison};
+use crate::swarm::{CanaryComparison, ChangeId};
 use crate::text::{Hint, Problem};
 use crate::time::Time;
 use crate::wire::without_spec_hashes;
@@ -22,11 +22,11 @@ pub struct ChangeOutput<'a> {
     pub units: Vec<&'static str>,
     pub checked: Vec<StepCheck<'a>>,
     pub failures: Vec<StepFailure<'a>>,
-    pub notes: Vec<StepNote<'a>>,
+    pub notes: Vec<StepNoteEntry<'a>>,
     /// The phases that each step went through. For a step that was rolled back, these are the phases of the rollback.
     pub steps: Vec<StepTime<'a>>,
     /// For a held change, how the canary's tasks compare with the old tasks.
-    pub comparison: Option<&'a Comparison>,
+    pub comparison: Option<&'a CanaryComparison>,
     pub repairs: Vec<RepairEntry<'a>>,
     pub broken: Vec<BrokenEntry<'a>>,
     #[serde(flatten)]
@@ -61,7 +61,7 @@ pub struct StepFailure<'a> {
 }
 
 #[derive(Clone, Debug, Serialize)]
-pub struct StepNote<'a> {
+pub struct StepNoteEntry<'a> {
     pub service: &'a str,
     pub note: &'a str,
 }
@@ -137,7 +137,7 @@ pub struct ResumeOffer<'a> {
     pub change: &'a ChangeId,
     pub outcome: &'static str,
     pub plan: Value,
-    pub choices: Vec<Choice>,
+    pub choices: Vec<ResumeChoiceEntry>,
 }
 
 /// The output of `pinnace resume` for an update that Docker has paused, if no option says how to proceed. Lists the
@@ -146,12 +146,12 @@ pub struct ResumeOffer<'a> {
 pub struct UpdateOffer<'a> {
     pub service: &'a str,
     pub outcome: &'static str,
-    pub choices: Vec<Choice>,
+    pub choices: Vec<ResumeChoiceEntry>,
 }
 
 /// An option that `pinnace resume` offers, and the effect that the option would have.
 #[derive(Clone, Debug, Serialize)]
-pub struct Choice {
+pub struct ResumeChoiceEntry {
     pub option: String,
     pub effect: String,
 }
@@ -191,7 +191,7 @@ impl<'a> ChangeOutput<'a> {
                 all.failures.push(StepFailure { service, why, hint, diagnosis, output });
             }
             let notes = step.notes.iter().map(|note| &**note).chain(step.doubt.as_deref());
-            all.notes.extend(notes.map(|note| StepNote { service, note }));
+            all.notes.extend(notes.map(|note| StepNoteEntry { service, note }));
             for (phase, at, took) in step.steps() {
                 all.steps.push(StepTime {
                     service,

@@ -86,37 +86,37 @@ fn stated(text: &str) -> Option<String> {
 }
 
 impl From<&ImageUse> for FoundImage {
-    fn from(one: &ImageUse) -> Self {
-        let newer_build_unknown = match &one.newer {
+    fn from(found: &ImageUse) -> Self {
+        let newer_build_unknown = match &found.newer {
             NewerBuild::Unknown(reason) => Some(reason.clone()),
             NewerBuild::Exists | NewerBuild::None => None,
         };
         Self {
-            group: one.group.to_string(),
-            service: one.service.clone(),
-            image: one.image.clone(),
-            digest: digest_of(&one.image),
-            state: one.state.label().to_owned(),
-            nodes: one.nodes.clone(),
-            since: one.since,
-            is_least: one.or_earlier,
-            by: stated(&one.by),
-            change: one.change.clone(),
-            newer_build: one.newer.label().to_owned(),
+            group: found.group.to_string(),
+            service: found.service.clone(),
+            image: found.image.clone(),
+            digest: digest_of(&found.image),
+            state: found.state.label().to_owned(),
+            nodes: found.nodes.clone(),
+            since: found.since,
+            is_least: found.or_earlier,
+            by: stated(&found.by),
+            change: found.change.clone(),
+            newer_build: found.newer.label().to_owned(),
             newer_build_unknown,
-            detail: stated(&one.detail),
+            detail: stated(&found.detail),
         }
     }
 }
 
 impl From<&UndecidedImage> for UndecidedServiceImage {
-    fn from(one: &UndecidedImage) -> Self {
+    fn from(undecided: &UndecidedImage) -> Self {
         Self {
-            group: one.group.to_string(),
-            service: one.service.clone(),
-            image: one.image.clone(),
-            is_earlier: one.is_earlier,
-            reason: one.reason.clone(),
+            group: undecided.group.to_string(),
+            service: undecided.service.clone(),
+            image: undecided.image.clone(),
+            is_earlier: undecided.is_earlier,
+            reason: undecided.reason.clone(),
         }
     }
 }

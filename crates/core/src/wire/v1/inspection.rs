@@ -9,7 +9,7 @@ impl InspectionInput<'_> {
     /// provided that they were read.
     pub fn wire(&self, files: bool) -> Result<v1::ImageInspectOutput, MissingInfo> {
         let (named, index, about) = (self.named()?, self.image_info()?, self.shown()?);
-        let platforms = self.made()?.into_iter().map(|made| v1::InspectPlatformImage {
+        let platforms = self.platform_details()?.into_iter().map(|made| v1::InspectPlatformImage {
             platform: made.platform.cloned(),
             variant: made.variant.to_owned(),
             digest: made.manifest.clone(),
@@ -48,7 +48,7 @@ impl InspectionInput<'_> {
 fn base(base: BaseStatus) -> v1::InspectBase {
     let unknown =
         |why: String| v1::InspectBase { state: "unknown".to_owned(), why: Some(why), ..v1::InspectBase::default() };
-    let told = |state: &str, name, digest, since| v1::InspectBase {
+    let with_state = |state: &str, name, digest, since| v1::InspectBase {
         state: state.to_owned(),
         name: Some(name),
         digest: Some(digest),
@@ -56,8 +56,8 @@ fn base(base: BaseStatus) -> v1::InspectBase {
         why: None,
     };
     match base {
-        BaseStatus::UpToDate { name, digest } => told("up-to-date", name, digest, None),
-        BaseStatus::Outdated { name, since, now } => told("outdated", name, now, since),
+        BaseStatus::UpToDate { name, digest } => with_state("up-to-date", name, digest, None),
+        BaseStatus::Outdated { name, since, now } => with_state("outdated", name, now, since),
         BaseStatus::Unknown { why } => unknown(why),
         BaseStatus::Pending => unknown("not known yet".to_owned()),
     }

@@ -3,7 +3,7 @@
 use serde::Serialize;
 use serde_json::Value;
 
-use crate::queue::{Entry, EntryOutcome, Fate};
+use crate::queue::{EntryOutcome, Fate, QueueEntry};
 use crate::refresh::{Remark, RemarkKind};
 use crate::report::updates::Level;
 use crate::swarm::GroupKey;
@@ -51,8 +51,8 @@ pub struct RefreshRemark<'a> {
     pub hint: String,
 }
 
-impl<'a> From<&'a Entry> for RefreshUpdate<'a> {
-    fn from(entry: &'a Entry) -> Self {
+impl<'a> From<&'a QueueEntry> for RefreshUpdate<'a> {
+    fn from(entry: &'a QueueEntry) -> Self {
         let plan = &entry.plan;
         let services = plan.image_updates().map(|placed| RefreshedService {
             name: &placed.step.name,

@@ -71,7 +71,7 @@ impl ReleasesOutput {
 
 /// Identifies a release that the command has just stored.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct KeptRelease {
+pub struct KeptReleaseEntry {
     pub group: String,
     pub number: u64,
 }
@@ -82,7 +82,7 @@ pub struct ReleasesEnabled {
     pub enabled: bool,
     /// How many releases are kept for each group.
     pub keep: usize,
-    pub releases: Vec<KeptRelease>,
+    pub releases: Vec<KeptReleaseEntry>,
     /// The groups for which no release was stored, because they are not known to work yet.
     pub not_stored: Vec<String>,
 }

@@ -36,7 +36,7 @@ struct FileSystem<'a> {
     volumes: Vec<&'a str>,
 }
 
-enum Coverage {
+enum MountCoverage {
     Persistent,
     Hidden(DataLoss),
     Uncovered,
@@ -45,16 +45,16 @@ enum Coverage {
 impl FileSystem<'_> {
     /// Determines whether the files in a directory persist, which depends on the innermost mount or volume that
     /// contains the directory.
-    fn coverage(&self, directory: &HashedPath) -> Coverage {
+    fn coverage(&self, directory: &HashedPath) -> MountCoverage {
         let mounts = self.mounts.iter().filter_map(|mount| Some((directory.levels_below(&mount.target)?, mount)));
         let volumes = self.volumes.iter().filter_map(|volume| Some((directory.levels_below(volume)?, *volume)));
         match (mounts.min_by_key(|(levels, _)| *levels), volumes.min()) {
-            (Some((_, mount)), _) if mount.kind != MountKind::Persistent => Coverage::Uncovered,
+            (Some((_, mount)), _) if mount.kind != MountKind::Persistent => MountCoverage::Uncovered,
             (Some((below_mount, mount)), Some((below_volume, volume))) if below_volume < below_mount => {
-                Coverage::Hidden(DataLoss::Hidden { volume: volume.to_owned(), mount: mount.target.clone() })
+                MountCoverage::Hidden(DataLoss::Hidden { volume: volume.to_owned(), mount: mount.target.clone() })
             }
-            (Some(_), _) => Coverage::Persistent,
-            (None, _) => Coverage::Uncovered,
+            (Some(_), _) => MountCoverage::Persistent,
+            (None, _) => MountCoverage::Uncovered,
         }
     }
 
@@ -64,9 +64,9 @@ impl FileSystem<'_> {
         let mut hidden = None;
         for directory in directories {
             match self.coverage(&HashedPath::of(directory)) {
-                Coverage::Persistent => return None,
-                Coverage::Hidden(loss) => hidden = hidden.or(Some(loss)),
-                Coverage::Uncovered => {}
+                MountCoverage::Persistent => return None,
+                MountCoverage::Hidden(loss) => hidden = hidden.or(Some(loss)),
+                MountCoverage::Uncovered => {}
             }
         }
         hidden.or_else(|| Some(DataLoss::Uncovered((*directories.first()?).to_owned())))
@@ -98,11 +98,11 @@ pub(super) fn of_database(service: &Service, database: Database<'_>, config: Opt
     let has_mount = data_mounts(service).next().is_some();
     let loss = match setting {
         Some(DirectorySetting { name, directory: Some(directory) }) => match files.coverage(directory) {
-            Coverage::Persistent => return None,
-            Coverage::Hidden(loss) => Some(loss),
+            MountCoverage::Persistent => return None,
+            MountCoverage::Hidden(loss) => Some(loss),
             // The value of a service's environment variable is not kept, but an image's value is public and can be
             // shown.
-            Coverage::Uncovered => match config.and_then(|config| config.data_directories.get(*name)) {
+            MountCoverage::Uncovered => match config.and_then(|config| config.data_directories.get(*name)) {
                 Some(path) if HashedPath::of(path) == *directory => Some(DataLoss::Uncovered(path.clone())),
                 _ => Some(DataLoss::UncoveredSetting(name)),
             },

@@ -21,7 +21,7 @@ use crate::docker::{Docker, DockerError, UnreadSpecs};
 const VERSION_OF: &str = Rotation::VERSION_OF;
 const LONGEST_NAME: usize = 64;
 
-struct Version {
+struct ObjectVersion {
     /// The `N` in the name's suffix `.vN`, or 1 for the original name from the stack file.
     number: u64,
     name: String,
@@ -118,12 +118,12 @@ impl Docker {
         base: &str,
         later: &[Value],
         used: &BTreeSet<String>,
-    ) -> Result<Vec<Version>, DockerError> {
+    ) -> Result<Vec<ObjectVersion>, DockerError> {
         let first = self.resource(kind, base).await?;
         let read = |found: &Value| {
             let name = found["Spec"]["Name"].as_str()?;
             let number = if name == base { 1 } else { Rotation::split_name(name)?.1.into() };
-            Some(Version {
+            Some(ObjectVersion {
                 number,
                 name: name.to_owned(),
                 is_used: used.contains(found["ID"].as_str()?),
@@ -131,7 +131,7 @@ impl Docker {
             })
         };
         let later = later.iter().filter(|found| found["Spec"]["Labels"][VERSION_OF] == base);
-        let mut versions: Vec<Version> = later.chain(&first).filter_map(read).collect();
+        let mut versions: Vec<ObjectVersion> = later.chain(&first).filter_map(read).collect();
         versions.sort_by_key(|version| Reverse((version.is_used, version.number)));
         Ok(versions)
     }
@@ -142,7 +142,7 @@ impl Docker {
         kind: Resource,
         base: &str,
         spec: &Value,
-        versions: &[Version],
+        versions: &[ObjectVersion],
         rotate: Rotate,
     ) -> Result<Option<String>, DockerError> {
         let found = match (kind, rotate) {
@@ -154,9 +154,9 @@ impl Docker {
             (Resource::Secret, Rotate::Yes) => {
                 // A failed or killed deploy may have left a version that is newer than the current one.
                 let newest = versions.iter().max_by_key(|version| version.number);
-                let mut asked: Vec<&Version> = versions.first().into_iter().chain(newest).collect();
+                let mut asked: Vec<&ObjectVersion> = versions.first().into_iter().chain(newest).collect();
                 asked.dedup_by_key(|version| version.number);
-                for Version { name, .. } in asked {
+                for ObjectVersion { name, .. } in asked {
                     self.held().resources.insert((kind, name.clone()), renamed(spec, base, name));
                     if self.is_same_secret(name).await? {
                         return Ok(Some(name.clone()));
@@ -173,7 +173,7 @@ impl Docker {
         &self,
         kind: Resource,
         base: &str,
-        versions: &[Version],
+        versions: &[ObjectVersion],
         writes: &StackWrites,
     ) -> Result<String, DockerError> {
         let mut number = versions.iter().map(|version| version.number).max().unwrap_or(1);

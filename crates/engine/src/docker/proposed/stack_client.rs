@@ -168,8 +168,8 @@ impl Docker {
             if error.kind() == io::ErrorKind::NotFound { StackError::NoDocker } else { StackError::NotRun(error) }
         })?;
         let mut writes: StackWrites = std::mem::take(&mut lock(&writes));
-        let said = without_values(&String::from_utf8_lossy(&ended.stderr));
-        let lines = said
+        let stderr = without_values(&String::from_utf8_lossy(&ended.stderr));
+        let lines = stderr
             .lines()
             .filter(|line| !line.trim().is_empty() && !HIDDEN_WARNINGS.iter().any(|part| line.contains(part)));
         writes.warnings = lines.map(clean).collect();
@@ -177,7 +177,7 @@ impl Docker {
             // The Docker CLI continues after some failed reads, so the captured writes could be incomplete.
             Some(fault) => Err(StackError::Engine(fault)),
             None if ended.status.success() => Ok(writes),
-            None if said.contains(&*socket.to_string_lossy()) => Err(StackError::NoSocket(parent)),
+            None if stderr.contains(&*socket.to_string_lossy()) => Err(StackError::NoSocket(parent)),
             None => Err(StackError::of_failure(ended.status, writes.warnings.join(" "))),
         }
     }

@@ -9,7 +9,7 @@ use std::process::Command;
 use pinnace_core::pinning::stack_file::{DroppedParts, IncompleteValue, UnsetUse, Variables, read_env_file};
 use pinnace_core::plan::{EmptiedValue, VariableGap};
 use pinnace_core::text::sanitize::clean;
-use pinnace_core::text::saved_text::{FileKind, decode};
+use pinnace_core::text::saved_text::{InputFileKind, decode};
 use serde_json::Value;
 
 use crate::text_files::{is_standard_stream, name_of, read_file, read_text};
@@ -61,7 +61,7 @@ impl StackInput {
         input.gaps.extend(empty.map(|(name, _)| (name.clone(), VariableGap::Empty)));
         for file in files {
             let name = name_of(file);
-            let bytes = read_file(file, FileKind::StackFile).map_err(|why| format!("{name}: {why}"))?;
+            let bytes = read_file(file, InputFileKind::StackFile).map_err(|why| format!("{name}: {why}"))?;
             let text = decode(bytes.clone()).map_err(|why| format!("{name}: {why}"))?;
             if let Err(why) = input.dropped.add(&name, &text, &known) {
                 input.mistake.get_or_insert(format!("{name}: {why}"));
@@ -146,7 +146,7 @@ impl StackInput {
 }
 
 fn read_variables(file: &Path, shell: &Variables, variables: &mut Variables) -> Result<Vec<IncompleteValue>, String> {
-    read_env_file(&read_text(file, FileKind::EnvFile).map_err(|why| why.to_string())?, shell, variables)
+    read_env_file(&read_text(file, InputFileKind::EnvFile).map_err(|why| why.to_string())?, shell, variables)
 }
 
 /// Returns the strings and numbers that a spec has at the place where the stack file uses an unset variable.

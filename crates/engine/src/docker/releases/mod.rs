@@ -109,12 +109,12 @@ impl StoredReleases {
 }
 
 /// What is needed to decrypt releases: the swarm's id, and the key service if it exists.
-struct Access {
+struct ReleaseAccess {
     swarm: String,
     switch: Option<KeyService>,
 }
 
-impl Access {
+impl ReleaseAccess {
     fn open(&self, group: &GroupKey, mut config: ConfigObject) -> Option<(u64, StoredRelease)> {
         let number = number_of(&config.name)?;
         let sealed = std::mem::take(&mut config.data);
@@ -128,15 +128,15 @@ impl Access {
 }
 
 impl Docker {
-    async fn release_access(&self) -> Result<Access, DockerError> {
+    async fn release_access(&self) -> Result<ReleaseAccess, DockerError> {
         let swarm = self.info().await?.engine.swarm;
         if swarm.is_empty() {
             return Err(DockerError::bad("reading the releases", "Docker did not report the swarm's id"));
         }
-        Ok(Access { swarm, switch: self.release_switch().await? })
+        Ok(ReleaseAccess { swarm, switch: self.release_switch().await? })
     }
 
-    async fn read_releases(&self, access: &Access, group: &GroupKey) -> Result<StoredReleases, DockerError> {
+    async fn read_releases(&self, access: &ReleaseAccess, group: &GroupKey) -> Result<StoredReleases, DockerError> {
         let found = self.configs_named(&[&prefix_of(group)], |config| access.open(group, config)).await?;
         Ok(StoredReleases(found.into_iter().collect()))
     }

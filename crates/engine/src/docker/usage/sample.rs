@@ -28,9 +28,9 @@ struct Disk {
 }
 
 #[derive(Default)]
-struct Fields<'a>(BTreeMap<&'a str, &'a str>);
+struct SampleFields<'a>(BTreeMap<&'a str, &'a str>);
 
-impl Fields<'_> {
+impl SampleFields<'_> {
     fn number(&self, name: &str) -> Option<u64> {
         self.0.get(name)?.parse().ok()
     }
@@ -78,7 +78,7 @@ impl Fields<'_> {
 impl Sample {
     /// Parses a line of the sampler's output. Returns `None` if the line is truncated or is not a sample.
     pub fn read(line: &str) -> Option<Self> {
-        let mut scopes: BTreeMap<&str, Fields<'_>> = BTreeMap::new();
+        let mut scopes: BTreeMap<&str, SampleFields<'_>> = BTreeMap::new();
         for word in line.strip_prefix("sample ")?.strip_suffix(" end")?.split(' ') {
             let (key, value) = word.split_once('=')?;
             let (scope, name) = key.split_once('/')?;
@@ -86,7 +86,7 @@ impl Sample {
         }
         let node = scopes.remove("node")?;
 
-        let timed = |fields: &Fields<'_>| {
+        let timed = |fields: &SampleFields<'_>| {
             let hundredths = fields.number("uptime").or(node.number("uptime")).unwrap_or(0);
             (fields.counters(), Duration::from_millis(hundredths.saturating_mul(10)))
         };

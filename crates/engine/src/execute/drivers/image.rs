@@ -23,7 +23,7 @@ use pinnace_core::text::problem::Problem;
 use pinnace_core::time::span;
 use pinnace_core::timeline::RepairWatch;
 
-use super::service::{self, Aim, Reading, ServiceMemory};
+use super::service::{self, Aim, ServiceMemory, ServiceReading};
 use super::spec_edit::{self, SpecEditor};
 use crate::cluster::Cluster;
 use crate::docker::{Docker, PacedUpdate, ServiceRevision, SourceSpec, UpdateCredentials};
@@ -163,7 +163,7 @@ impl SpecEditor for ImageStep {
 
     async fn observe(&self, run: &mut ChangeRun, watch: &mut Watch<'_>, memory: &mut ImageMemory) -> Option<WatchEnd> {
         let Turn { at, step, direction } = watch.turn;
-        let mut seen = match Reading::take(run, watch, &self.service).await {
+        let mut seen = match ServiceReading::take(run, watch, &self.service).await {
             Ok(seen) => seen,
             Err(end) => return end,
         };
@@ -232,7 +232,12 @@ impl SpecEditor for ImageStep {
 }
 
 /// Describes the checks that a finished step passed, such as "stayed up for 10s; health check passed".
-pub(super) fn checked(has_health_check: Option<bool>, watch: &Watch<'_>, seen: &Reading, proof: &Proof) -> String {
+pub(super) fn checked(
+    has_health_check: Option<bool>,
+    watch: &Watch<'_>,
+    seen: &ServiceReading,
+    proof: &Proof,
+) -> String {
     let tasks =
         seen.tasks.iter().filter(|task| watch.up.value.contains(&task.id) && task.state == TaskState::Running).count();
     if tasks == 0 {
@@ -270,9 +275,9 @@ async fn find_copy(
 /// Returns a problem if no node can run a new task of the service. An update would then only stop the old task.
 async fn placement_problem(docker: &Docker, service: &Service) -> Option<Problem> {
     let nodes = nodes_by_id(docker.nodes().await.ok()?);
-    let said = planned_update::unplaceable(service, Some(service), &nodes)
+    let finding = planned_update::unplaceable(service, Some(service), &nodes)
         .or_else(|| planned_update::nodes(service, &candidates(service, nodes.values())))?;
-    (said.severity == Severity::Error).then(|| Problem::new(said.message, said.hint).not_started())
+    (finding.severity == Severity::Error).then(|| Problem::new(finding.message, finding.hint).not_started())
 }
 
 /// Returns the registry credentials to send with an update, as chosen by the plan. Fails if the plan needs the

@@ -111,7 +111,7 @@ impl SpecEditor for NodeStep {
     }
 
     async fn observe(&self, run: &mut ChangeRun, watch: &mut Watch<'_>, names: &mut Names) -> Option<WatchEnd> {
-        let read = match Reading::take(&run.cluster.docker, self, watch.turn, names).await {
+        let read = match NodeReading::take(&run.cluster.docker, self, watch.turn, names).await {
             Ok(Some(read)) => read,
             Ok(None) if self.removes() => {
                 watch.note(run, REJOIN.to_owned());
@@ -151,7 +151,7 @@ impl SpecEditor for NodeStep {
 }
 
 /// A snapshot of a node, its tasks, and the tasks that replace them on other nodes.
-struct Reading {
+struct NodeReading {
     revision: NodeRevision,
     nodes: BTreeMap<NodeId, Node>,
     services: BTreeMap<ServiceId, Service>,
@@ -159,7 +159,7 @@ struct Reading {
     moved: Vec<Task>,
 }
 
-impl Reading {
+impl NodeReading {
     /// Reads the node and the tasks that the step affects. Returns `None` if the node no longer exists.
     async fn take(
         docker: &Docker,

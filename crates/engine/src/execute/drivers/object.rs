@@ -12,7 +12,7 @@ use pinnace_core::text::hint::Hint;
 use pinnace_core::text::problem::Problem;
 use pinnace_core::timeline::limits::USUAL_START;
 
-use super::service::{self, Aim, Reading, ServiceMemory};
+use super::service::{self, Aim, ServiceMemory, ServiceReading};
 use super::spec_edit::{PORT_TRIES, not_posted};
 use super::{Begun, Driver, image};
 use crate::docker::ServiceRevision;
@@ -99,7 +99,7 @@ struct UneditedService {
 #[async_trait]
 impl Observer for UneditedService {
     async fn observe(&mut self, run: &mut ChangeRun, watch: &mut Watch<'_>) -> Option<WatchEnd> {
-        let seen = match Reading::take(run, watch, &self.service.id).await {
+        let seen = match ServiceReading::take(run, watch, &self.service.id).await {
             Ok(seen) => seen,
             Err(end) => return end,
         };

@@ -13,7 +13,7 @@ use pinnace_core::swarm::{Task, TaskState};
 use pinnace_core::text::problem::Problem;
 use pinnace_core::time::Time;
 
-use super::service::{self, Aim, Reading, ServiceMemory};
+use super::service::{self, Aim, ServiceMemory, ServiceReading};
 use super::spec_edit::SpecEditor;
 use crate::docker::{ServiceRevision, UpdateCredentials};
 use crate::execute::edited_object::Preparation;
@@ -95,7 +95,7 @@ impl SpecEditor for ScaleStep {
 
     async fn observe(&self, run: &mut ChangeRun, watch: &mut Watch<'_>, memory: &mut ScaleMemory) -> Option<WatchEnd> {
         let Replicas { from, to } = self.replicas(watch.turn.direction);
-        let seen = match Reading::take(run, watch, &self.service).await {
+        let seen = match ServiceReading::take(run, watch, &self.service).await {
             Ok(seen) => seen,
             Err(end) => return end,
         };

@@ -1,6 +1,6 @@
 //! Shared code for the drivers that watch a service's tasks.
 //!
-//! A driver takes a [`Reading`], passes it through [`ServiceMemory::take_in`], has core judge the result, and hands the
+//! A driver takes a [`ServiceReading`], passes it through [`ServiceMemory::take_in`], has core judge the result, and hands the
 //! verdict to [`ServiceMemory::follow`]. `service/excuses.rs` sets aside the crashes that a deploy tolerates.
 
 mod excuses;
@@ -21,7 +21,7 @@ use pinnace_core::swarm::{FailureAction, Node, Task, TaskState, TemplateParts, n
 use pinnace_core::text::problem::Problem;
 use pinnace_core::time::Time;
 use pinnace_core::timeline::limits::SLACK;
-use pinnace_core::timeline::{Setting, Surplus};
+use pinnace_core::timeline::{Surplus, TimelineContext};
 
 use crate::cluster::Cluster;
 use crate::docker::{Docker, ServiceRevision, UpdateCredentials};
@@ -48,7 +48,7 @@ pub(crate) fn other_image(now: &ServiceRevision, name: &str, planned: &str) -> O
 }
 
 /// A snapshot of a service, its tasks and the swarm's nodes.
-pub(crate) struct Reading {
+pub(crate) struct ServiceReading {
     pub revision: ServiceRevision,
     pub tasks: Vec<Task>,
     nodes: BTreeMap<NodeId, Node>,
@@ -59,7 +59,7 @@ pub(crate) struct Reading {
     at: Time,
 }
 
-impl Reading {
+impl ServiceReading {
     /// Reads a service with its tasks and the nodes. `Err(Some(_))` ends the watch, and `Err(None)` means that the
     /// caller should try again.
     pub(crate) async fn take(run: &mut ChangeRun, watch: &Watch<'_>, id: &ServiceId) -> Result<Self, Option<WatchEnd>> {
@@ -105,11 +105,11 @@ impl Reading {
         known: &'a BTreeSet<String>,
     ) -> ServiceObservation<'a> {
         let planned = watch.turn.step.expects.known_workload();
-        let was_job = watch.turn.step.service().is_some_and(|step| step.fared.is_job);
+        let was_job = watch.turn.step.service().is_some_and(|step| step.track_record.is_job);
         ServiceObservation {
             service: &self.revision.service,
             tasks: &self.tasks,
-            setting: Setting { was_job, planned, ..Setting::at(self.at, &self.nodes) },
+            setting: TimelineContext { was_job, planned, ..TimelineContext::at(self.at, &self.nodes) },
             spot: self.revision.fields(watch.turn),
             direction: watch.turn.direction,
             target: aim.image,
@@ -199,7 +199,7 @@ impl ServiceMemory {
     pub(crate) fn take_in<'a>(
         &'a mut self,
         watch: &mut Watch<'_>,
-        seen: &'a Reading,
+        seen: &'a ServiceReading,
         aim: Aim<'a>,
     ) -> ServiceObservation<'a> {
         let look = seen.observation(watch, aim, &self.known);
@@ -233,7 +233,7 @@ impl ServiceMemory {
         &mut self,
         run: &mut ChangeRun,
         watch: &mut Watch<'_>,
-        seen: &Reading,
+        seen: &ServiceReading,
         verdict: Convergence,
     ) -> Option<WatchEnd> {
         if let Some(surplus) = self.surplus.take_if(|_| !matches!(verdict, Convergence::Pending(_))) {
@@ -280,7 +280,7 @@ impl ServiceMemory {
         &mut self,
         run: &mut ChangeRun,
         watch: &Watch<'_>,
-        seen: &Reading,
+        seen: &ServiceReading,
         Problem { why, hint, .. }: Problem,
     ) -> Option<WatchEnd> {
         if self.continued == CONTINUED {

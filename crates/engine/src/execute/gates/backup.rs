@@ -13,7 +13,7 @@ use pinnace_core::text::problem::Problem;
 use pinnace_core::time::span;
 
 use super::{AGAIN, Gate, Ruled};
-use crate::docker::Job;
+use crate::docker::HelperCommand;
 use crate::execute::run::{ChangeRun, Turn};
 
 pub(super) struct BackupGate(pub Backup);
@@ -22,8 +22,11 @@ pub(super) struct BackupGate(pub Backup);
 impl Gate for BackupGate {
     async fn prepare(&self, run: &mut ChangeRun, turn: Turn<'_>) -> Ruled<bool> {
         let Some(service) = turn.step.image().map(|image| image.service.clone()) else { return Ok(true) };
-        let job =
-            Job { name: run.announce_job("backup").await?, change: run.record.change.to_string(), ..Job::default() };
+        let job = HelperCommand {
+            name: run.announce_job("backup").await?,
+            change: run.record.change.to_string(),
+            ..HelperCommand::default()
+        };
         let (docker, timeout, began) =
             (run.cluster.docker.clone(), Duration::from_secs(self.0.timeout_seconds), run.now());
         let backup = tokio::spawn(async move { docker.back_up(&service, job, timeout).await });

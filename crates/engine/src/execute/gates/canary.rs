@@ -14,7 +14,7 @@ use pinnace_core::rollout::{Convergence, EditedFieldsState};
 use pinnace_core::swarm::{Service, TaskState, describe_spread};
 use pinnace_core::text::problem::Problem;
 
-use super::{AGAIN, Gate, GateReading, Ruled, Ruling};
+use super::{AGAIN, Gate, GateReading, GateVerdict, Ruled};
 use crate::docker::{ServiceRevision, UpdateCredentials};
 use crate::execute::edited_object;
 use crate::execute::edited_object::VersionedSpec as _;
@@ -39,10 +39,10 @@ impl Gate for CanaryGate {
     async fn after(&mut self, run: &mut ChangeRun, watch: &mut Watch<'_>, sight: &mut GateReading<'_>) -> Ruled {
         let service = sight.look.service;
         match run.progress.hold(watch.turn.at) {
-            _ if watch.turn.direction == Direction::Back => Ok(Ruling::Pass),
+            _ if watch.turn.direction == Direction::Back => Ok(GateVerdict::Pass),
             HoldState::Standing | HoldState::Ordered if service.is_held() => self.keep(run, watch, sight).await,
-            HoldState::Standing | HoldState::Ordered => Ok(Ruling::Superseded(replaced(service))),
-            _ if !service.is_held() || sight.look.spot != EditedFieldsState::Target => Ok(Ruling::Pass),
+            HoldState::Standing | HoldState::Ordered => Ok(GateVerdict::Superseded(replaced(service))),
+            _ if !service.is_held() || sight.look.spot != EditedFieldsState::Target => Ok(GateVerdict::Pass),
             HoldState::None => set_hold(run, watch.turn.at, HoldState::Standing).await,
             HoldState::Released | HoldState::Overruled => release(run, sight.revision).await,
         }
@@ -82,7 +82,7 @@ impl CanaryGate {
         run: &mut ChangeRun,
         watch: &mut Watch<'_>,
         sight: &GateReading<'_>,
-    ) -> Result<Ruling, LeaseLost> {
+    ) -> Result<GateVerdict, LeaseLost> {
         let GateReading { look, verdict, proof, .. } = sight;
         let unit = watch.turn.at;
         let new = look
@@ -96,14 +96,14 @@ impl CanaryGate {
         }
         let is_up = *verdict == Convergence::Converged;
         if !is_up && (self.since.is_none() || !matches!(verdict, Convergence::Pending(_))) {
-            return Ok(Ruling::Pass);
+            return Ok(GateVerdict::Pass);
         }
         let is_ordered = run.progress.hold(unit) == HoldState::Ordered;
         let now = watch.began + look.waited;
         if self.since.is_none() {
             watch.moves_on(run, None, now);
             if !is_ordered && !watch.has_settled::<ServiceRevision>(run, &look.service.id, now).await {
-                return Ok(Ruling::Hold);
+                return Ok(GateVerdict::Hold);
             }
         }
         if run.progress.order == Some(OperatorCommand::Stop) || proof.is_undecided {
@@ -131,10 +131,10 @@ impl CanaryGate {
         let is_attended = run.options.mode.asks && !run.is_unattended && !run.orders.is_closed();
         if self.canary.release_after.is_none() && !is_ordered && !is_attended {
             run.emit(ChangeEventKind::Ordered { order: OperatorCommand::Detach });
-            return Ok(Ruling::Yield);
+            return Ok(GateVerdict::Yield);
         }
         watch.rest = Some(AGAIN);
-        Ok(Ruling::Hold)
+        Ok(GateVerdict::Hold)
     }
 }
 
@@ -142,19 +142,19 @@ fn replaced(service: &Service) -> Problem {
     ServiceRevision::overtaken(format!("another tool deployed {} and ended the canary hold", service.image()))
 }
 
-async fn set_hold(run: &mut ChangeRun, unit: usize, state: HoldState) -> Result<Ruling, LeaseLost> {
+async fn set_hold(run: &mut ChangeRun, unit: usize, state: HoldState) -> Result<GateVerdict, LeaseLost> {
     run.write(move |labels| {
         labels.set_hold(unit, state);
         labels.post = None;
     })
     .await?;
     run.emit(ChangeEventKind::Hold { unit, state });
-    Ok(Ruling::Hold)
+    Ok(GateVerdict::Hold)
 }
 
 /// Ends a hold by posting the update policy that lets the remaining tasks follow. The next reading shows whether that
 /// worked.
-async fn release(run: &mut ChangeRun, now: &ServiceRevision) -> Result<Ruling, LeaseLost> {
+async fn release(run: &mut ChangeRun, now: &ServiceRevision) -> Result<GateVerdict, LeaseLost> {
     let why = match now.released() {
         Err(why) => why,
         Ok(update) => {
@@ -164,9 +164,12 @@ async fn release(run: &mut ChangeRun, now: &ServiceRevision) -> Result<Ruling, L
             run.keeper.fresh().await?;
             match run.cluster.docker.post_update(now, &update, &UpdateCredentials::Stored).await {
                 Err(fault) if fault.is_final() => fault.why(),
-                _ => return Ok(Ruling::Hold),
+                _ => return Ok(GateVerdict::Hold),
             }
         }
     };
-    Ok(Ruling::Fail(Problem::new(format!("the canary hold cannot be ended: {why}"), "fix the cause, then plan again")))
+    Ok(GateVerdict::Fail(Problem::new(
+        format!("the canary hold cannot be ended: {why}"),
+        "fix the cause, then plan again",
+    )))
 }

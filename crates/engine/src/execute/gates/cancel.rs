@@ -3,12 +3,12 @@
 use std::time::Duration;
 
 use async_trait::async_trait;
-use pinnace_core::change::Concern;
+use pinnace_core::change::ChangeRisk;
 use pinnace_core::plan::{Direction, GateWait};
 use pinnace_core::swarm::databases::control_plane::OpenTask;
 
 use super::peers::FIRST_PATIENCE;
-use super::{Gate, Ruled, Ruling};
+use super::{Gate, GateVerdict, Ruled};
 use crate::databases::ControlPlane;
 use crate::execute::run::{ChangeRun, Turn};
 
@@ -18,9 +18,9 @@ pub(super) struct CancelGate(pub OpenTask);
 impl Gate for CancelGate {
     async fn before(&mut self, run: &mut ChangeRun, turn: Turn<'_>, waited: Duration) -> Ruled {
         let OpenTask { database, service, task } = &self.0;
-        let concern = Concern::OpenTask(task.clone());
+        let concern = ChangeRisk::OpenTask(task.clone());
         if turn.direction == Direction::Back || run.progress.answered.contains(&concern) {
-            return Ok(Ruling::Pass);
+            return Ok(GateVerdict::Pass);
         }
         run.keeper.fresh().await?;
         let cancelled =
@@ -29,15 +29,15 @@ impl Gate for CancelGate {
             Ok(true) => {
                 run.progress.answered.insert(concern);
                 run.note(turn.at, "the control plane's task has ended");
-                return Ok(Ruling::Pass);
+                return Ok(GateVerdict::Pass);
             }
             Ok(false) => ("the control plane is cancelling its task".to_owned(), run.options.stuck),
             Err(why) => (format!("the control plane's task cannot be cancelled: {why}"), FIRST_PATIENCE),
         };
         if waited < patience {
-            return Ok(Ruling::Wait(GateWait::Cluster(lack)));
+            return Ok(GateVerdict::Wait(GateWait::Cluster(lack)));
         }
-        Ok(Ruling::Ask(
+        Ok(GateVerdict::Ask(
             Some(concern),
             format!("{lack}. After the rollback, that task may still deploy the new image to the next db node"),
         ))

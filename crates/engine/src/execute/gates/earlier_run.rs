@@ -6,9 +6,9 @@ use std::time::Duration;
 use async_trait::async_trait;
 use pinnace_core::plan::{GateWait, Target};
 use pinnace_core::swarm::nodes_by_id;
-use pinnace_core::timeline::{JobState, Setting, Timeline, Workload};
+use pinnace_core::timeline::{JobState, Timeline, TimelineContext, Workload};
 
-use super::{Gate, Ruled, Ruling};
+use super::{Gate, GateVerdict, Ruled};
 use crate::execute::run::{ChangeRun, Turn};
 
 pub(super) struct EarlierRunGate;
@@ -17,16 +17,17 @@ pub(super) struct EarlierRunGate;
 impl Gate for EarlierRunGate {
     async fn before(&mut self, run: &mut ChangeRun, turn: Turn<'_>, _: Duration) -> Ruled {
         let (Workload::Job, Target::Service(id)) = (turn.step.expects.workload, turn.step.target()) else {
-            return Ok(Ruling::Pass);
+            return Ok(GateVerdict::Pass);
         };
         let docker = run.cluster.docker.clone();
         let Some(now) = run.retry_read(|| docker.service_named(&turn.step.name)).await? else {
-            return Ok(Ruling::Pass);
+            return Ok(GateVerdict::Pass);
         };
         let tasks = run.retry_read(|| docker.tasks_of(id)).await?;
         let nodes = nodes_by_id(run.retry_read(|| docker.nodes()).await?);
-        let setting = Setting { planned: Some(Workload::Job), ..Setting::at(docker.clock().now(), &nodes) };
+        let setting =
+            TimelineContext { planned: Some(Workload::Job), ..TimelineContext::at(docker.clock().now(), &nodes) };
         let is_running = Timeline::new(&now.service, &tasks, setting).job_state() == JobState::Running;
-        Ok(if is_running { Ruling::Wait(GateWait::EarlierRun) } else { Ruling::Pass })
+        Ok(if is_running { GateVerdict::Wait(GateWait::EarlierRun) } else { GateVerdict::Pass })
     }
 }

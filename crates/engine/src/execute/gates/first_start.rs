@@ -7,7 +7,7 @@ use async_trait::async_trait;
 use pinnace_core::plan::{Direction, GateWait, StepState};
 use pinnace_core::swarm::{Task, TaskState};
 
-use super::{Gate, Ruled, Ruling};
+use super::{Gate, GateVerdict, Ruled};
 use crate::execute::run::{ChangeRun, Turn};
 
 pub(super) struct FirstStartGate;
@@ -25,21 +25,21 @@ impl Gate for FirstStartGate {
         // Without a health check, nothing shows when the service has finished starting.
         let Some(step) = turn.step.image().filter(|step| goes_along && has_time && step.health_check != Some(false))
         else {
-            return Ok(Ruling::Pass);
+            return Ok(GateVerdict::Pass);
         };
         // A failed read must not delay the rollback.
         let docker = &run.cluster.docker;
         let Ok((read, tasks)) = tokio::try_join!(docker.get_for_update(&step.service), docker.tasks_of(&step.service))
         else {
-            return Ok(Ruling::Pass);
+            return Ok(GateVerdict::Pass);
         };
         let is_new = |task: &&Task| {
             task.image == step.to.image && read.service.is_revision_of(task) && task.created >= run.progress.begun
         };
         if tasks.iter().filter(is_new).map(|task| &task.state).max() != Some(&TaskState::Starting) {
-            return Ok(Ruling::Pass);
+            return Ok(GateVerdict::Pass);
         }
         run.sparing_since.get_or_insert(now);
-        Ok(Ruling::Wait(GateWait::FirstStart))
+        Ok(GateVerdict::Wait(GateWait::FirstStart))
     }
 }

@@ -8,7 +8,7 @@ use pinnace_core::plan::Direction;
 use pinnace_core::reference::Digest;
 use pinnace_core::text::problem::Problem;
 
-use super::{Gate, Ruled, Ruling};
+use super::{Gate, GateVerdict, Ruled};
 use crate::execute::run::{ChangeRun, Turn};
 
 pub(super) struct KeptBuildGate;
@@ -18,7 +18,7 @@ impl Gate for KeptBuildGate {
     async fn before(&mut self, run: &mut ChangeRun, turn: Turn<'_>, _: Duration) -> Ruled {
         let Turn { at, step, direction } = turn;
         let Some(image) = step.new_image().filter(|_| step.keeps_build && direction == Direction::Forward) else {
-            return Ok(Ruling::Pass);
+            return Ok(GateVerdict::Pass);
         };
         let docker = run.cluster.docker.clone();
         let earlier = step.image().map(|image| image.replaced_id().unwrap_or(&image.from.image));
@@ -30,7 +30,7 @@ impl Gate for KeptBuildGate {
             Ok(true) => {}
             Ok(false) if docker.is_only_node_of(&step.name).await => {
                 let why = "the node no longer has the planned build; a newer build may have replaced it";
-                return Ok(Ruling::Fail(
+                return Ok(GateVerdict::Fail(
                     Problem::new(why, "run the command again to use the current build").not_started(),
                 ));
             }
@@ -42,6 +42,6 @@ impl Gate for KeptBuildGate {
                 );
             }
         }
-        Ok(Ruling::Pass)
+        Ok(GateVerdict::Pass)
     }
 }

@@ -40,7 +40,7 @@ mod two_servers;
 use std::time::Duration;
 
 use async_trait::async_trait;
-use pinnace_core::change::{Concern, Wait};
+use pinnace_core::change::{ChangeRisk, Wait};
 use pinnace_core::journal::ChangeTicket;
 use pinnace_core::plan::{Direction, GateWait, PlannedGate, Step, StepState};
 use pinnace_core::rollout::{Convergence, ServiceObservation};
@@ -55,13 +55,13 @@ use crate::execute::watch::{Watch, WatchEnd};
 /// The pause before a waiting gate is consulted again.
 const AGAIN: Duration = Duration::from_secs(1);
 
-enum Ruling {
+enum GateVerdict {
     Pass,
     Wait(GateWait),
     Fail(Problem),
     /// Stops the change and shows this text. An operator who continues accepts the concern. If there is no concern, the
     /// gate is consulted again.
-    Ask(Option<Concern>, String),
+    Ask(Option<ChangeRisk>, String),
     /// Keeps the step waiting, without ever counting as stuck.
     Hold,
     /// Another tool has replaced what the gate set up, such as a canary hold.
@@ -70,7 +70,7 @@ enum Ruling {
     Yield,
 }
 
-type Ruled<T = Ruling> = Result<T, LeaseLost>;
+type Ruled<T = GateVerdict> = Result<T, LeaseLost>;
 
 /// A check on a step. Each hook passes by default, so a gate implements only the hooks that it needs.
 #[async_trait]
@@ -84,12 +84,12 @@ trait Gate: Send + Sync {
     /// Called before the step's first write, whether applying or rolling back, and repeatedly while the gate waits.
     /// `waited` is the time since the first call.
     async fn before(&mut self, _: &mut ChangeRun, _: Turn<'_>, _waited: Duration) -> Ruled {
-        Ok(Ruling::Pass)
+        Ok(GateVerdict::Pass)
     }
 
     /// Called at each reading of the step's service, whatever the verdict so far. Never called for a step on a node.
     async fn after(&mut self, _: &mut ChangeRun, _: &mut Watch<'_>, _: &mut GateReading<'_>) -> Ruled {
-        Ok(Ruling::Pass)
+        Ok(GateVerdict::Pass)
     }
 
     /// Called during a takeover to handle the state that the previous owner left in the ticket, before the takeover's
@@ -162,11 +162,11 @@ impl Gates {
             let end = loop {
                 let waited = run.now().saturating_sub(began);
                 match gate.before(run, turn, waited).await? {
-                    Ruling::Wait(wait) if let Some(end) = run.time_out(turn, Some(&Wait::Gate(wait.clone()))) => {
+                    GateVerdict::Wait(wait) if let Some(end) = run.time_out(turn, Some(&Wait::Gate(wait.clone()))) => {
                         break Some(end);
                     }
-                    Ruling::Wait(wait) => run.show_wait(turn.at, Some(wait), Vec::new()),
-                    Ruling::Hold => {}
+                    GateVerdict::Wait(wait) => run.show_wait(turn.at, Some(wait), Vec::new()),
+                    GateVerdict::Hold => {}
                     ruling => break end_of(run, turn, ruling),
                 }
                 if run.is_called_off_after(AGAIN, turn.direction).await? {
@@ -192,9 +192,11 @@ impl Gates {
         for gate in &mut self.0 {
             match gate.after(run, watch, sight).await {
                 Err(lost) => return Err(Some(WatchEnd::Lost(lost))),
-                Ok(Ruling::Hold) => return Err(None),
+                Ok(GateVerdict::Hold) => return Err(None),
                 // A gate's wait must not hide a failure.
-                Ok(Ruling::Wait(wait)) if matches!(sight.verdict, Convergence::Converged | Convergence::Pending(_)) => {
+                Ok(GateVerdict::Wait(wait))
+                    if matches!(sight.verdict, Convergence::Converged | Convergence::Pending(_)) =>
+                {
                     sight.verdict = Convergence::Pending(Wait::Gate(wait));
                 }
                 Ok(ruling) => {
@@ -230,22 +232,22 @@ impl Gates {
 }
 
 /// Carries out a gate's ruling. Returns the step's result, or `None` if the step continues.
-fn end_of(run: &mut ChangeRun, turn: Turn<'_>, ruling: Ruling) -> Option<WatchEnd> {
+fn end_of(run: &mut ChangeRun, turn: Turn<'_>, ruling: GateVerdict) -> Option<WatchEnd> {
     match ruling {
-        Ruling::Pass | Ruling::Wait(_) | Ruling::Hold => None,
-        Ruling::Ask(Some(concern), _) if run.progress.answered.contains(&concern) => None,
+        GateVerdict::Pass | GateVerdict::Wait(_) | GateVerdict::Hold => None,
+        GateVerdict::Ask(Some(concern), _) if run.progress.answered.contains(&concern) => None,
         // A question must never delay a rollback.
-        Ruling::Ask(concern, text) if turn.direction == Direction::Back => {
+        GateVerdict::Ask(concern, text) if turn.direction == Direction::Back => {
             run.progress.answered.extend(concern);
             run.note(turn.at, text);
             None
         }
-        Ruling::Ask(concern, text) => {
+        GateVerdict::Ask(concern, text) => {
             run.stop_for(turn.at, concern, text);
             Some(WatchEnd::Interrupted)
         }
-        Ruling::Fail(problem) => Some(WatchEnd::Failed(problem)),
-        Ruling::Superseded(problem) => Some(WatchEnd::Superseded(problem)),
-        Ruling::Yield => Some(WatchEnd::Interrupted),
+        GateVerdict::Fail(problem) => Some(WatchEnd::Failed(problem)),
+        GateVerdict::Superseded(problem) => Some(WatchEnd::Superseded(problem)),
+        GateVerdict::Yield => Some(WatchEnd::Interrupted),
     }
 }

@@ -8,7 +8,7 @@ use pinnace_core::swarm::databases::Situation;
 use pinnace_core::swarm::id::ServiceId;
 use pinnace_core::text::problem::Problem;
 
-use super::Ruling;
+use super::GateVerdict;
 use crate::execute::lease::LeaseLost;
 use crate::execute::run::{ChangeRun, Turn};
 
@@ -77,12 +77,12 @@ pub(super) async fn fail_later(run: &mut ChangeRun, at: usize, problem: Problem)
 
 /// In a rollback plan, turns a gate's failure into a question. The step then stays pending, so the rollback does not
 /// end just because a member cannot be stopped yet.
-pub(super) fn asking_in_rollback(run: &ChangeRun, turn: Turn<'_>, ruling: Ruling) -> Ruling {
+pub(super) fn asking_in_rollback(run: &ChangeRun, turn: Turn<'_>, ruling: GateVerdict) -> GateVerdict {
     match ruling {
-        Ruling::Fail(Problem { why, hint, .. })
+        GateVerdict::Fail(Problem { why, hint, .. })
             if run.record.plan.is_rollback() && turn.direction == Direction::Forward =>
         {
-            Ruling::Ask(None, format!("{why}; {hint}. Choose continue to try again, or keep to end this change"))
+            GateVerdict::Ask(None, format!("{why}; {hint}. Choose continue to try again, or keep to end this change"))
         }
         ruling => ruling,
     }

@@ -12,8 +12,8 @@ use pinnace_core::text::command::Command;
 use pinnace_core::text::problem::Problem;
 use pinnace_core::timeline::limits::SLACK;
 
-use super::{Gate, GateReading, Ruled, Ruling};
-use crate::docker::Job;
+use super::{Gate, GateReading, GateVerdict, Ruled};
+use crate::docker::HelperCommand;
 use crate::execute::lease::LeaseLost;
 use crate::execute::run::ChangeRun;
 use crate::execute::watch::Watch;
@@ -70,7 +70,7 @@ impl Gate for ProbeGate {
         }
         sight.proof.answers.clone_from(&self.last.answers);
         sight.proof.is_probed = self.last.has_passed && self.last.wait.is_none();
-        let (true, Some(wait)) = (applies, self.last.wait.clone()) else { return Ok(Ruling::Pass) };
+        let (true, Some(wait)) = (applies, self.last.wait.clone()) else { return Ok(GateVerdict::Pass) };
 
         let (failing_for, start_time) =
             (now.saturating_sub(self.last.failing_since), (!self.last.has_passed).then_some(run.options.stuck));
@@ -81,14 +81,14 @@ impl Gate for ProbeGate {
         let doubt = match &wait {
             GateWait::Probe { is_undecided: false, .. } if is_late => {
                 let hint = Command::Logs(run.name_of(watch.turn.at)).shows("the task's output");
-                return Ok(Ruling::Fail(Problem::new(wait.to_string(), hint)));
+                return Ok(GateVerdict::Fail(Problem::new(wait.to_string(), hint)));
             }
             GateWait::Probe { is_undecided: false, .. } => {
                 let is_exposed = watch.turn.step.image().is_some_and(|image| image.health_check == Some(false));
                 if is_exposed && failing_for >= SLACK && self.told.replace(wait.clone()).is_none() {
                     watch.note(run, EXPOSED.to_owned());
                 }
-                return Ok(Ruling::Wait(wait));
+                return Ok(GateVerdict::Wait(wait));
             }
             GateWait::Probe { probe, answer, .. } => {
                 format!("probe {probe} is inconclusive: the old tasks fail it too ({answer})")
@@ -97,13 +97,13 @@ impl Gate for ProbeGate {
         };
         // During a canary hold, an inconclusive probe is left to the operator.
         if !(hold == HoldState::Ordered || (hold.stands() && is_late)) {
-            return Ok(Ruling::Wait(wait));
+            return Ok(GateVerdict::Wait(wait));
         }
         if self.told.replace(wait) != self.told {
             watch.note(run, doubt);
         }
         sight.proof.is_undecided = true;
-        Ok(Ruling::Pass)
+        Ok(GateVerdict::Pass)
     }
 }
 
@@ -121,11 +121,11 @@ impl ProbeGate {
         let running = look.tasks.iter().filter(|task| task.is_up());
         let mut asked = tasks.clone();
         asked.extend(running.filter(|task| !look.is_fresh(task)).take(CONTROLS).map(|task| task.id.clone()));
-        let job = Job {
+        let job = HelperCommand {
             name: run.announce_job("probe").await?,
             change: run.record.change.to_string(),
             image: Some(run.options.probe_image.clone()),
-            ..Job::default()
+            ..HelperCommand::default()
         };
         let mut round = Round { tasks, ..Round::default() };
         match run.cluster.probe(&self.probe, (&look.service.id, &asked), job).await {

@@ -100,7 +100,7 @@ async fn follow(run: &mut ChangeRun, mut pulls: Vec<NodePull>) -> Result<PullEnd
     }
     loop {
         let mut jobs = Vec::new();
-        for (nth, pull) in pulls.iter_mut().enumerate().filter(|(_, one)| one.is_open()).take(AT_ONCE) {
+        for (nth, pull) in pulls.iter_mut().enumerate().filter(|(_, node_pull)| node_pull.is_open()).take(AT_ONCE) {
             if pull.state == PullState::Queued
                 && let Some(problem) = pull.start(run, &format!("{prefix}-{}", nth + 1)).await?
             {

@@ -4,7 +4,7 @@
 use std::time::Duration;
 
 use async_trait::async_trait;
-use pinnace_core::change::{ChangeEventKind, Concern};
+use pinnace_core::change::{ChangeEventKind, ChangeRisk};
 use pinnace_core::finding::Code;
 use pinnace_core::plan::{Direction, GateWait, Step, StepState};
 use pinnace_core::rollout::Convergence;
@@ -16,13 +16,13 @@ use pinnace_core::text::problem::Problem;
 use pinnace_core::time::span;
 
 use super::peers::{FIRST_PATIENCE, Peers, asking_in_rollback, fail_later};
-use super::{AGAIN, Gate, GateReading, Ruled, Ruling};
-use crate::docker::Job;
+use super::{AGAIN, Gate, GateReading, GateVerdict, Ruled};
+use crate::docker::HelperCommand;
 use crate::execute::lease::LeaseLost;
 use crate::execute::run::{ChangeRun, Turn};
 use crate::execute::watch::Watch;
 
-type Answers = Vec<(ServiceId, CommandAnswer)>;
+type ReadyAnswers = Vec<(ServiceId, CommandAnswer)>;
 
 pub(super) struct ReadyGate {
     rule: LabelledMember,
@@ -40,8 +40,12 @@ pub(super) async fn ask(
     run: &mut ChangeRun,
     command: (&LabelledMember, &str),
     asked: &[ServiceId],
-) -> Result<Option<Answers>, LeaseLost> {
-    let job = Job { name: run.announce_job("member").await?, change: run.record.change.to_string(), ..Job::default() };
+) -> Result<Option<ReadyAnswers>, LeaseLost> {
+    let job = HelperCommand {
+        name: run.announce_job("member").await?,
+        change: run.record.change.to_string(),
+        ..HelperCommand::default()
+    };
     let answers = run.cluster.docker.ask_members(command, asked, &job).await;
     let answers = answers.unwrap_or_else(|fault| Some(vec![CommandAnswer::NotAsked(fault.why()); asked.len()]));
     Ok(answers.map(|answers| asked.iter().cloned().zip(answers).collect()))
@@ -52,7 +56,7 @@ impl Gate for ReadyGate {
     async fn before(&mut self, run: &mut ChangeRun, turn: Turn<'_>, waited: Duration) -> Ruled {
         // Reactivating a node or starting a service again stops no member.
         if turn.direction == Direction::Back && turn.step.image().is_none() {
-            return Ok(Ruling::Pass);
+            return Ok(GateVerdict::Pass);
         }
         let ruling = self.clear_way(run, turn, waited).await?;
         Ok(asking_in_rollback(run, turn, ruling))
@@ -67,7 +71,7 @@ impl Gate for ReadyGate {
             || watch.up.value.is_empty()
             || self.is_waived
         {
-            return Ok(Ruling::Pass);
+            return Ok(GateVerdict::Pass);
         }
         let since = *self.converged.get_or_insert(run.now());
         let is_due = self.last.as_ref().is_none_or(|(at, _)| run.now() >= *at + AGAIN);
@@ -76,10 +80,10 @@ impl Gate for ReadyGate {
             self.last = answers.and_then(|mut answers| answers.pop()).map(|(_, answer)| (run.now(), answer));
             self.is_waived = self.last.is_none();
         }
-        let Some((_, answer)) = self.last.clone() else { return Ok(Ruling::Pass) };
+        let Some((_, answer)) = self.last.clone() else { return Ok(GateVerdict::Pass) };
         sight.proof.is_ready = answer.passes();
         if answer.passes() {
-            return Ok(Ruling::Pass);
+            return Ok(GateVerdict::Pass);
         }
         let (lack, waited) =
             (self.rule.describe(READY_LABEL, &self.rule.service, &answer), run.now().saturating_sub(since));
@@ -89,13 +93,13 @@ impl Gate for ReadyGate {
             if self.is_waived {
                 let why = if is_allowed { "you allowed it" } else { "no member is ready yet" };
                 watch.note(run, format!("{lack}; the change continues, because {why}"));
-                return Ok(Ruling::Pass);
+                return Ok(GateVerdict::Pass);
             }
         }
         if waited < run.options.stuck || !is_due {
-            return Ok(Ruling::Wait(GateWait::Cluster(lack)));
+            return Ok(GateVerdict::Wait(GateWait::Cluster(lack)));
         }
-        Ok(Ruling::Fail(
+        Ok(GateVerdict::Fail(
             Problem::new(lack, Hint::server_logs(&run.name_of(watch.turn.at)))
                 .causing(&format!("not ready after {}", span(run.options.stuck))),
         ))
@@ -114,12 +118,17 @@ impl ReadyGate {
         })
     }
 
-    async fn clear_way(&mut self, run: &mut ChangeRun, turn: Turn<'_>, waited: Duration) -> Result<Ruling, LeaseLost> {
+    async fn clear_way(
+        &mut self,
+        run: &mut ChangeRun,
+        turn: Turn<'_>,
+        waited: Duration,
+    ) -> Result<GateVerdict, LeaseLost> {
         if self.rule.others().next().is_none() {
-            return Ok(Ruling::Pass);
+            return Ok(GateVerdict::Pass);
         }
         let all: Vec<ServiceId> = self.rule.cluster.iter().map(|member| member.id.clone()).collect();
-        let Some(answers) = ask(run, (&self.rule, READY_LABEL), &all).await? else { return Ok(Ruling::Pass) };
+        let Some(answers) = ask(run, (&self.rule, READY_LABEL), &all).await? else { return Ok(GateVerdict::Pass) };
         let lacking = answers.iter().filter(|(_, answer)| !answer.passes()).map(|(id, _)| id.clone()).collect();
         if self.lacking.0 != lacking {
             self.lacking = (lacking, waited);
@@ -128,7 +137,7 @@ impl ReadyGate {
         let mut now = peers.situation(run, turn);
         // A member that was restarted in a degraded cluster may never have been ready.
         now.passed.retain(|id| {
-            peers.step_of(id).is_some_and(|at| !run.progress.answered.contains(&Concern::BrokenCluster(at)))
+            peers.step_of(id).is_some_and(|at| !run.progress.answered.contains(&ChangeRisk::BrokenCluster(at)))
         });
         now.has_lasted = waited >= self.lacking.1 + first_patience;
         let is_late =
@@ -136,14 +145,14 @@ impl ReadyGate {
         // A member that has just failed is rolled back regardless of the other members.
         let has_failed = run.state_of(turn.at) == StepState::Failed;
         let lack = match self.rule.clearance(&answers, &now) {
-            Clearance::Whole => return Ok(Ruling::Pass),
+            Clearance::Whole => return Ok(GateVerdict::Pass),
             Clearance::Broken(lack) => return Ok(Self::on_broken_cluster(run, turn, &lack)),
             Clearance::Relapsed(lack) | Clearance::Lacks(lack) if has_failed => {
                 return Ok(Self::on_broken_cluster(run, turn, &lack));
             }
             Clearance::First(service) => {
                 run.emit(ChangeEventKind::Preferred { unit: peers.step_of(&service).unwrap_or(turn.at) });
-                return Ok(Ruling::Yield);
+                return Ok(GateVerdict::Yield);
             }
             Clearance::Relapsed(_) if is_late && !now.goes_back => {
                 for (id, answer) in answers.iter().filter(|(id, answer)| now.passed.contains(id) && !answer.passes()) {
@@ -152,21 +161,21 @@ impl ReadyGate {
                         Problem::new(self.rule.describe(READY_LABEL, id, answer), Hint::server_logs(&run.name_of(at)));
                     fail_later(run, at, problem.causing("became unhealthy after it was ready")).await?;
                 }
-                return Ok(Ruling::Yield);
+                return Ok(GateVerdict::Yield);
             }
             Clearance::Relapsed(lack) | Clearance::Lacks(lack) => lack,
         };
         if !is_late {
-            return Ok(Ruling::Wait(GateWait::Cluster(lack)));
+            return Ok(GateVerdict::Wait(GateWait::Cluster(lack)));
         }
         let hint = format!("fix that first; to override this, plan again with `--allow {}`", Code::ClusterNotWhole);
-        Ok(Ruling::Fail(Problem::new(format!("the cluster is degraded: {lack}"), hint).not_started()))
+        Ok(GateVerdict::Fail(Problem::new(format!("the cluster is degraded: {lack}"), hint).not_started()))
     }
 
-    fn on_broken_cluster(run: &mut ChangeRun, turn: Turn<'_>, lack: &str) -> Ruling {
-        run.progress.answered.insert(Concern::BrokenCluster(turn.at));
+    fn on_broken_cluster(run: &mut ChangeRun, turn: Turn<'_>, lack: &str) -> GateVerdict {
+        run.progress.answered.insert(ChangeRisk::BrokenCluster(turn.at));
         run.note(turn.at, format!("stopping this member although the cluster is degraded: {lack}"));
-        Ruling::Pass
+        GateVerdict::Pass
     }
 
     /// True if this member cannot become ready on its own: the cluster was already degraded before this step, no other
@@ -174,7 +183,7 @@ impl ReadyGate {
     async fn is_cluster_down(&self, run: &mut ChangeRun, turn: Turn<'_>) -> Result<bool, LeaseLost> {
         let restarted = self.peers(run).situation(run, turn).passed;
         let others: Vec<ServiceId> = self.rule.others().map(|member| member.id.clone()).collect();
-        if !run.progress.answered.contains(&Concern::BrokenCluster(turn.at))
+        if !run.progress.answered.contains(&ChangeRisk::BrokenCluster(turn.at))
             || others.iter().all(|id| restarted.contains(id))
         {
             return Ok(false);

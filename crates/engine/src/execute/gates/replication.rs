@@ -4,7 +4,7 @@
 use std::time::Duration;
 
 use async_trait::async_trait;
-use pinnace_core::change::{Concern, Wait};
+use pinnace_core::change::{ChangeRisk, Wait};
 use pinnace_core::plan::{Direction, GateWait, STEADY_REPLICATION, StepState};
 use pinnace_core::rollout::Convergence;
 use pinnace_core::swarm::databases::Effort;
@@ -14,7 +14,7 @@ use pinnace_core::text::problem::Problem;
 use pinnace_core::time::span;
 
 use super::peers::{fail_later, goes_back};
-use super::{AGAIN, Gate, GateReading, Ruled, Ruling};
+use super::{AGAIN, Gate, GateReading, GateVerdict, Ruled};
 use crate::databases::ControlPlane;
 use crate::execute::run::{ChangeRun, Turn};
 use crate::execute::watch::Watch;
@@ -22,7 +22,7 @@ use crate::execute::watch::Watch;
 pub(super) struct ReplicationGate {
     rule: ReplicationRule,
     /// The time and result of the last replication check.
-    seen: Option<(Duration, Seen)>,
+    seen: Option<(Duration, ReplicationProgress)>,
     /// When the wait for replication began. `whole_since` is when replication last became healthy.
     since: Option<Duration>,
     whole_since: Option<Duration>,
@@ -30,7 +30,7 @@ pub(super) struct ReplicationGate {
 }
 
 #[derive(Clone)]
-enum Seen {
+enum ReplicationProgress {
     /// The control plane is still restarting instances for this step's request.
     Busy,
     /// All replication that worked before still works. The string describes what was verified.
@@ -50,16 +50,16 @@ impl ReplicationGate {
         api.managed(&self.rule.database, Effort::Watch, None).await
     }
 
-    async fn look(&mut self, run: &ChangeRun, turn: Turn<'_>) -> Seen {
+    async fn look(&mut self, run: &ChangeRun, turn: Turn<'_>) -> ReplicationProgress {
         if let Some((_, seen)) = self.seen.as_ref().filter(|(at, _)| run.now() < *at + AGAIN) {
             return seen.clone();
         }
         let seen = match self.read(run).await {
-            Ok(managed) if turn.step.via().is_some() && managed.activity().is_some() => Seen::Busy,
-            Ok(managed) => {
-                managed.lack(&self.rule).map_or_else(|| Seen::Whole(managed.describe_replication()), Seen::Lacks)
-            }
-            Err(why) => Seen::Unknown(why),
+            Ok(managed) if turn.step.via().is_some() && managed.activity().is_some() => ReplicationProgress::Busy,
+            Ok(managed) => managed
+                .lack(&self.rule)
+                .map_or_else(|| ReplicationProgress::Whole(managed.describe_replication()), ReplicationProgress::Lacks),
+            Err(why) => ReplicationProgress::Unknown(why),
         };
         self.seen.insert((run.now(), seen)).1.clone()
     }
@@ -71,7 +71,7 @@ impl ReplicationGate {
     /// primary.
     async fn fail_db_node(run: &mut ChangeRun, turn: Turn<'_>, problem: &Problem) -> Ruled<bool> {
         let mut done = run.steps_in(|state| state == StepState::Done);
-        done.retain(|(_, step)| step.member == turn.step.member && step.tries_build());
+        done.retain(|(_, step)| step.member == turn.step.member && step.updates_image());
         for (at, _) in &done {
             fail_later(run, *at, problem.clone()).await?;
         }
@@ -88,69 +88,69 @@ impl ReplicationGate {
 #[async_trait]
 impl Gate for ReplicationGate {
     async fn before(&mut self, run: &mut ChangeRun, turn: Turn<'_>, waited: Duration) -> Ruled {
-        let concern = Concern::BrokenCluster(turn.at);
+        let concern = ChangeRisk::BrokenCluster(turn.at);
         let touched = run.steps_in(|state| state != StepState::Untouched);
         // Before the first restart no check is needed, because the planner has just checked replication.
         let is_due = touched.iter().any(|(at, step)| *at != turn.at && step.awaits_replication());
         if turn.direction == Direction::Back || !is_due || run.progress.answered.contains(&concern) {
-            return Ok(Ruling::Pass);
+            return Ok(GateVerdict::Pass);
         }
         let (lack, is_known) = match self.read(run).await.map(|managed| managed.lacking_subscriptions(&self.rule)) {
-            Ok(None) => return Ok(Ruling::Pass),
+            Ok(None) => return Ok(GateVerdict::Pass),
             Ok(Some(lack)) => (lack, true),
             Err(why) => (format!("Spock replication between the db nodes cannot be checked: {why}"), false),
         };
         if waited < run.options.stuck {
-            return Ok(Ruling::Wait(GateWait::Cluster(lack)));
+            return Ok(GateVerdict::Wait(GateWait::Cluster(lack)));
         }
         if !is_known || goes_back(run, turn) {
-            return Ok(Ruling::Ask(Some(concern), format!("{lack}. Continuing restarts {}", turn.step.name)));
+            return Ok(GateVerdict::Ask(Some(concern), format!("{lack}. Continuing restarts {}", turn.step.name)));
         }
         let problem = self.problem(run, &lack);
         let is_to_blame = Self::fail_db_node(run, turn, &problem).await?;
-        Ok(if is_to_blame { Ruling::Yield } else { Ruling::Fail(problem.not_started()) })
+        Ok(if is_to_blame { GateVerdict::Yield } else { GateVerdict::Fail(problem.not_started()) })
     }
 
     async fn after(&mut self, run: &mut ChangeRun, watch: &mut Watch<'_>, sight: &mut GateReading<'_>) -> Ruled {
         if watch.turn.direction == Direction::Back || self.is_over || !matches!(sight.verdict, Convergence::Converged) {
             self.whole_since = None;
-            return Ok(Ruling::Pass);
+            return Ok(GateVerdict::Pass);
         }
         let (seen, now) = (self.look(run, watch.turn).await, run.now());
         let (lack, is_known) = match seen {
-            Seen::Busy => {
+            ReplicationProgress::Busy => {
                 sight.verdict = Convergence::Pending(Wait::Gate(GateWait::RestOfTask));
-                return Ok(Ruling::Hold);
+                return Ok(GateVerdict::Hold);
             }
-            Seen::Whole(_) if self.rule.subscriptions.is_empty() => {
+            ReplicationProgress::Whole(_) if self.rule.subscriptions.is_empty() => {
                 self.is_over = true;
-                return Ok(Ruling::Pass);
+                return Ok(GateVerdict::Pass);
             }
-            Seen::Whole(_) if now < *self.whole_since.get_or_insert(now) + STEADY_REPLICATION => {
-                return Ok(Ruling::Wait(GateWait::Cluster(format!(
+            ReplicationProgress::Whole(_) if now < *self.whole_since.get_or_insert(now) + STEADY_REPLICATION => {
+                return Ok(GateVerdict::Wait(GateWait::Cluster(format!(
                     "watching Spock replication for {}",
                     span(STEADY_REPLICATION)
                 ))));
             }
-            Seen::Whole(text) => {
+            ReplicationProgress::Whole(text) => {
                 self.is_over = true;
                 watch.note(run, text);
-                return Ok(Ruling::Pass);
+                return Ok(GateVerdict::Pass);
             }
-            Seen::Lacks(lack) => (lack, true),
-            Seen::Unknown(why) => (why, false),
+            ReplicationProgress::Lacks(lack) => (lack, true),
+            ReplicationProgress::Unknown(why) => (why, false),
         };
         self.whole_since = None;
         if now < *self.since.get_or_insert(now) + run.options.stuck {
-            return Ok(Ruling::Wait(GateWait::Cluster(lack)));
+            return Ok(GateVerdict::Wait(GateWait::Cluster(lack)));
         }
         self.is_over = true;
         if !is_known || goes_back(run, watch.turn) {
             watch.note(run, format!("Spock replication was not confirmed: {lack}"));
-            return Ok(Ruling::Pass);
+            return Ok(GateVerdict::Pass);
         }
         let problem = self.problem(run, &lack);
         Self::fail_db_node(run, watch.turn, &problem).await?;
-        Ok(Ruling::Fail(problem))
+        Ok(GateVerdict::Fail(problem))
     }
 }

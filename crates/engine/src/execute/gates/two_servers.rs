@@ -10,7 +10,7 @@ use pinnace_core::rollout::Convergence;
 use pinnace_core::swarm::{TaskPair, shared_database};
 use pinnace_core::text::problem::Problem;
 
-use super::{Gate, GateReading, Ruled, Ruling};
+use super::{Gate, GateReading, GateVerdict, Ruled};
 use crate::docker::ServiceRevision;
 use crate::execute::edited_object;
 use crate::execute::run::{ChangeRun, Turn};
@@ -25,37 +25,37 @@ pub(super) struct TwoServersGate {
 impl Gate for TwoServersGate {
     /// Delays scaling a database up from zero until its old task has ended.
     async fn before(&mut self, run: &mut ChangeRun, turn: Turn<'_>, waited: Duration) -> Ruled {
-        let StepKind::Scale(step) = &turn.step.kind else { return Ok(Ruling::Pass) };
-        let Replicas { from: 0, to: 1.. } = step.replicas(turn.direction) else { return Ok(Ruling::Pass) };
+        let StepKind::Scale(step) = &turn.step.kind else { return Ok(GateVerdict::Pass) };
+        let Replicas { from: 0, to: 1.. } = step.replicas(turn.direction) else { return Ok(GateVerdict::Pass) };
         let now = edited_object::read::<ServiceRevision>(&step.service, run, &mut 0).await?;
         if now.is_none_or(|now| shared_database(&now.service, TaskPair::OldAndNew).is_none()) {
-            return Ok(Ruling::Pass);
+            return Ok(GateVerdict::Pass);
         }
         let docker = run.cluster.docker.clone();
         let tasks = run.retry_read(|| docker.tasks_of(&step.service)).await?;
-        let Some(old) = tasks.iter().find(|task| !task.state.is_over()) else { return Ok(Ruling::Pass) };
+        let Some(old) = tasks.iter().find(|task| !task.state.is_over()) else { return Ok(GateVerdict::Pass) };
         let id = old.node.as_deref().unwrap_or("no node");
         let node = docker.nodes().await.into_iter().flatten().find(|node| node.id == id);
         let wait = GateWait::OldServer { host: node.map_or_else(|| id.to_owned(), |node| node.hostname) };
         if waited <= run.options.stuck {
-            return Ok(Ruling::Wait(wait));
+            return Ok(GateVerdict::Wait(wait));
         }
         let hint = "check the container on that node, and plan again once it has stopped";
-        Ok(Ruling::Fail(Problem::new(format!("still {wait}"), hint).not_started()))
+        Ok(GateVerdict::Fail(Problem::new(format!("still {wait}"), hint).not_started()))
     }
 
     /// Warns if an update started the new database server while the old one still ran, and keeps the step from
     /// finishing while both run.
     async fn after(&mut self, run: &mut ChangeRun, watch: &mut Watch<'_>, sight: &mut GateReading<'_>) -> Ruled {
-        let (None, Some(host)) = (sight.look.scaling, sight.look.second_server()) else { return Ok(Ruling::Pass) };
+        let (None, Some(host)) = (sight.look.scaling, sight.look.second_server()) else { return Ok(GateVerdict::Pass) };
         if !std::mem::replace(&mut self.has_told, true) {
             watch.note(run, format!("the new server started while the old one still ran on {host}: check the data"));
         }
         Ok(match sight.verdict {
             Convergence::Converged | Convergence::Pending(Wait::MonitorPeriod | Wait::JudgedAfterDelay(_)) => {
-                Ruling::Wait(GateWait::TwoServers { host })
+                GateVerdict::Wait(GateWait::TwoServers { host })
             }
-            _ => Ruling::Pass,
+            _ => GateVerdict::Pass,
         })
     }
 }

@@ -39,25 +39,25 @@ impl World {
     pub fn describe_instance(&self, service: &Service, spec: &Value) -> Option<Value> {
         let (database, db_node, now) =
             (label(service, "database.id")?, label(service, "node.name")?, rfc3339(self.now));
-        let mut told = json!({ "id": label(service, "instance.id")?, "host_id": host_of(service), "node_name": db_node,
+        let mut answer = json!({ "id": label(service, "instance.id")?, "host_id": host_of(service), "node_name": db_node,
             "state": "unknown", "created_at": now, "updated_at": now });
         if self.control_plane.as_ref()?.unreachable.iter().any(|host| host == host_of(service)) {
             // An instance on which a control plane task has failed keeps its last report.
             if self.control_plane.as_ref()?.databases.get(database)?.failed.contains_key(&service.spec.name) {
-                (told["state"], told["postgres"]) = ("failed".into(), json!({ "role": "primary" }));
+                (answer["state"], answer["postgres"]) = ("failed".into(), json!({ "role": "primary" }));
             }
-            return Some(told);
+            return Some(answer);
         }
-        told["status_updated_at"] = now.into();
+        answer["status_updated_at"] = now.into();
         if self.settled_task(service).is_none() {
-            (told["state"], told["postgres"]) = ("stopped".into(), json!({}));
-            told["error"] = "instance stopped: no postgres container found".into();
+            (answer["state"], answer["postgres"]) = ("stopped".into(), json!({}));
+            answer["error"] = "instance stopped: no postgres container found".into();
         } else if self.serves(service) {
             let leads = self.primary_of(database, db_node).is_some_and(|primary| primary.id == service.id);
             let nodes = list(&spec["nodes"]);
             let of_spec = nodes.iter().find(|node| node["name"] == db_node).map(|node| of_node(spec, node).1);
-            told["state"] = "available".into();
-            told["postgres"] = json!({ "role": if leads { "primary" } else { "replica" }, "patroni_state": "running",
+            answer["state"] = "available".into();
+            answer["postgres"] = json!({ "role": if leads { "primary" } else { "replica" }, "patroni_state": "running",
                 "version": version_of(&service.spec.image).or(of_spec).unwrap_or_default() });
             if leads {
                 let providers = nodes.iter().filter_map(|node| node["name"].as_str()).filter(|name| *name != db_node);
@@ -65,15 +65,16 @@ impl World {
                     let status = if self.provides(database, provider) { "replicating" } else { "down" };
                     json!({ "provider_node": provider, "name": format!("sub_{provider}_{db_node}"), "status": status })
                 };
-                told["spock"] =
+                answer["spock"] =
                     json!({ "read_only": "off", "subscriptions": providers.map(subscription).collect::<Value>() });
             }
         } else {
-            told["state"] = if (self.now / (10 * SECOND)).is_multiple_of(2) { "modifying" } else { "degraded" }.into();
-            told["postgres"] = json!({ "role": "replica", "patroni_state": "starting" });
-            told["error"] = "failed to connect to instance: dial error: connect: connection refused".into();
+            answer["state"] =
+                if (self.now / (10 * SECOND)).is_multiple_of(2) { "modifying" } else { "degraded" }.into();
+            answer["postgres"] = json!({ "role": "replica", "patroni_state": "starting" });
+            answer["error"] = "failed to connect to instance: dial error: connect: connection refused".into();
         }
-        Some(told)
+        Some(answer)
     }
 
     /// True if the writes on `db_node` are replicated to the other db nodes.

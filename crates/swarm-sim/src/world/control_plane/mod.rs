@@ -17,7 +17,7 @@ use std::collections::BTreeMap;
 use serde::Deserialize;
 use serde_json::{Value, json};
 
-pub use self::task::Task;
+pub use self::task::ControlPlaneTask;
 use super::World;
 use super::model::Service;
 
@@ -53,8 +53,8 @@ pub struct Database {
     pub spec: Value,
     pub state: &'static str,
     /// The database's update and upgrade tasks, oldest first. `backups` has the backup tasks in the same order.
-    pub tasks: Vec<Task>,
-    pub backups: Vec<Task>,
+    pub tasks: Vec<ControlPlaneTask>,
+    pub backups: Vec<ControlPlaneTask>,
     /// The image that each supporting service runs if the spec names no image, keyed by the id in the spec.
     defaults: BTreeMap<String, String>,
     /// The PostgreSQL version and image that each instance got from the version manifest. The manifest is consulted

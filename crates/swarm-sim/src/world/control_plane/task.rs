@@ -20,7 +20,7 @@ const CANCELLING: Nanos = 3 * SECOND;
 
 /// An operation of the control plane on a database: an update, an upgrade or a backup. Unrelated to a swarm task.
 #[derive(Clone, Debug)]
-pub struct Task {
+pub struct ControlPlaneTask {
     pub id: String,
     pub kind: &'static str,
     pub status: &'static str,
@@ -56,7 +56,7 @@ impl Phase {
     }
 }
 
-impl Task {
+impl ControlPlaneTask {
     fn say(&mut self, now: Nanos, verb: &str, resource: &str, id: &str) {
         let fields = json!({ "resource_type": resource, "resource_id": id });
         self.log.push((now, format!("{verb} resource {resource}::{id}"), fields));
@@ -81,9 +81,9 @@ impl Task {
 }
 
 impl World {
-    fn new_database_task(&mut self, kind: &'static str) -> Task {
+    fn new_database_task(&mut self, kind: &'static str) -> ControlPlaneTask {
         let (created, number) = (self.now, self.bump());
-        Task {
+        ControlPlaneTask {
             id: format!("0199aa00-0000-7000-8000-{number:012}"),
             kind,
             status: "running",
@@ -108,7 +108,7 @@ impl World {
     /// Records a completed scheduled backup of one db node. A backup appears in the list of tasks, and can run in any
     /// state of the database.
     pub fn back_up_database(&mut self, id: &str) {
-        let task = Task { status: "completed", ..self.new_database_task("node_backup") };
+        let task = ControlPlaneTask { status: "completed", ..self.new_database_task("node_backup") };
         self.database(id).into_iter().for_each(|database| database.backups.push(task.clone()));
     }
 
@@ -184,7 +184,7 @@ impl World {
     }
 
     /// Advances a running control plane task by one phase. Returns true if the task can advance again immediately.
-    fn advance_task(&mut self, id: &str, task: &mut Task) -> bool {
+    fn advance_task(&mut self, id: &str, task: &mut ControlPlaneTask) -> bool {
         let (now, (resource, least)) = (self.now, task.phase.resource());
         if now < task.since + least {
             return false;

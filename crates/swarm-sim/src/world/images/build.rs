@@ -79,28 +79,28 @@ impl Recipe {
 
 /// Returns the `config` field of an image configuration, which holds the runtime settings such as `Cmd` and `Env`.
 fn config_json(config: &RecipeConfig) -> Value {
-    let mut told = Map::new();
+    let mut answer = Map::new();
     let set = |keys: &[String]| keys.iter().map(|key| (key.clone(), json!({}))).collect::<Map<_, _>>();
-    told.insert("Labels".to_owned(), json!(config.labels));
+    answer.insert("Labels".to_owned(), json!(config.labels));
     for (key, list) in [("Entrypoint", &config.entrypoint), ("Cmd", &config.cmd), ("Env", &config.env)] {
         if !list.is_empty() {
-            told.insert(key.to_owned(), json!(list));
+            answer.insert(key.to_owned(), json!(list));
         }
     }
     for (key, text) in [("User", &config.user), ("WorkingDir", &config.workdir), ("StopSignal", &config.stop_signal)] {
         if !text.is_empty() {
-            told.insert(key.to_owned(), json!(text));
+            answer.insert(key.to_owned(), json!(text));
         }
     }
     for (key, list) in [("ExposedPorts", &config.ports), ("Volumes", &config.volumes)] {
         if !list.is_empty() {
-            told.insert(key.to_owned(), Value::Object(set(list)));
+            answer.insert(key.to_owned(), Value::Object(set(list)));
         }
     }
     if !config.health.is_empty() {
-        told.insert("Healthcheck".to_owned(), json!({ "Test": config.health }));
+        answer.insert("Healthcheck".to_owned(), json!({ "Test": config.health }));
     }
-    Value::Object(told)
+    Value::Object(answer)
 }
 
 impl Repository {

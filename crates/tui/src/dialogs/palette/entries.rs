@@ -20,25 +20,25 @@ use crate::model::clusters::{ClusterId, ClusterState};
 /// Builds the palette from everything that is currently known. `nodes` are the active cluster's nodes, in display
 /// order.
 pub(crate) fn palette(model: &Model, nodes: Vec<&Node>) -> Palette {
-    let one = model.cluster();
+    let cluster_state = model.cluster();
     let mut entries = commands(model);
-    let here: Vec<PaletteEntry> =
-        services(one).into_iter().chain(groups(&one.world)).chain(nodes.into_iter().map(node)).collect();
+    let here: Vec<PaletteEntry> = services(cluster_state)
+        .into_iter()
+        .chain(groups(&cluster_state.world))
+        .chain(nodes.into_iter().map(node))
+        .collect();
     if model.clusters.count() > 1 {
-        entries.extend(here.into_iter().map(|entry| found_by_cluster(entry, one)));
+        entries.extend(here.into_iter().map(|entry| found_by_cluster(entry, cluster_state)));
         let target = PaletteTarget::Cluster;
-        entries.extend(
-            model
-                .clusters
-                .iter()
-                .map(|(id, one)| PaletteEntry::new(target(id), clean(one.title())).also(&["ctx context"])),
-        );
+        entries.extend(model.clusters.iter().map(|(id, cluster_state)| {
+            PaletteEntry::new(target(id), clean(cluster_state.title())).also(&["ctx context"])
+        }));
     } else {
         entries.extend(here);
     }
     // Equal matches keep their order, so entries of the active cluster come first.
     entries.extend(model.clusters.iter().filter(|(id, _)| *id != model.active).flat_map(elsewhere));
-    entries.extend(changes(&one.world));
+    entries.extend(changes(&cluster_state.world));
     entries.extend(findings(model).into_iter().map(|(group, finding)| {
         // For a finding about several services, the name of their database or stack is more useful.
         let about = if finding.services.len() > 1 { &group.name } else { &finding.subject };
@@ -50,17 +50,17 @@ pub(crate) fn palette(model: &Model, nodes: Vec<&Node>) -> Palette {
 }
 
 /// Adds the cluster's name to an entry's search words.
-fn found_by_cluster(entry: PaletteEntry, one: &ClusterState) -> PaletteEntry {
-    PaletteEntry { also: format!("{} {}", entry.also, clean(one.title())), ..entry }
+fn found_by_cluster(entry: PaletteEntry, cluster_state: &ClusterState) -> PaletteEntry {
+    PaletteEntry { also: format!("{} {}", entry.also, clean(cluster_state.title())), ..entry }
 }
 
 /// Lists the services, groups and nodes of a cluster other than the active one.
-fn elsewhere((id, one): (ClusterId, &ClusterState)) -> Vec<PaletteEntry> {
-    let mut all = services(one);
-    all.extend(groups(&one.world));
-    all.extend(one.world.nodes.values().map(node));
+fn elsewhere((id, cluster_state): (ClusterId, &ClusterState)) -> Vec<PaletteEntry> {
+    let mut all = services(cluster_state);
+    all.extend(groups(&cluster_state.world));
+    all.extend(cluster_state.world.nodes.values().map(node));
     let there = |entry: PaletteEntry| {
-        let entry = found_by_cluster(entry, one);
+        let entry = found_by_cluster(entry, cluster_state);
         PaletteEntry { target: PaletteTarget::Elsewhere(id, Box::new(entry.target)), ..entry }
     };
     all.into_iter().map(there).collect()
@@ -88,17 +88,18 @@ fn commands(model: &Model) -> Vec<PaletteEntry> {
 }
 
 /// Lists the services with the failing ones first, so that they rank higher among equal matches.
-fn services(one: &ClusterState) -> Vec<PaletteEntry> {
-    let world = &one.world;
+fn services(cluster_state: &ClusterState) -> Vec<PaletteEntry> {
+    let world = &cluster_state.world;
     let of_group = |(group, _)| world.members(group).map(move |service| (world.state(&service.id), group, service));
     let mut all: Vec<_> = world.groups().flat_map(of_group).collect();
-    all.sort_by(|(a, _, one), (b, _, other)| (a, &one.name).cmp(&(b, &other.name)));
+    all.sort_by(|(a, _, cluster_state), (b, _, other)| (a, &cluster_state.name).cmp(&(b, &other.name)));
     let entry = |(_, group, service): (_, &GroupKey, &Service)| {
         // The name of a stack's service already contains the stack's name and the member name.
         let member = if group.kind == GroupKind::Database { member_of(service) } else { String::new() };
         let group = if group.kind == GroupKind::Database { group.name.as_str() } else { "" };
         let target = PaletteTarget::Service(service.id.clone());
-        let badges: Vec<&str> = badges((world, &one.facts), service, false).into_iter().map(known_as).collect();
+        let badges: Vec<&str> =
+            badges((world, &cluster_state.facts), service, false).into_iter().map(known_as).collect();
         PaletteEntry::new(target, clean(&service.name)).also(&[group, &member, service.image(), &badges.join(" ")])
     };
     all.into_iter().map(entry).collect()
@@ -135,23 +136,28 @@ fn changes(world: &World) -> Vec<PaletteEntry> {
 /// Returns the findings about the running images, each with its group, the most severe first. Only the data that was
 /// already looked up is used.
 fn findings(model: &Model) -> Vec<(GroupKey, Finding)> {
-    let one = model.cluster();
-    let looked_up: BTreeSet<&str> = one.facts.looked_up().collect();
-    let has_versions = one.facts.versions().known().is_some();
+    let cluster_state = model.cluster();
+    let looked_up: BTreeSet<&str> = cluster_state.facts.looked_up().collect();
+    let has_versions = cluster_state.facts.versions().known().is_some();
     let is_known = |service: &Service| {
         let (tag, digest) = service.image().split_once('@').unwrap_or((service.image(), ""));
         digest.is_empty() || looked_up.contains(tag) || model.cluster().drifted.contains_key(&service.id)
     };
     // Skip groups whose images have not been looked up, because a large swarm has many.
     let has_some = |(group, _): &(&GroupKey, &[ServiceId])| {
-        (has_versions && group.kind == GroupKind::Database) || one.world.members(group).any(is_known)
+        (has_versions && group.kind == GroupKind::Database) || cluster_state.world.members(group).any(is_known)
     };
     let of = |(group, _): (&GroupKey, _)| {
-        let found = running_image_checks::check(group, &in_force(group, &one.world), &one.world, &one.facts);
+        let found = running_image_checks::check(
+            group,
+            &in_force(group, &cluster_state.world),
+            &cluster_state.world,
+            &cluster_state.facts,
+        );
         let group = group.clone();
         gathered(found).into_iter().map(move |finding| (group.clone(), finding))
     };
-    let mut all: Vec<_> = one.world.groups().filter(has_some).flat_map(of).collect();
+    let mut all: Vec<_> = cluster_state.world.groups().filter(has_some).flat_map(of).collect();
     all.sort_by_key(|(_, finding)| finding.severity);
     all
 }

@@ -176,7 +176,7 @@ impl Palette {
         if letters.is_empty() {
             // With no search text, list the commands.
             let commands =
-                self.entries.iter().enumerate().filter(|(_, one)| matches!(one.target, PaletteTarget::Action(_)));
+                self.entries.iter().enumerate().filter(|(_, listed)| matches!(listed.target, PaletteTarget::Action(_)));
             self.found = commands.map(|(entry, _)| PaletteMatch { entry, letters: Vec::new() }).collect();
             self.matching = self.found.len();
             return;
@@ -193,10 +193,10 @@ impl Palette {
         self.matching = all.len();
         all.truncate(MOST);
         let found = all.into_iter().map(|(Reverse((how, _)), _, entry)| {
-            let one = &self.entries[entry];
+            let listed = &self.entries[entry];
             let is_by_name = how != MatchedBy::Text;
-            let letters = if is_by_name { letters.positions(&one.name) } else { words.positions(&text_of(one)) };
-            let end = one.name.chars().count();
+            let letters = if is_by_name { letters.positions(&listed.name) } else { words.positions(&text_of(listed)) };
+            let end = listed.name.chars().count();
             PaletteMatch { entry, letters: letters.into_iter().filter(|at| *at < end).collect() }
         });
         self.found = found.collect();

@@ -166,14 +166,14 @@ fn known(model: &Model, world: &World, target: &PaletteTarget) -> (StyleRole, St
             (role, format!("{sign} {word}  {}", if node.leader { "leader" } else { node.role.as_str() }))
         }),
         PaletteTarget::Cluster(id) => {
-            let one = &model.clusters[*id];
-            let text = match one.world.link {
-                ConnectionState::Live => one.world.degradation().map_or("live", |limit| limit.label()),
+            let cluster_state = &model.clusters[*id];
+            let text = match cluster_state.world.link {
+                ConnectionState::Live => cluster_state.world.degradation().map_or("live", |limit| limit.label()),
                 ConnectionState::Connecting => "connecting …",
                 ConnectionState::Closed => "not connected yet",
                 ConnectionState::Lost { .. } => "no answer",
             };
-            (StyleRole::Dim, format!("{text}  {}", clean(&one.endpoint)))
+            (StyleRole::Dim, format!("{text}  {}", clean(&cluster_state.endpoint)))
         }
         PaletteTarget::Change(group, id) => world.history(group).find(id).map_or(gone, |entry| {
             (StyleRole::Dim, entry.ticket.labels.at.map(|at| ago_in_words(model, at)).unwrap_or_default())

@@ -36,7 +36,7 @@ pub struct VariablesDialog {
     /// The name of the variable whose value is revealed. Cleared when the cursor moves.
     reveal: Option<String>,
     value: Option<Redacted>,
-    editor: Option<Editor>,
+    editor: Option<RowEdit>,
     /// True while the engine is working out what the edit would change in the service.
     pub(crate) is_proposing: bool,
     /// The error from the last read or edit, if it failed.
@@ -50,7 +50,7 @@ pub struct RevealedVariable {
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-enum Row {
+enum HotfixRow {
     Memory,
     Cpu,
     Variable(String),
@@ -59,28 +59,30 @@ enum Row {
 }
 
 #[derive(Clone, Debug)]
-struct Editor {
+struct RowEdit {
     /// The row being edited, or `None` for a new variable.
-    row: Option<Row>,
+    row: Option<HotfixRow>,
     line: SecretInput,
 }
 
-impl Editor {
-    fn of(row: Option<Row>) -> Self {
+impl RowEdit {
+    fn of(row: Option<HotfixRow>) -> Self {
         Self { row, line: SecretInput::default() }
     }
 
     fn hotfix(&self) -> Result<Hotfix, String> {
         let text = self.line.0.text();
         match &self.row {
-            Some(Row::Memory) => Hotfix::memory(text),
-            Some(Row::Cpu) => Hotfix::cpu(text),
+            Some(HotfixRow::Memory) => Hotfix::memory(text),
+            Some(HotfixRow::Cpu) => Hotfix::cpu(text),
             // An empty value is probably a mistake: the key that opened the line may have been pressed twice.
-            Some(Row::Variable(name)) if text.is_empty() => {
+            Some(HotfixRow::Variable(name)) if text.is_empty() => {
                 Err(format!("type a value; to set an empty value, add the variable as `{name}=`"))
             }
-            Some(Row::Variable(name)) => Hotfix::variable(&format!("{name}={text}")),
-            Some(Row::Constraint(_) | Row::NewConstraint) => Hotfix::constraint(text).map(Hotfix::AddConstraint),
+            Some(HotfixRow::Variable(name)) => Hotfix::variable(&format!("{name}={text}")),
+            Some(HotfixRow::Constraint(_) | HotfixRow::NewConstraint) => {
+                Hotfix::constraint(text).map(Hotfix::AddConstraint)
+            }
             None => Hotfix::variable(text),
         }
     }
@@ -93,10 +95,10 @@ impl VariablesDialog {
         let world = &model.clusters[cluster].world;
         let service = world.services.get(id)?;
         let editor = match advised_edit(model, cluster, service) {
-            Some(Flag::LimitMemory(_)) => Some(Editor::of(Some(Row::Memory))),
-            Some(Flag::LimitCpu(_)) => Some(Editor::of(Some(Row::Cpu))),
+            Some(Flag::LimitMemory(_)) => Some(RowEdit::of(Some(HotfixRow::Memory))),
+            Some(Flag::LimitCpu(_)) => Some(RowEdit::of(Some(HotfixRow::Cpu))),
             Some(Flag::ConstraintAdd(rule)) => {
-                Some(Editor { row: Some(Row::NewConstraint), line: SecretInput(LineInput::new(&rule)) })
+                Some(RowEdit { row: Some(HotfixRow::NewConstraint), line: SecretInput(LineInput::new(&rule)) })
             }
             _ => None,
         };
@@ -125,20 +127,20 @@ impl VariablesDialog {
         if self.editor.is_some() { KeyContext::FooterInput } else { KeyContext::Variables }
     }
 
-    fn rows(&self) -> Vec<Row> {
+    fn rows(&self) -> Vec<HotfixRow> {
         let Some(targets) = &self.targets else { return Vec::new() };
-        let mut rows = vec![Row::Memory, Row::Cpu];
-        rows.extend(targets.variables.iter().cloned().map(Row::Variable));
-        rows.extend(targets.constraints.iter().cloned().map(Row::Constraint));
-        rows.push(Row::NewConstraint);
+        let mut rows = vec![HotfixRow::Memory, HotfixRow::Cpu];
+        rows.extend(targets.variables.iter().cloned().map(HotfixRow::Variable));
+        rows.extend(targets.constraints.iter().cloned().map(HotfixRow::Constraint));
+        rows.push(HotfixRow::NewConstraint);
         rows
     }
 
     fn first_variable(&self) -> Option<usize> {
-        self.rows().iter().position(|row| matches!(row, Row::Variable(_)))
+        self.rows().iter().position(|row| matches!(row, HotfixRow::Variable(_)))
     }
 
-    fn row(&self) -> Option<Row> {
+    fn row(&self) -> Option<HotfixRow> {
         self.rows().into_iter().nth(self.at)
     }
 
@@ -161,11 +163,11 @@ impl VariablesDialog {
     fn removal(&self) -> Option<Hotfix> {
         let targets = self.targets.as_ref()?;
         match self.row()? {
-            Row::Memory => (targets.memory > 0).then_some(Hotfix::LimitMemory(0)),
-            Row::Cpu => (targets.cpu > 0).then_some(Hotfix::LimitCpu(0)),
-            Row::Variable(name) => Some(Hotfix::RemoveVariable(name)),
-            Row::Constraint(rule) => Some(Hotfix::RemoveConstraint(rule)),
-            Row::NewConstraint => None,
+            HotfixRow::Memory => (targets.memory > 0).then_some(Hotfix::LimitMemory(0)),
+            HotfixRow::Cpu => (targets.cpu > 0).then_some(Hotfix::LimitCpu(0)),
+            HotfixRow::Variable(name) => Some(Hotfix::RemoveVariable(name)),
+            HotfixRow::Constraint(rule) => Some(Hotfix::RemoveConstraint(rule)),
+            HotfixRow::NewConstraint => None,
         }
     }
 
@@ -214,9 +216,9 @@ impl VariablesDialog {
             (Some(_), _) if edits_line(action) => self.edit(|line| line.run(action)),
             (Some(_), _) => {}
             (None, Action::Open) => self.open_editor(),
-            (None, Action::AddVariable) => self.editor = Some(Editor::of(None)),
+            (None, Action::AddVariable) => self.editor = Some(RowEdit::of(None)),
             (None, Action::Unset) if let Some(hotfix) = self.removal() => self.propose(hotfix, effects),
-            (None, Action::Values) if let (None, Some(Row::Variable(name))) = (&self.reveal, self.row()) => {
+            (None, Action::Values) if let (None, Some(HotfixRow::Variable(name))) = (&self.reveal, self.row()) => {
                 self.reveal = Some(name);
                 self.problem = None;
                 effects.push(self.reading());
@@ -233,8 +235,8 @@ impl VariablesDialog {
     }
 
     /// Returns the value of a row's environment variable, if the operator has revealed it.
-    fn value(&self, row: &Row) -> Option<&str> {
-        let is_it = matches!(row, Row::Variable(name) if self.reveal.as_ref() == Some(name));
+    fn value(&self, row: &HotfixRow) -> Option<&str> {
+        let is_it = matches!(row, HotfixRow::Variable(name) if self.reveal.as_ref() == Some(name));
         self.value.as_ref().filter(|_| is_it).map(Redacted::reveal)
     }
 
@@ -245,7 +247,7 @@ impl VariablesDialog {
     }
 
     fn open_editor(&mut self) {
-        let mut editor = Editor::of(self.row());
+        let mut editor = RowEdit::of(self.row());
         match editor.row.as_ref().and_then(|row| self.value(row)) {
             Some(value) if clean(value) == value => editor.line.0 = LineInput::new(value),
             Some(_) => {
@@ -255,7 +257,7 @@ impl VariablesDialog {
             }
             None => {}
         }
-        if let Some(Row::Constraint(rule)) = &editor.row {
+        if let Some(HotfixRow::Constraint(rule)) = &editor.row {
             editor.line.0 = LineInput::new(rule);
         }
         self.editor = Some(editor);
@@ -264,7 +266,7 @@ impl VariablesDialog {
     fn propose(&mut self, hotfix: Hotfix, effects: &mut Vec<Effect>) {
         (self.is_proposing, self.problem) = (true, None);
         let edits = match &self.editor {
-            Some(Editor { row: Some(Row::Constraint(old)), line }) if line.0.text() != old => {
+            Some(RowEdit { row: Some(HotfixRow::Constraint(old)), line }) if line.0.text() != old => {
                 vec![Hotfix::RemoveConstraint(old.clone()), hotfix]
             }
             _ => vec![hotfix],

@@ -8,7 +8,7 @@ use ratatui::Frame;
 use ratatui::layout::Rect;
 use ratatui::text::Line;
 
-use super::{Editor, Row, VariablesDialog};
+use super::{HotfixRow, RowEdit, VariablesDialog};
 use crate::config::{StyleRole, Theme};
 use crate::dialogs::part_values::{BLANK, pieces};
 use crate::model::Model;
@@ -20,7 +20,7 @@ use crate::wrap::{end, middle, width};
 /// The number of lines reserved below the list, for the input line or a long value.
 const BELOW: usize = 3;
 
-impl Row {
+impl HotfixRow {
     fn name(&self) -> &str {
         match self {
             Self::Memory => "memory limit",
@@ -66,17 +66,17 @@ pub(crate) fn view(frame: &mut Frame<'_>, area: Rect, model: &Model, dialog: &Va
     draw_lines(frame, inner, page + 1, &below);
 }
 
-fn value(dialog: &VariablesDialog, row: &Row, is_terminal: bool) -> (StyleRole, String) {
+fn value(dialog: &VariablesDialog, row: &HotfixRow, is_terminal: bool) -> (StyleRole, String) {
     let absent = match (row, &dialog.targets) {
-        (Row::Memory, Some(limits)) if limits.memory > 0 => return (StyleRole::Title, memory(limits.memory)),
-        (Row::Cpu, Some(limits)) if limits.cpu > 0 => {
+        (HotfixRow::Memory, Some(limits)) if limits.memory > 0 => return (StyleRole::Title, memory(limits.memory)),
+        (HotfixRow::Cpu, Some(limits)) if limits.cpu > 0 => {
             return (StyleRole::Title, ResourceKind::Cpu.describe(limits.cpu));
         }
-        (Row::Constraint(rule), _) => return (StyleRole::Title, clean(rule)),
-        (Row::NewConstraint, _) => "",
-        (Row::Memory | Row::Cpu, _) => "none",
-        (Row::Variable(name), _) if dialog.reveal.as_ref() != Some(name) => "(hidden)",
-        (Row::Variable(_), _) => match dialog.value(row).filter(|_| is_terminal) {
+        (HotfixRow::Constraint(rule), _) => return (StyleRole::Title, clean(rule)),
+        (HotfixRow::NewConstraint, _) => "",
+        (HotfixRow::Memory | HotfixRow::Cpu, _) => "none",
+        (HotfixRow::Variable(name), _) if dialog.reveal.as_ref() != Some(name) => "(hidden)",
+        (HotfixRow::Variable(_), _) => match dialog.value(row).filter(|_| is_terminal) {
             None => BLANK,
             Some("") => "(empty)",
             Some(text) => return (StyleRole::Title, clean(text)),
@@ -85,8 +85,8 @@ fn value(dialog: &VariablesDialog, row: &Row, is_terminal: bool) -> (StyleRole, 
     (StyleRole::Dim, absent.to_owned())
 }
 
-fn input(editor: &Editor, theme: &Theme, room: usize, is_terminal: bool) -> Line<'static> {
-    if is_terminal || !matches!(editor.row, None | Some(Row::Variable(_))) {
+fn input(editor: &RowEdit, theme: &Theme, room: usize, is_terminal: bool) -> Line<'static> {
+    if is_terminal || !matches!(editor.row, None | Some(HotfixRow::Variable(_))) {
         typed(&editor.line.0, theme, room)
     } else {
         plain_line(theme, room, 2, StyleRole::Dim, BLANK)
@@ -102,10 +102,10 @@ fn note(dialog: &VariablesDialog) -> Option<(StyleRole, String)> {
         return Some((StyleRole::Waiting, "reading the service …".to_owned()));
     }
     let hint = match &dialog.editor.as_ref()?.row {
-        Some(Row::Memory) => "the new memory limit, such as 512M or 1.5G".to_owned(),
-        Some(Row::Cpu) => "the new limit in CPUs, such as 0.5 or 2".to_owned(),
-        Some(Row::Variable(name)) => format!("the new value of {name}, without quotes"),
-        Some(Row::Constraint(_) | Row::NewConstraint) => {
+        Some(HotfixRow::Memory) => "the new memory limit, such as 512M or 1.5G".to_owned(),
+        Some(HotfixRow::Cpu) => "the new limit in CPUs, such as 0.5 or 2".to_owned(),
+        Some(HotfixRow::Variable(name)) => format!("the new value of {name}, without quotes"),
+        Some(HotfixRow::Constraint(_) | HotfixRow::NewConstraint) => {
             "a placement constraint, such as node.hostname==worker-1".to_owned()
         }
         None => "the new variable as NAME=VALUE, without quotes".to_owned(),

@@ -47,7 +47,7 @@ use crate::motion;
 use crate::msg::{Effect, Msg};
 use crate::prompts::{ActionToConfirm, Confirmation, FooterInputPurpose, LiveContent, TextDialog};
 use crate::screens::commands::{self, NO_RETURN};
-use crate::screens::{ActionOutcome, Click, Intent, News, Resolution, Screen, local_if, resolve_common};
+use crate::screens::{ActionOutcome, Click, Intent, Resolution, Screen, ScreenNews, local_if, resolve_common};
 use crate::widgets::change_page::charted_group;
 use crate::widgets::plan_summary::has_nothing_to_undo;
 use crate::widgets::step_table::StepPlace;
@@ -101,7 +101,7 @@ impl ChangeScreenState {
     /// Returns the selection within the screen's own change, ignoring the other plans of the batch.
     fn own_selection<'a>(&self, model: &'a Model) -> Selection<'a> {
         let shown = shown(model, self);
-        let one = &model.clusters[self.cluster];
+        let cluster_state = &model.clusters[self.cluster];
         let missing = if shown.is_none() { Unavailable::Reading } else { Unavailable::NoService };
         let mut selection = Selection::new(self.cluster, missing).with_group(&self.group).with_scope(Scope::Group);
         selection.change = match &self.id {
@@ -116,7 +116,7 @@ impl ChangeScreenState {
         };
         let Some((seen, plan)) = shown.as_ref().and_then(|seen| Some((seen, seen.plan?))) else { return selection };
         match self.selected_step(seen).and_then(|at| plan.steps.get(at)) {
-            Some(step) => selection.with_step(one, step).with_image_after(plan, step),
+            Some(step) => selection.with_step(cluster_state, step).with_image_after(plan, step),
             None => selection,
         }
     }
@@ -296,12 +296,12 @@ impl ShownChange<'_> {
 
     /// True if the service already needed attention when the change began, according to this console or the plan.
     pub(crate) fn needed_attention_before(&self, service: &ServiceId) -> bool {
-        if let Some(known) = self.local.and_then(|local| local.troubled_before.as_ref()) {
+        if let Some(known) = self.local.and_then(|local| local.unhealthy_before.as_ref()) {
             return known.contains(service);
         }
         let mut steps = self.plan.into_iter().flat_map(|plan| &plan.steps);
         steps.any(|step| {
-            step.service().is_some_and(|of| of.id == service && of.fared.failed)
+            step.service().is_some_and(|of| of.id == service && of.track_record.failed)
                 || step.forecast().iter().any(|task| task.service_id == *service && task.was_failing)
         })
     }
@@ -522,7 +522,7 @@ impl Screen for ChangeScreenState {
         }
     }
 
-    fn follow_up(&mut self, model: &mut Model, news: News, effects: &mut Vec<Effect>) {
+    fn follow_up(&mut self, model: &mut Model, news: ScreenNews, effects: &mut Vec<Effect>) {
         if !news.is_on_top {
             return;
         }
@@ -556,15 +556,14 @@ impl Screen for ChangeScreenState {
             Some(FactQuery::Comparison(seen.plan?.steps.get(at)?.comparison_query()?))
         };
         let record = entry.map(|entry| FactQuery::Record(entry.ticket.change.clone()));
-        let one = &model.clusters[self.cluster];
-        let failed = self
-            .failed
-            .as_ref()
-            .and_then(|log| one.world.services.get(shown(model, self)?.plan?.steps.get(log.unit)?.service()?.id));
+        let cluster_state = &model.clusters[self.cluster];
+        let failed = self.failed.as_ref().and_then(|log| {
+            cluster_state.world.services.get(shown(model, self)?.plan?.steps.get(log.unit)?.service()?.id)
+        });
         record
             .into_iter()
             .chain(shown(model, self).and_then(held))
-            .chain(cause::queries(&one.world, &one.facts, failed))
+            .chain(cause::queries(&cluster_state.world, &cluster_state.facts, failed))
             .collect()
     }
 
@@ -698,8 +697,8 @@ pub(crate) fn order(model: &mut Model, screen: &ChangeScreenState, order: Operat
 
 /// Requests a stop after the current step. A second call detaches this console from the change.
 fn stop(model: &mut Model, screen: &ChangeScreenState, effects: &mut Vec<Effect>) {
-    let (cluster, one) = (screen.cluster, &mut model.clusters[screen.cluster]);
-    let Some(local) = one.local_change(&screen.id) else { return };
+    let (cluster, cluster_state) = (screen.cluster, &mut model.clusters[screen.cluster]);
+    let Some(local) = cluster_state.local_change(&screen.id) else { return };
     let ChangeStage::Running { change, stop } = &mut local.stage else { return };
     let order = match stop {
         StopRequest::No => OperatorCommand::Stop,

@@ -198,8 +198,8 @@ impl<'a> ChangeView<'a> {
 
     /// Formats the time since this console requested the change, with a leading space. Empty during the first second.
     fn waited(&self) -> String {
-        let one = &self.model.clusters[self.screen.cluster];
-        let since = find(&one.local_changes, &self.screen.id).map(|local| local.since);
+        let cluster_state = &self.model.clusters[self.screen.cluster];
+        let since = find(&cluster_state.local_changes, &self.screen.id).map(|local| local.since);
         let waited = since.map(|since| self.model.now.since(since)).filter(|waited| waited.as_secs() > 0);
         waited.map(|waited| format!(" {}", age(waited))).unwrap_or_default()
     }
@@ -259,15 +259,15 @@ impl<'a> ChangeView<'a> {
             matches!(question, Question::Failed { .. } | Question::RollbackFailed | Question::Superseded { .. });
         let sign = if failed { "✖" } else { "?" };
         self.say(if failed { StyleRole::Failing } else { StyleRole::Waiting }, &format!("{sign} {text}"), &mut lines);
-        let said = |at: &usize| self.seen.progress.steps.get(*at);
-        let told = match question {
+        let progress_of = |at: &usize| self.seen.progress.steps.get(*at);
+        let problem = match question {
             Question::Failed { unit } | Question::Superseded { unit } => {
-                said(unit).and_then(|unit| unit.failure.clone())
+                progress_of(unit).and_then(|unit| unit.failure.clone())
             }
             Question::Stuck { unit } => {
                 let service =
                     self.seen.plan.and_then(|plan| plan.steps.get(*unit)).map_or("SERVICE", |step| &step.name);
-                said(unit)
+                progress_of(unit)
                     .and_then(|step| step.wait.as_ref())
                     .map(|wait| Problem::new(wait.to_string(), wait.hint(service)))
             }
@@ -277,7 +277,7 @@ impl<'a> ChangeView<'a> {
             Question::Failed { unit } => self.seen.edited.get(unit),
             _ => None,
         };
-        if let Some(Problem { why, hint, .. }) = told {
+        if let Some(Problem { why, hint, .. }) = problem {
             self.say(StyleRole::Text, &clean(&why), &mut lines);
             // If another tool edited the service, the hint refers to a state that no longer exists.
             if edited.is_none() {

@@ -1,5 +1,5 @@
 //! Builds the rows of the image chooser from the typed text, a service's revisions and a repository's tags. Start
-//! reading at `Choices::of`.
+//! reading at `ImageChoices::of`.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -21,13 +21,13 @@ use crate::prompts::{ImagePurpose, ImageRequest, PinTarget};
 
 /// One row of the image chooser.
 #[derive(Clone, Debug)]
-pub(super) struct Choice {
+pub(super) struct ImageChoice {
     pub image: String,
-    pub source: Source,
+    pub source: ChoiceSource,
 }
 
 #[derive(Clone, Debug)]
-pub(super) enum Source {
+pub(super) enum ChoiceSource {
     /// The text in the input line, when no listed row matches it.
     Typed,
     /// The keyword `manifest`, which makes the pin follow the version manifest.
@@ -38,11 +38,11 @@ pub(super) enum Source {
     Revision(Box<RollbackCandidate>),
 }
 
-impl Choice {
+impl ImageChoice {
     /// Returns a stable id for the row, so that the cursor can stay on the row when the list is rebuilt.
     pub(super) fn id(&self) -> &str {
         match &self.source {
-            Source::Revision(revision) => other_revision(revision).unwrap_or(&self.image),
+            ChoiceSource::Revision(revision) => other_revision(revision).unwrap_or(&self.image),
             _ => &self.image,
         }
     }
@@ -54,9 +54,9 @@ pub(super) fn other_revision(row: &RollbackCandidate) -> Option<&str> {
 }
 
 #[derive(Clone, Debug, Default)]
-pub(super) struct Choices {
+pub(super) struct ImageChoices {
     /// The rows that match the typed text, the best match first.
-    pub rows: Vec<Choice>,
+    pub rows: Vec<ImageChoice>,
     /// The index of the row that is selected until the operator moves the cursor.
     pub start: Option<usize>,
     pub tags: TagList,
@@ -72,7 +72,7 @@ pub(super) struct Choices {
     own_repository: Option<String>,
 }
 
-impl Choices {
+impl ImageChoices {
     pub(super) fn of(model: &Model, request: &ImageRequest, doc: &PinDoc, typed: &str, reach: DateReach) -> Self {
         let cluster = &model.clusters[request.target.cluster];
         let covered = CoveredServices::new(cluster, &request.target);
@@ -146,17 +146,17 @@ impl Choices {
     }
 
     /// Builds the rows for the revisions and the remaining tags that match `filter`.
-    fn listed(&self, revisions: &[RollbackCandidate], filter: &str, is_update: bool) -> Vec<Choice> {
+    fn listed(&self, revisions: &[RollbackCandidate], filter: &str, is_update: bool) -> Vec<ImageChoice> {
         let matches = |revision: &&RollbackCandidate| {
             let id = revision.copy.revision().map_or("", |revision| &revision.id);
             without_digest(&revision.editable_fields.image).rsplit(':').next().is_some_and(|tag| tag.contains(filter))
                 || id == filter
         };
-        let of_revision = |revision: &RollbackCandidate| Choice {
+        let of_revision = |revision: &RollbackCandidate| ImageChoice {
             image: revision.editable_fields.image.clone(),
-            source: Source::Revision(Box::new(revision.clone())),
+            source: ChoiceSource::Revision(Box::new(revision.clone())),
         };
-        let mut rows: Vec<Choice> = revisions.iter().filter(matches).map(of_revision).collect();
+        let mut rows: Vec<ImageChoice> = revisions.iter().filter(matches).map(of_revision).collect();
 
         let had: Vec<ImageRef> =
             revisions.iter().filter_map(|revision| ImageRef::parse(&revision.editable_fields.image).ok()).collect();
@@ -167,7 +167,8 @@ impl Choices {
         }
         // For an update, the revisions take the place of their newest tag, so that newer tags stay at the top.
         let was_had = |at: &usize| had.iter().any(|image| self.tags.all[*at].is(image));
-        let of_tag = |at: &usize| Choice { image: self.tags.all[*at].text.clone(), source: Source::Tag(*at) };
+        let of_tag =
+            |at: &usize| ImageChoice { image: self.tags.all[*at].text.clone(), source: ChoiceSource::Tag(*at) };
         let (newer, older) = found.split_at(found.iter().position(was_had).filter(|_| is_update).unwrap_or(0));
         rows.splice(..0, newer.iter().map(of_tag));
         rows.extend(older.iter().filter(|at| !was_had(at)).map(of_tag));
@@ -175,50 +176,49 @@ impl Choices {
         // List the `manifest` keyword right after the image that it currently resolves to.
         if let Some(proposed) = self.tags.keyword.as_ref().filter(|_| MANIFEST.starts_with(filter)) {
             let at = rows.iter().position(|row| row.image == proposed.image).map_or(0, |at| at + 1);
-            rows.insert(at, Choice { image: MANIFEST.to_owned(), source: Source::Keyword });
+            rows.insert(at, ImageChoice { image: MANIFEST.to_owned(), source: ChoiceSource::Keyword });
         }
         rows
     }
 
     /// True if the row is the service's default rollback target.
-    pub(super) fn is_target(&self, row: &Choice) -> bool {
+    pub(super) fn is_target(&self, row: &ImageChoice) -> bool {
         let Some(target) = &self.target else { return false };
         let image = &target.editable_fields.image;
         match &row.source {
-            Source::Revision(revision) => {
+            ChoiceSource::Revision(revision) => {
                 let is_meant = match (&target.revision, revision.copy.revision()) {
                     (Some(whole), Some(listed)) => whole.id() == listed.id,
                     _ => same(&row.image, image),
                 };
                 is_meant && !revision.is_now && !matches!(revision.copy, EngineCopy::Lost(_))
             }
-            Source::Tag(at) => {
+            ChoiceSource::Tag(at) => {
                 let tag = &self.tags.all[*at];
                 matches!(tag.here, None | Some(ImageRunState::Before))
                     && ImageRef::parse(image).is_ok_and(|image| tag.is(&image))
             }
-            Source::Keyword | Source::Typed => false,
+            ChoiceSource::Keyword | ChoiceSource::Typed => false,
         }
     }
 
     /// Returns the initial cursor row when there is no rollback target: the last working revision for a rollback, or
     /// the newest tag for an update. Failed builds are skipped.
     fn first_choice(&self, purpose: &ImagePurpose) -> Option<usize> {
-        let runs_well =
-            |row: &Choice| matches!(&row.source, Source::Revision(it) if it.is_now && !it.fared.has_failed());
+        let runs_well = |row: &ImageChoice| matches!(&row.source, ChoiceSource::Revision(listed) if listed.is_now && !listed.run_outcome.has_failed());
         let first = self.rows.iter().position(|row| match &row.source {
-            Source::Revision(_) if !matches!(purpose, ImagePurpose::Rollback { .. }) => runs_well(row),
-            Source::Revision(revision) => {
-                let has_worked = revision.fared.is_good() && !revision.is_rolled_back;
+            ChoiceSource::Revision(_) if !matches!(purpose, ImagePurpose::Rollback { .. }) => runs_well(row),
+            ChoiceSource::Revision(revision) => {
+                let has_worked = revision.run_outcome.is_good() && !revision.is_rolled_back;
                 !revision.is_now && has_worked && !matches!(revision.copy, EngineCopy::Lost(_))
             }
             _ if matches!(purpose, ImagePurpose::Rollback { .. }) => false,
-            Source::Tag(at) => {
+            ChoiceSource::Tag(at) => {
                 !matches!(self.tags.all[*at].here, Some(ImageRunState::Failed | ImageRunState::Failing))
                     && !self.tags.rolled_back.contains_key(at)
                     && !self.tags.failed_elsewhere.contains_key(at)
             }
-            Source::Keyword | Source::Typed => false,
+            ChoiceSource::Keyword | ChoiceSource::Typed => false,
         });
         first.or_else(|| self.rows.iter().position(runs_well))
     }
@@ -242,25 +242,27 @@ impl Choices {
         let image = if let Completed::Is(image) = &completed { image.clone() } else { typed.to_owned() };
         self.typed = Some(completed);
 
-        let is_it = |row: &Choice| row.id() == typed || row.image == image || without_digest(&row.image) == image;
+        let is_it = |row: &ImageChoice| row.id() == typed || row.image == image || without_digest(&row.image) == image;
         let by_other_tag = only_completion.map(|(at, _)| at);
         if let Some(at) = self.rows.iter().position(is_it) {
             return at;
         }
         if let Some(at) =
-            self.rows.iter().position(|row| matches!(row.source, Source::Tag(at) if Some(at) == by_other_tag))
+            self.rows.iter().position(|row| matches!(row.source, ChoiceSource::Tag(at) if Some(at) == by_other_tag))
         {
             self.rows[at].image = image;
             return at;
         }
-        self.rows.insert(0, Choice { image, source: Source::Typed });
+        self.rows.insert(0, ImageChoice { image, source: ChoiceSource::Typed });
         0
     }
 
     /// Finds a row by its id. Also matches a row's other tags, because tags of the same image are merged into one row.
     pub(super) fn position(&self, id: &str) -> Option<usize> {
-        let is_alias = |row: &Choice| match (&row.source, ImageRef::parse(id)) {
-            (Source::Tag(at), Ok(image)) => self.tags.all[*at].tags().any(|tag| Some(tag) == image.tag.as_deref()),
+        let is_alias = |row: &ImageChoice| match (&row.source, ImageRef::parse(id)) {
+            (ChoiceSource::Tag(at), Ok(image)) => {
+                self.tags.all[*at].tags().any(|tag| Some(tag) == image.tag.as_deref())
+            }
             _ => without_digest(row.id()) == id,
         };
         self.rows.iter().position(|row| row.id() == id).or_else(|| self.rows.iter().position(is_alias))
@@ -268,34 +270,39 @@ impl Choices {
 
     /// Returns the text that completion inserts for a row. That is the tag alone, unless the row is from another
     /// repository or the operator typed a repository.
-    pub(super) fn short_text(&self, choice: &Choice, typed: &str) -> String {
+    pub(super) fn short_text(&self, choice: &ImageChoice, typed: &str) -> String {
         let image = without_digest(&choice.image);
         let tag = self.own_repository.as_ref().and_then(|own| image.strip_prefix(own.as_str())?.strip_prefix(':'));
         tag.filter(|_| !typed.contains('/')).unwrap_or(image).to_owned()
     }
 
     /// True if the choice is typed text that is only a prefix of a listed tag.
-    pub(super) fn is_unfinished(&self, choice: &Choice) -> bool {
-        let begins_so = |row: &Choice| row.image != choice.image && row.image.starts_with(&choice.image);
-        matches!(choice.source, Source::Typed) && self.rows.iter().any(begins_so)
+    pub(super) fn is_unfinished(&self, choice: &ImageChoice) -> bool {
+        let begins_so = |row: &ImageChoice| row.image != choice.image && row.image.starts_with(&choice.image);
+        matches!(choice.source, ChoiceSource::Typed) && self.rows.iter().any(begins_so)
     }
 
     /// True if the row's image should be checked with its registry. False for incomplete text, and once the registry's
     /// rate limit is exhausted.
-    pub(super) fn is_worth_checking(&self, choice: &Choice, facts: &Facts) -> bool {
-        let is_complete = !matches!(choice.source, Source::Typed) || matches!(self.typed, Some(Completed::Is(_)));
+    pub(super) fn is_worth_checking(&self, choice: &ImageChoice, facts: &Facts) -> bool {
+        let is_complete = !matches!(choice.source, ChoiceSource::Typed) || matches!(self.typed, Some(Completed::Is(_)));
         let is_limited = ImageRef::parse(&choice.image).is_ok_and(|image| facts.is_exhausted(&image.host));
         is_complete && !is_limited && !self.is_unfinished(choice)
     }
 
     /// Returns the registry queries for the tag list and the visible rows. If the registry's rate limit is nearly
     /// exhausted, only the selected row is looked up.
-    pub(super) fn queries(&self, facts: &Facts, shown: &[Choice], chosen: Option<&Choice>) -> BTreeSet<FactQuery> {
+    pub(super) fn queries(
+        &self,
+        facts: &Facts,
+        shown: &[ImageChoice],
+        chosen: Option<&ImageChoice>,
+    ) -> BTreeSet<FactQuery> {
         let mut wants = BTreeSet::from_iter(self.tags.repository.clone().map(FactQuery::Tags));
         if let Some(Completed::Needs(needed)) = &self.typed {
             wants.extend(needed.iter().cloned());
         }
-        let is_spared = |choice: &Choice| {
+        let is_spared = |choice: &ImageChoice| {
             let Ok(image) = ImageRef::parse(&choice.image) else { return true };
             let is_chosen = chosen.is_some_and(|chosen| chosen.image == choice.image);
             facts.is_exhausted(&image.host)
@@ -305,12 +312,12 @@ impl Choices {
         };
         for choice in shown {
             match (&choice.source, facts.image(&choice.image)) {
-                (Source::Revision(revision), _) => wants.extend(wants_of(revision, facts)),
-                (Source::Tag(_), _) if is_spared(choice) => {}
-                (Source::Tag(_), Fact::Unknown | Fact::Pending) => {
+                (ChoiceSource::Revision(revision), _) => wants.extend(wants_of(revision, facts)),
+                (ChoiceSource::Tag(_), _) if is_spared(choice) => {}
+                (ChoiceSource::Tag(_), Fact::Unknown | Fact::Pending) => {
                     wants.extend([FactQuery::Image(choice.image.clone())]);
                 }
-                (Source::Tag(at), Fact::Known { .. }) => {
+                (ChoiceSource::Tag(at), Fact::Known { .. }) => {
                     wants.extend(self.tags.all[*at].by_digest().map(FactQuery::ImageInfo));
                 }
                 _ => {}

@@ -26,7 +26,7 @@ use pinnace_core::time::Time;
 use ratatui::Frame;
 use ratatui::layout::Rect;
 
-use self::choices::{Choice, Choices, Source, other_revision};
+use self::choices::{ChoiceSource, ImageChoice, ImageChoices, other_revision};
 use self::tags::CoveredServices;
 use crate::action::{Action, KeyContext};
 use crate::clipboard::copy;
@@ -38,8 +38,10 @@ use crate::model::unavailable::Unavailable;
 use crate::motion::{self, ListState};
 use crate::msg::Effect;
 use crate::prompts::{ImagePurpose, ImageRequest, PinTarget, TYPING_PAUSE};
-use crate::screens::{ActionOutcome, Click, Intent, News, Resolution, Screen, commands, local_if, resolve_common};
-use crate::widgets::image_checks::{Check, CheckedImage};
+use crate::screens::{
+    ActionOutcome, Click, Intent, Resolution, Screen, ScreenNews, commands, local_if, resolve_common,
+};
+use crate::widgets::image_checks::{CheckedImage, ImageCheckItem};
 use crate::widgets::line_input::{LineInput, edits_line};
 
 /// The actions that only this screen has, without cursor movement.
@@ -62,12 +64,12 @@ pub struct ChooserState {
     pub(crate) typed_at: Option<Time>,
     typed: TypedText,
     reach: DateReach,
-    choices: Choices,
+    choices: ImageChoices,
     /// The id of the row that the operator moved to, or `None` while the cursor is on its default row.
     moved_to: Option<String>,
     top: usize,
     /// The cached checks of each image that was on the screen. New data clears the cache.
-    checks: BTreeMap<String, Vec<Check>>,
+    checks: BTreeMap<String, Vec<ImageCheckItem>>,
     rows: RowsAge,
     /// True if data has arrived that the rows do not show yet.
     pub(crate) has_news: bool,
@@ -126,7 +128,7 @@ impl ChooserState {
                 _ => TypedText::Open,
             },
             reach: DateReach::default(),
-            choices: Choices::default(),
+            choices: ImageChoices::default(),
             moved_to: None,
             top: 0,
             checks: BTreeMap::new(),
@@ -147,7 +149,7 @@ impl ChooserState {
         self.moved_to.as_deref().and_then(|id| self.choices.position(id)).or(self.choices.start)
     }
 
-    fn chosen(&self) -> Option<&Choice> {
+    fn chosen(&self) -> Option<&ImageChoice> {
         self.choices.rows.get(self.at()?)
     }
 
@@ -171,7 +173,7 @@ impl ChooserState {
         (panes.table.take_top(1), panes)
     }
 
-    fn shown(&self, model: &Model) -> &[Choice] {
+    fn shown(&self, model: &Model) -> &[ImageChoice] {
         let rows = &self.choices.rows;
         &rows[self.top.min(rows.len())..rows.len().min(self.top + Self::layout(model).1.page())]
     }
@@ -194,7 +196,7 @@ impl ChooserState {
 
     /// Completes the input line with the tag of the selected row, or else of the first listed row.
     fn complete(&mut self, model: &Model) {
-        let is_listed = |choice: &&Choice| !matches!(choice.source, Source::Typed);
+        let is_listed = |choice: &&ImageChoice| !matches!(choice.source, ChoiceSource::Typed);
         let choice = self.chosen().filter(is_listed).or_else(|| self.choices.rows.iter().find(is_listed));
         if let Some(text) = choice.map(|choice| self.choices.short_text(choice, self.line.text())) {
             self.edit(model, |line| *line = LineInput::new(&text));
@@ -208,7 +210,7 @@ impl ChooserState {
         doc
     }
 
-    fn check(&self, model: &Model, image: &str) -> Vec<Check> {
+    fn check(&self, model: &Model, image: &str) -> Vec<ImageCheckItem> {
         let (cluster, target) = (self.cluster(model), &self.request.target);
         let findings = check::document(&target.group, &self.doc_with(image), &cluster.world, &cluster.facts);
         let about_it = findings.iter().filter(|placed| placed.key.is_some()).map(|placed| &placed.finding);
@@ -219,7 +221,7 @@ impl ChooserState {
     /// True if the cursor is on typed text that a registry has not resolved yet.
     fn is_waiting(&self) -> bool {
         matches!(self.choices.typed, Some(Completed::Needs(_)))
-            && self.chosen().is_some_and(|choice| matches!(choice.source, Source::Typed))
+            && self.chosen().is_some_and(|choice| matches!(choice.source, ChoiceSource::Typed))
     }
 
     /// Resolves text that was submitted before the registry answered. Returns `None` if there is no such text, or the
@@ -236,8 +238,8 @@ impl ChooserState {
     fn choose(&self, model: &Model) -> Resolution {
         let choice = self.chosen().ok_or_else(|| Unavailable::Obstacle("select a row, or type an image".to_owned()))?;
         match (&choice.source, &self.choices.typed) {
-            (Source::Typed, Some(Completed::Needs(_))) => return Err(Unavailable::Reading),
-            (Source::Typed, Some(Completed::Refused(problem))) => {
+            (ChoiceSource::Typed, Some(Completed::Needs(_))) => return Err(Unavailable::Reading),
+            (ChoiceSource::Typed, Some(Completed::Refused(problem))) => {
                 return Err(Unavailable::Obstacle(problem.why.clone()));
             }
             _ => {}
@@ -249,8 +251,8 @@ impl ChooserState {
             }
             _ => {
                 let to = match &choice.source {
-                    Source::Revision(revision) if revision.is_now => return Err(Unavailable::RunsIt),
-                    Source::Revision(revision) if let Some(id) = other_revision(revision) => {
+                    ChoiceSource::Revision(revision) if revision.is_now => return Err(Unavailable::RunsIt),
+                    ChoiceSource::Revision(revision) if let Some(id) = other_revision(revision) => {
                         RollbackChoice::Revision(id.to_owned())
                     }
                     _ => RollbackChoice::Image(choice.image.clone()),
@@ -263,9 +265,9 @@ impl ChooserState {
     }
 
     /// True if choosing a row plans a rollback rather than an update.
-    fn rolls_back_to(&self, choice: &Choice) -> bool {
+    fn rolls_back_to(&self, choice: &ImageChoice) -> bool {
         matches!(self.request.purpose, ImagePurpose::Rollback { .. })
-            || matches!(&choice.source, Source::Revision(revision) if !revision.is_now)
+            || matches!(&choice.source, ChoiceSource::Revision(revision) if !revision.is_now)
     }
 
     /// Returns one goal per group that pins `image`. A service from a different repository gets the same tag in its own
@@ -312,7 +314,8 @@ impl Screen for ChooserState {
                 selection.with_scope(Scope::Service(name.clone())).with_service(self.cluster(model), service, name);
         }
         let service = selection.service_id().ok().cloned();
-        let image = |choice: &Choice| SelectedImage { text: choice.image.clone(), service, pins: PinDocRevision::None };
+        let image =
+            |choice: &ImageChoice| SelectedImage { text: choice.image.clone(), service, pins: PinDocRevision::None };
         Selection { image: self.chosen().map(image), ..selection }
     }
 
@@ -392,7 +395,7 @@ impl Screen for ChooserState {
         Some(if self.rolls_back_to(choice) { "(rollback)" } else { "(update)" }.to_owned())
     }
 
-    fn follow_up(&mut self, model: &mut Model, news: News, _: &mut Vec<Effect>) {
+    fn follow_up(&mut self, model: &mut Model, news: ScreenNews, _: &mut Vec<Effect>) {
         let is_long = self.choices.tags.all.len() > LONG;
         if is_long && self.rows == RowsAge::New && self.typed_at.is_none() {
             self.rows = RowsAge::Asked;
@@ -404,7 +407,7 @@ impl Screen for ChooserState {
         }
         let is_calm = !is_long || model.now.since(self.stirred_at) >= TYPING_PAUSE;
         if self.rows == RowsAge::Outdated || (self.has_news && is_calm) {
-            self.choices = Choices::of(model, &self.request, &self.doc, self.line.text().trim(), self.reach);
+            self.choices = ImageChoices::of(model, &self.request, &self.doc, self.line.text().trim(), self.reach);
             (self.rows, self.stirred_at) = (RowsAge::New, model.now);
             if std::mem::take(&mut self.has_news) {
                 self.checks.clear();

@@ -10,7 +10,8 @@ use pinnace_core::history::rebuilt::local_name;
 use pinnace_core::history::returned::{RollbackDecision, rolled_back_images};
 use pinnace_core::history::{self, FailedBuilds, RollbackTarget, TargetSearch, evidence, failed_here};
 use pinnace_core::image::registry::tags::{
-    self, CandidateInput, CommitTags, Coverage, DateReach, ImageRunState, ProposalInput, ProposedImage, TagCandidate,
+    self, CandidateInput, CommitTagCoverage, CommitTags, DateReach, ImageRunState, ProposalInput, ProposedImage,
+    TagCandidate,
 };
 use pinnace_core::image::registry::{Build, FactQuery, Facts, POSTGRES, VersionManifest};
 use pinnace_core::pins::{PinDoc, covers};
@@ -40,7 +41,7 @@ pub(super) struct TagList {
     pub digits: usize,
     /// How many commit tags have a known build date. Only set while some tags have no date, and therefore cannot be
     /// sorted.
-    pub coverage: Option<Coverage>,
+    pub coverage: Option<CommitTagCoverage>,
     /// True if reading build dates does not count against the registry's pull limit, as far as was known when the list
     /// was built.
     pub reads_dates: bool,

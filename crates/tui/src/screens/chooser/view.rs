@@ -28,7 +28,7 @@ use ratatui::layout::Margin;
 use ratatui::text::Line;
 
 use super::ChooserState;
-use super::choices::{Choice, Choices, Source, other_revision};
+use super::choices::{ChoiceSource, ImageChoice, ImageChoices, other_revision};
 use crate::action::{Action, KeyContext};
 use crate::config::StyleRole;
 use crate::model::clusters::ClusterState;
@@ -36,7 +36,7 @@ use crate::model::{Model, ago_in_words};
 use crate::prompts::{ImagePurpose, TextDialog};
 use crate::screens::Screen as _;
 use crate::widgets::frame;
-use crate::widgets::image_checks::{CHECK, Check, CheckTopic};
+use crate::widgets::image_checks::{CHECK, CheckTopic, ImageCheckItem};
 use crate::widgets::line_builder::{LineBuilder, draw, select};
 use crate::widgets::line_input::put_typed;
 use crate::widgets::pane::{Pane, Title};
@@ -99,15 +99,15 @@ fn title(model: &Model, screen: &ChooserState) -> Title {
     Title::new(format!("{what} of {}", clean(&screen.request.name))).with_note(styled(StyleRole::Dim, clean(&note)))
 }
 
-fn row(model: &Model, screen: &ChooserState, choice: &Choice) -> Row {
+fn row(model: &Model, screen: &ChooserState, choice: &ImageChoice) -> Row {
     let image = ImageRef::parse(&choice.image).ok();
     let build = match &choice.source {
-        Source::Tag(at) => screen.choices.tags.all[*at].build.as_ref(),
-        Source::Revision(revision) => revision.build(&screen.choices.builds),
-        Source::Typed | Source::Keyword => None,
+        ChoiceSource::Tag(at) => screen.choices.tags.all[*at].build.as_ref(),
+        ChoiceSource::Revision(revision) => revision.build(&screen.choices.builds),
+        ChoiceSource::Typed | ChoiceSource::Keyword => None,
     };
     let built = match &choice.source {
-        Source::Tag(at) => screen.choices.tags.all[*at].created(),
+        ChoiceSource::Tag(at) => screen.choices.tags.all[*at].created(),
         _ => build.and_then(|build| build.time),
     };
     let commit = build.zip(image.as_ref()).and_then(|(build, image)| build.commit_beside(image.tag_or_latest()));
@@ -139,15 +139,17 @@ fn row(model: &Model, screen: &ChooserState, choice: &Choice) -> Row {
 }
 
 /// Returns the label of a row: its tag, plus the repository or digest where needed to tell rows apart.
-fn name(choices: &Choices, choice: &Choice, image: Option<&ImageRef>) -> String {
-    let Some(image) = image.filter(|_| !matches!(choice.source, Source::Keyword)) else { return clean(&choice.image) };
+fn name(choices: &ImageChoices, choice: &ImageChoice, image: Option<&ImageRef>) -> String {
+    let Some(image) = image.filter(|_| !matches!(choice.source, ChoiceSource::Keyword)) else {
+        return clean(&choice.image);
+    };
     let is_listed = choices.tags.repository.as_deref() == Some(image.repository());
     let named = image.without_digest();
-    let is_twin = |other: &Choice| {
+    let is_twin = |other: &ImageChoice| {
         other.image.starts_with(named) && other.image != choice.image && without_digest(&other.image) == named
     };
     let needs_digest =
-        image.tag.is_some() && (matches!(choice.source, Source::Typed) || choices.rows.iter().any(is_twin));
+        image.tag.is_some() && (matches!(choice.source, ChoiceSource::Typed) || choices.rows.iter().any(is_twin));
     let digest = image.digest.as_ref().filter(|_| needs_digest).map(|digest| format!("@{}", digest.short()));
     let tag = if is_listed { image.short_with(false, choices.tags.digits) } else { named.to_owned() };
     clean(&(tag + &digest.unwrap_or_default()))
@@ -155,49 +157,49 @@ fn name(choices: &Choices, choice: &Choice, image: Option<&ImageRef>) -> String 
 
 /// Returns the status column of a row: whether the image worked or failed in these services, and whether the version
 /// manifest proposes it.
-fn status_cell(model: &Model, choices: &Choices, choice: &Choice) -> Vec<(StyleRole, String)> {
+fn status_cell(model: &Model, choices: &ImageChoices, choice: &ImageChoice) -> Vec<(StyleRole, String)> {
     let tags = &choices.tags;
     let target = choices.target.as_ref().filter(|_| choices.is_target(choice));
     let has_likely_run =
-        target.and_then(|target| target.revision.as_ref()).is_some_and(|it| it.verdict == RunVerdict::Ran);
-    let said = |role, text: &str| (role, text.to_owned());
+        target.and_then(|target| target.revision.as_ref()).is_some_and(|revision| revision.verdict == RunVerdict::Ran);
+    let styled = |role, text: &str| (role, text.to_owned());
     match &choice.source {
-        Source::Typed => vec![said(StyleRole::Dim, "as typed")],
-        Source::Keyword => vec![said(StyleRole::Accent, "follows the manifest")],
-        Source::Revision(revision) => {
+        ChoiceSource::Typed => vec![styled(StyleRole::Dim, "as typed")],
+        ChoiceSource::Keyword => vec![styled(StyleRole::Accent, "follows the manifest")],
+        ChoiceSource::Revision(revision) => {
             let until = revision.last.map(|at| format!(", until {}", ago_in_words(model, at))).unwrap_or_default();
-            vec![match (revision.is_now, revision.fared.has_failed()) {
-                (true, true) => said(StyleRole::Failing, "✖ runs now, failing"),
-                (true, false) => said(StyleRole::Accent, "● runs now"),
+            vec![match (revision.is_now, revision.run_outcome.has_failed()) {
+                (true, true) => styled(StyleRole::Failing, "✖ runs now, failing"),
+                (true, false) => styled(StyleRole::Accent, "● runs now"),
                 (false, true) => (StyleRole::Failing, format!("✖ {}", revision.describe_outcome())),
                 (false, false) if revision.is_rolled_back => (StyleRole::Warning, format!("! rolled back{until}")),
-                (false, false) if revision.fared.is_good() => {
+                (false, false) if revision.run_outcome.is_good() => {
                     (StyleRole::Ok, format!("● {}{until}", revision.describe_outcome()))
                 }
-                (false, false) if has_likely_run => said(StyleRole::Ok, "● likely ran, rollback target"),
-                (false, false) if target.is_some() => said(StyleRole::Text, "? previous, rollback target"),
+                (false, false) if has_likely_run => styled(StyleRole::Ok, "● likely ran, rollback target"),
+                (false, false) if target.is_some() => styled(StyleRole::Text, "? previous, rollback target"),
                 (false, false) => (StyleRole::Dim, format!("? {}", revision.describe_outcome())),
             }]
         }
-        Source::Tag(at) => {
+        ChoiceSource::Tag(at) => {
             let image = &tags.all[*at];
-            let fared = match image.here {
-                Some(ImageRunState::Failing) => said(StyleRole::Failing, "✖ runs now, failing"),
-                Some(ImageRunState::Failed) => said(StyleRole::Failing, "✖ failed here"),
-                Some(ImageRunState::Now) => said(StyleRole::Accent, "● runs now"),
-                _ if tags.rolled_back.contains_key(at) => said(StyleRole::Warning, "! rolled back"),
+            let run_outcome = match image.here {
+                Some(ImageRunState::Failing) => styled(StyleRole::Failing, "✖ runs now, failing"),
+                Some(ImageRunState::Failed) => styled(StyleRole::Failing, "✖ failed here"),
+                Some(ImageRunState::Now) => styled(StyleRole::Accent, "● runs now"),
+                _ if tags.rolled_back.contains_key(at) => styled(StyleRole::Warning, "! rolled back"),
                 _ if let Some(other) = tags.failed_elsewhere.get(at) => {
                     (StyleRole::Warning, format!("! failed in {}", clean(other)))
                 }
-                Some(ImageRunState::Moved) => said(StyleRole::Accent, "● new build"),
-                Some(ImageRunState::Before) if target.is_some() => said(StyleRole::Ok, "● worked, rollback target"),
-                None if has_likely_run => said(StyleRole::Ok, "● likely ran, rollback target"),
+                Some(ImageRunState::Moved) => styled(StyleRole::Accent, "● new build"),
+                Some(ImageRunState::Before) if target.is_some() => styled(StyleRole::Ok, "● worked, rollback target"),
+                None if has_likely_run => styled(StyleRole::Ok, "● likely ran, rollback target"),
                 None if target.is_some_and(|target| target.revision.is_some()) => {
-                    said(StyleRole::Text, "? previous, rollback target")
+                    styled(StyleRole::Text, "? previous, rollback target")
                 }
-                None if target.is_some() => said(StyleRole::Text, "? unknown, rollback target"),
-                Some(ImageRunState::Before) => said(StyleRole::Ok, "● worked"),
-                None => said(StyleRole::Dim, ""),
+                None if target.is_some() => styled(StyleRole::Text, "? unknown, rollback target"),
+                Some(ImageRunState::Before) => styled(StyleRole::Ok, "● worked"),
+                None => styled(StyleRole::Dim, ""),
             };
             let proposed = match &image.proposed {
                 None => "",
@@ -205,25 +207,30 @@ fn status_cell(model: &Model, choices: &Choices, choice: &Choice) -> Vec<(StyleR
                 Some(proposed) if proposed.newer => "newer",
                 Some(_) => "manifest",
             };
-            vec![fared, said(StyleRole::Accent, proposed)]
+            vec![run_outcome, styled(StyleRole::Accent, proposed)]
         }
     }
 }
 
 /// Describes the settings in which a revision differs, beyond its image. Empty for other rows.
-fn difference(choice: &Choice) -> &str {
+fn difference(choice: &ImageChoice) -> &str {
     match &choice.source {
-        Source::Revision(revision) if other_revision(revision).is_some() || revision.is_now => revision.copy.describe(),
+        ChoiceSource::Revision(revision) if other_revision(revision).is_some() || revision.is_now => {
+            revision.copy.describe()
+        }
         _ => "",
     }
 }
 
-fn checks(screen: &ChooserState, choice: &Choice) -> Vec<Check> {
+fn checks(screen: &ChooserState, choice: &ImageChoice) -> Vec<ImageCheckItem> {
     match (&choice.source, &screen.choices.typed) {
-        _ if screen.choices.is_unfinished(choice) => vec![Check::unfinished()],
-        (Source::Typed, Some(Completed::Needs(_))) => vec![Check::waiting()],
-        (Source::Typed, Some(Completed::Refused(problem))) => {
-            vec![Check::error("no such image", format!("{} {}", statement(&problem.why), instruction(&problem.hint)))]
+        _ if screen.choices.is_unfinished(choice) => vec![ImageCheckItem::unfinished()],
+        (ChoiceSource::Typed, Some(Completed::Needs(_))) => vec![ImageCheckItem::waiting()],
+        (ChoiceSource::Typed, Some(Completed::Refused(problem))) => {
+            vec![ImageCheckItem::error(
+                "no such image",
+                format!("{} {}", statement(&problem.why), instruction(&problem.hint)),
+            )]
         }
         _ => screen.checks.get(&choice.image).cloned().unwrap_or_default(),
     }
@@ -268,16 +275,16 @@ pub(super) fn details(model: &Model, screen: &ChooserState) -> Option<TextDialog
 }
 
 /// Lists further details about a row for the pane, such as its other tags and the nodes on which it ran.
-fn remarks(model: &Model, screen: &ChooserState, choice: &Choice) -> Vec<String> {
+fn remarks(model: &Model, screen: &ChooserState, choice: &ImageChoice) -> Vec<String> {
     let (cluster, tags) = (screen.cluster(model), &screen.choices.tags);
     let mut remarks = match &choice.source {
-        Source::Typed => Vec::new(),
-        Source::Keyword => {
+        ChoiceSource::Typed => Vec::new(),
+        ChoiceSource::Keyword => {
             let image = tags.keyword.as_ref().map_or("", |proposed| &proposed.image);
             vec![format!("follows the version manifest ({}); now {image}", source(model, cluster))]
         }
-        Source::Revision(revision) => of_revision(cluster, &screen.request.target.group, revision),
-        Source::Tag(at) => of_tag(model, &tags.all[*at], tags.rolled_back.get(at)),
+        ChoiceSource::Revision(revision) => of_revision(cluster, &screen.request.target.group, revision),
+        ChoiceSource::Tag(at) => of_tag(model, &tags.all[*at], tags.rolled_back.get(at)),
     };
     remarks.extend(undated(model, screen));
     remarks

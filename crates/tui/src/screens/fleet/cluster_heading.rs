@@ -37,11 +37,17 @@ pub(super) fn text(row: &ClusterRow, model: &Model, fleet: &FleetState) -> Style
 }
 
 /// Describes a cluster's connection state, its counts of services that need attention, and its most important problem.
-fn condition(row: &ClusterRow, model: &Model, fleet: &FleetState, one: &ClusterState) -> Vec<(StyleRole, String)> {
+fn condition(
+    row: &ClusterRow,
+    model: &Model,
+    fleet: &FleetState,
+    cluster_state: &ClusterState,
+) -> Vec<(StyleRole, String)> {
     let problem = problem(model, row.cluster).map(|problem| (StyleRole::Error, problem.text));
-    let known = match &one.world.link {
+    let known = match &cluster_state.world.link {
         ConnectionState::Lost { why, .. } => {
-            let since = one.world.heard.map(|at| format!("for {}; showing old data", age(model.now.since(at))));
+            let since =
+                cluster_state.world.heard.map(|at| format!("for {}; showing old data", age(model.now.since(at))));
             let text = format!("no answer {}", since.unwrap_or_else(|| "yet".to_owned()));
             return vec![(StyleRole::Failing, text), (StyleRole::Text, clean(why))];
         }
@@ -50,12 +56,14 @@ fn condition(row: &ClusterRow, model: &Model, fleet: &FleetState, one: &ClusterS
             let key = key.map(|key| format!("; press {key} to connect")).unwrap_or_default();
             Some((StyleRole::Dim, format!("not connected{key}")))
         }
-        _ if !one.world.has_nodes_and_services() => {
+        _ if !cluster_state.world.has_nodes_and_services() => {
             Some((StyleRole::Unknown, "reading nodes and services …".to_owned()))
         }
         _ if !fleet.filter.is_empty() => return matches(row, model, fleet).into_iter().chain(problem).collect(),
-        ConnectionState::Live | ConnectionState::Connecting if fleet.is_flat(model) && one.needing_attention() > 0 => {
-            return others(&one.world).into_iter().chain(problem).collect();
+        ConnectionState::Live | ConnectionState::Connecting
+            if fleet.is_flat(model) && cluster_state.needing_attention() > 0 =>
+        {
+            return others(&cluster_state.world).into_iter().chain(problem).collect();
         }
         ConnectionState::Live | ConnectionState::Connecting => {
             let counts = counts(model, row.cluster);

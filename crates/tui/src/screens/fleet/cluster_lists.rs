@@ -84,7 +84,7 @@ impl ListRoom {
         if !model.all_clusters {
             return Self { page, fits_all: true };
         }
-        let all = || model.clusters.iter().map(|(_, one)| one);
+        let all = || model.clusters.iter().map(|(_, cluster_state)| cluster_state);
         if fleet.flat {
             return Self { page, fits_all: false };
         }
@@ -96,9 +96,9 @@ impl ListRoom {
         if lines <= page {
             return Self { page, fits_all: true };
         }
-        let troubled = all().filter(|cluster| cluster.needing_attention() > 0).count().max(1);
+        let unhealthy = all().filter(|cluster| cluster.needing_attention() > 0).count().max(1);
         let left = page.saturating_sub(model.clusters.count());
-        Self { page: (left / troubled).max(LEAST), fits_all: false }
+        Self { page: (left / unhealthy).max(LEAST), fits_all: false }
     }
 }
 
@@ -304,18 +304,18 @@ fn build(
     cluster: ClusterId,
     cache: &RefCell<RowCache>,
 ) -> (Vec<FleetRow>, Option<BTreeMap<ServiceId, String>>) {
-    let one = &model.clusters[cluster];
+    let cluster_state = &model.clusters[cluster];
     let (none, list) = (Folds::default(), fleet.list_of(cluster, model.active));
     let cursor = if cluster == model.active { fleet.cursor.as_ref() } else { None };
     let view = FleetRowsInput {
-        world: &one.world,
-        facts: &one.facts,
+        world: &cluster_state.world,
+        facts: &cluster_state.facts,
         cache,
         folds: list.map_or(&none, |list| &list.folds),
         filter: &fleet.filter,
         order: fleet.order,
         kept: cursor,
-        flat: fleet.is_flat(model).then(|| one.title()),
+        flat: fleet.is_flat(model).then(|| cluster_state.title()),
         page: fleet.room.page,
         now: model.now,
     };
@@ -329,14 +329,14 @@ fn build(
     if !model.all_clusters {
         return (rows, drifted);
     }
-    if !fleet.filter.passes_cluster(one.names()) {
+    if !fleet.filter.passes_cluster(cluster_state.names()) {
         rows.clear();
     }
     if fleet.flat {
         return (with_flat_heading(model, cluster, rows, &view), drifted);
     }
-    let needs_attention = matches!(one.world.link, ConnectionState::Lost { .. })
-        || one.needing_attention() > 0
+    let needs_attention = matches!(cluster_state.world.link, ConnectionState::Lost { .. })
+        || cluster_state.needing_attention() > 0
         || rows.iter().any(FleetRow::is_trouble);
     let is_open = || {
         let was_entered = list.is_some_and(|list| list.was_entered);
@@ -380,9 +380,10 @@ fn arrange(model: &mut Model, fleet: &mut FleetState, mut clusters: Vec<ClusterI
         rows.iter().find_map(|row| if let FleetRow::Cluster(row) = row { Some(row) } else { None })
     };
     clusters.retain(|cluster| {
-        let one = &model.clusters[*cluster];
-        let may_match = one.world.link != ConnectionState::Live || heading(cluster).is_none_or(|row| row.services > 0);
-        fleet.filter.is_empty() || (may_match && fleet.filter.passes_cluster(one.names()))
+        let cluster_state = &model.clusters[*cluster];
+        let may_match =
+            cluster_state.world.link != ConnectionState::Live || heading(cluster).is_none_or(|row| row.services > 0);
+        fleet.filter.is_empty() || (may_match && fleet.filter.passes_cluster(cluster_state.names()))
     });
     clusters.sort_by_key(|cluster| !heading(cluster).is_some_and(|row| row.needs_attention));
     fleet.parts = parts(model, fleet, &clusters);
@@ -500,11 +501,11 @@ pub(crate) struct ListPart {
 }
 
 /// True if the cluster should be connected, but its connection is lost or its first data has not arrived.
-fn is_unknown(one: &ClusterState) -> bool {
-    match one.world.link {
+fn is_unknown(cluster_state: &ClusterState) -> bool {
+    match cluster_state.world.link {
         ConnectionState::Lost { .. } => true,
         ConnectionState::Closed => false,
-        ConnectionState::Connecting | ConnectionState::Live => !one.world.has_nodes_and_services(),
+        ConnectionState::Connecting | ConnectionState::Live => !cluster_state.world.has_nodes_and_services(),
     }
 }
 

@@ -19,7 +19,11 @@ use crate::widgets::counts::ClusterSign;
 
 /// Returns one flag per cluster, in display order, which is true if the cluster or its connection has a problem.
 pub(super) fn problem_flags(model: &Model) -> Vec<bool> {
-    model.clusters.iter().map(|(_, one)| ClusterSign::of(one).condition <= Condition::AtRisk).collect()
+    model
+        .clusters
+        .iter()
+        .map(|(_, cluster_state)| ClusterSign::of(cluster_state).condition <= Condition::AtRisk)
+        .collect()
 }
 
 /// Handles an action while the cluster list has the focus.
@@ -111,7 +115,11 @@ pub(crate) fn follow_filter(model: &mut Model, fleet: &mut FleetState) {
     let Some((wanted, rest)) = fleet.filter.split_cluster() else { return };
     let names = |cluster: &ClusterState| cluster.names().map(str::to_lowercase);
     let find = |is_it: &dyn Fn(&str) -> bool| {
-        model.clusters.iter().find(|(_, one)| names(one).iter().any(|name| is_it(name))).map(|(id, _)| id)
+        model
+            .clusters
+            .iter()
+            .find(|(_, cluster_state)| names(cluster_state).iter().any(|name| is_it(name)))
+            .map(|(id, _)| id)
     };
     let found = find(&|name| name == wanted).or_else(|| find(&|name| name.contains(wanted)));
     let wanted = wanted.to_owned();

@@ -104,10 +104,12 @@ pub(crate) fn target_queries(model: &Model, fleet: &FleetState, cluster: Cluster
     if !has_marks(model, fleet) || marks::marked_services(model, fleet) > MOST_LOOKED_UP {
         return BTreeSet::new();
     }
-    let one = &model.clusters[cluster];
+    let cluster_state = &model.clusters[cluster];
     let groups = marks::by_group(model, fleet).into_iter().filter(|((of, _), _)| *of == cluster);
     let searches = groups.flat_map(|(_, services)| {
-        services.into_values().map(move |service| console_rollback_target(&one.world, &one.facts, service))
+        services
+            .into_values()
+            .map(move |service| console_rollback_target(&cluster_state.world, &cluster_state.facts, service))
     });
     searches
         .filter_map(|search| if let TargetSearch::Needs(wants) = search { Some(wants) } else { None })
@@ -120,9 +122,9 @@ pub(crate) fn target_queries(model: &Model, fleet: &FleetState, cluster: Cluster
 fn roll_back(model: &mut Model, fleet: &FleetState) -> Vec<(ClusterId, Goal)> {
     let (mut unknown, mut rolled_back, mut left_out) = (Vec::new(), Vec::new(), BTreeSet::new());
     for ((cluster, _), services) in marks::by_group(model, fleet) {
-        let one = &model.clusters[cluster];
+        let cluster_state = &model.clusters[cluster];
         for service in services.into_values() {
-            match console_rollback_target(&one.world, &one.facts, service) {
+            match console_rollback_target(&cluster_state.world, &cluster_state.facts, service) {
                 TargetSearch::Found(_) | TargetSearch::Needs(_) => continue,
                 TargetSearch::NoneKnown => unknown.push(clean(&service.name)),
                 TargetSearch::AlreadyRolledBack(_) => rolled_back.push(clean(&service.name)),
@@ -261,6 +263,7 @@ pub(crate) fn set_replicas(model: &mut Model, fleet: &FleetState, text: &str) ->
 
 /// True if a drift action has something to do for the service. If another tool has redeployed a rolled-back version,
 /// `AcceptDrift` applies even though the service may have no pin.
-fn has_drift_for(action: Action, one: &ClusterState, service: &str) -> bool {
-    one.drifted.contains_key(service) || (action == Action::AcceptDrift && one.returned.contains(service))
+fn has_drift_for(action: Action, cluster_state: &ClusterState, service: &str) -> bool {
+    cluster_state.drifted.contains_key(service)
+        || (action == Action::AcceptDrift && cluster_state.returned.contains(service))
 }

@@ -109,10 +109,10 @@ pub(super) fn clear(model: &Model, fleet: &mut FleetState) {
 
 /// True if the service and its cluster match the fleet screen's filter.
 pub(super) fn passes(model: &Model, fleet: &FleetState, cluster: ClusterId, service: &Service) -> bool {
-    let (one, filter) = (&model.clusters[cluster], &fleet.filter);
-    let has_drifted = || one.drifted.contains_key(&service.id);
-    filter.passes_cluster(one.names())
-        && filter.passes((&one.world, &one.facts), &GroupKey::of(service), service, has_drifted)
+    let (cluster_state, filter) = (&model.clusters[cluster], &fleet.filter);
+    let has_drifted = || cluster_state.drifted.contains_key(&service.id);
+    filter.passes_cluster(cluster_state.names())
+        && filter.passes((&cluster_state.world, &cluster_state.facts), &GroupKey::of(service), service, has_drifted)
 }
 
 /// Returns the ids of a cluster's services that match the filter.

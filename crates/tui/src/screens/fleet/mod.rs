@@ -167,13 +167,13 @@ impl FleetState {
         chosen.unwrap_or_else(|| first_choice(&rows.iter(), &self.filter))
     }
 
-    fn of_rows(&self, active: ClusterId, one: &ClusterState) -> Selection<'static> {
+    fn of_rows(&self, active: ClusterId, cluster_state: &ClusterState) -> Selection<'static> {
         let Some(row) = self.list.rows.get(self.index()) else { return Selection::new(active, Unavailable::NoRow) };
         let selection = Selection::new(active, Unavailable::NoService);
         let Some(group) = row.group() else { return selection };
         let selection = selection.with_group(group).with_scope(Scope::Group);
         let Some(row) = row.service() else { return selection };
-        let id = row.service.clone().filter(|id| one.world.services.contains_key(id));
+        let id = row.service.clone().filter(|id| cluster_state.world.services.contains_key(id));
         let pins = if id.is_some() { PinDocRevision::InForce } else { PinDocRevision::None };
         Selection {
             image: Some(SelectedImage { text: row.image.clone(), service: id.clone(), pins }),
@@ -263,12 +263,13 @@ impl Screen for FleetState {
     }
 
     fn selection<'a>(&'a self, model: &'a Model) -> Selection<'a> {
-        let (active, one) = (model.active, model.cluster());
+        let (active, cluster_state) = (model.active, model.cluster());
         match self.pane {
-            FocusedPane::Services => self.of_rows(active, one),
+            FocusedPane::Services => self.of_rows(active, cluster_state),
             FocusedPane::Clusters => Selection::new(self.cluster, Unavailable::NoService),
             FocusedPane::Nodes => {
-                let node = nodes_in_order(&one.world, self.node_order).get(self.node).map(|node| node.id.clone());
+                let node =
+                    nodes_in_order(&cluster_state.world, self.node_order).get(self.node).map(|node| node.id.clone());
                 // All nodes share one history of changes, and one rollback.
                 let selection = Selection::new(active, Unavailable::NoService).with_group(&GroupKey::nodes());
                 Selection { node, ..selection.with_scope(Scope::Group) }

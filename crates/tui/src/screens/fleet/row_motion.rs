@@ -91,9 +91,12 @@ fn stops(model: &Model, fleet: &FleetState) -> Vec<TroubleStop> {
 /// earlier. Hidden services are included if they match the filter.
 fn services_to_review(model: &Model, fleet: &FleetState, cluster: ClusterId) -> impl Iterator<Item = FleetRowId> {
     let world = &model.clusters[cluster].world;
-    let one = &model.clusters[cluster];
-    let drifted = one.drifted.keys().chain(one.returned.ids().filter(|id| !one.drifted.contains_key(*id)));
-    let services = drifted.chain(&one.ailing).filter_map(|id| world.services.get(id));
+    let cluster_state = &model.clusters[cluster];
+    let drifted = cluster_state
+        .drifted
+        .keys()
+        .chain(cluster_state.returned.ids().filter(|id| !cluster_state.drifted.contains_key(*id)));
+    let services = drifted.chain(&cluster_state.ailing).filter_map(|id| world.services.get(id));
     let shown = services.filter(move |service| marks::passes(model, fleet, cluster, service));
     shown.map(|service| FleetRowId::Service(service.id.clone()))
 }

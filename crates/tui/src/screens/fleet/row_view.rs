@@ -145,11 +145,15 @@ pub(super) fn table(model: &Model, fleet: &FleetState, panes: &Panes) -> Table {
 fn columns(model: &Model, fleet: &FleetState, names_images: bool) -> Vec<Column> {
     let is_flat = fleet.is_flat(model);
     let shown = || model.clusters.iter().filter(|(id, _)| model.all_clusters || *id == model.active);
-    let widest = |of: &dyn Fn(&WidestTexts) -> usize| shown().map(|(_, one)| of(&one.widest)).max().unwrap_or(0);
+    let widest = |of: &dyn Fn(&WidestTexts) -> usize| {
+        shown().map(|(_, cluster_state)| of(&cluster_state.widest)).max().unwrap_or(0)
+    };
     let optional = |cells: usize| if names_images { cells } else { 0 };
     let size = |column| match column {
         ServiceColumn::Name => widest(&|widest| widest.row_name(is_flat)),
-        ServiceColumn::Cluster => shown().filter(|_| is_flat).map(|(_, one)| width(one.title())).max().unwrap_or(0),
+        ServiceColumn::Cluster => {
+            shown().filter(|_| is_flat).map(|(_, cluster_state)| width(cluster_state.title())).max().unwrap_or(0)
+        }
         ServiceColumn::State => "crash-loop".len(),
         ServiceColumn::Tasks => widest(&WidestTexts::task_counts),
         ServiceColumn::Image => {
@@ -234,11 +238,11 @@ impl RowView<'_> {
         }
         let (state, tasks) =
             (styled(status.role, status.word), styled(StyleRole::Dim, format!("{}/{}", row.running, row.desired)));
-        let news = match (row.troubled, row.returned, row.drifted) {
+        let news = match (row.unhealthy, row.returned, row.drifted) {
             (0, 0, 0) => None,
             (0, 0, drifted) => Some((StyleRole::Waiting, format!("{drifted} drifted"))),
             (0, returned, _) => Some((StyleRole::Waiting, format!("{returned} {}", Badge::Returned.label()))),
-            (troubled, ..) => Some((status.role, format!("{troubled} of {} unhealthy", row.services))),
+            (unhealthy, ..) => Some((status.role, format!("{unhealthy} of {} unhealthy", row.services))),
         };
         if let Some(news) = news {
             return Row::new([name, cluster, state, tasks, vec![news]]);

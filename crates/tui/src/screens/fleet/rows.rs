@@ -148,7 +148,7 @@ impl FleetRow {
     pub(crate) fn hides_trouble(&self) -> bool {
         match self {
             Self::Cluster(row) => row.needs_attention && (!row.open || row.services == 0),
-            Self::Group(row) => !row.open && row.troubled + row.returned > 0,
+            Self::Group(row) => !row.open && row.unhealthy + row.returned > 0,
             _ => false,
         }
     }
@@ -181,7 +181,7 @@ pub struct GroupRow {
     /// The number of services that pass the filter, missing ones included.
     pub services: usize,
     /// The number of the group's listed services that need attention.
-    pub troubled: usize,
+    pub unhealthy: usize,
     /// When any of the group's services last changed.
     pub changed: Option<Time>,
     /// The distinct images in the services' specs. For a database, only the Postgres services count.
@@ -412,7 +412,7 @@ pub fn total_lines<'a>(rows: impl IntoIterator<Item = &'a FleetRow>) -> usize {
 fn fitting<'a>(view: &FleetRowsInput<'a>, groups: &[ListedGroup<'a>]) -> Density {
     let loud: Vec<_> = groups.iter().filter(|group| !group.is_healthy()).collect();
     // If even one line per failing service does not fit, no level does, so skip the trial layouts.
-    if loud.iter().map(|group| group.summary.troubled).sum::<usize>() > view.page {
+    if loud.iter().map(|group| group.summary.unhealthy).sum::<usize>() > view.page {
         return Density::LEAST;
     }
     let siblings_fit = loud.iter().map(|group| group.summary.count).sum::<usize>() <= view.page;
@@ -746,8 +746,8 @@ mod tests {
         for start in 0..=rows.len() {
             let rest = &rows[start..];
             let totals = list.totals(start..rows.len());
-            let troubled = rest.iter().filter(|row| row.is_trouble()).count();
-            assert_eq!((totals.rows, totals.lines, totals.troubled), (rest.len(), total_lines(rest), troubled));
+            let unhealthy = rest.iter().filter(|row| row.is_trouble()).count();
+            assert_eq!((totals.rows, totals.lines, totals.unhealthy), (rest.len(), total_lines(rest), unhealthy));
             let mut expected: Vec<usize> = Vec::new();
             rest.iter().enumerate().for_each(|(at, row)| expected.extend(vec![start + at; row.lines()]));
             expected.push(rows.len());

@@ -62,7 +62,7 @@ fn title(model: &Model, fleet: &FleetState) -> Title {
     let mut title = Title::new(if model.all_clusters { "Services of all clusters" } else { "Services" });
     let mut note = Vec::from_iter(marks::count(model, fleet).map(|count| (StyleRole::Accent, count)));
     let shown = rows_on(model, fleet, fleet.top..fleet.top + page(model));
-    let below = totals_from(model, fleet, shown.last().map_or(0, |row| row.place + 1)).troubled;
+    let below = totals_from(model, fleet, shown.last().map_or(0, |row| row.place + 1)).unhealthy;
     if !fleet.filter.is_empty() {
         title.name.push((StyleRole::Match, format!(" / {}", fleet.filter.typed())));
         note.extend(found(model, fleet));

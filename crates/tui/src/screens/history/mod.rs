@@ -30,7 +30,8 @@ use crate::motion::{self, ListState};
 use crate::msg::Effect;
 use crate::prompts::{FooterInputPurpose, TextDialog};
 use crate::screens::{
-    ActionOutcome, Click, Closed, Destination, Intent, News, Resolution, Screen, commands, local_if, resolve_common,
+    ActionOutcome, Click, Closed, Destination, Intent, Resolution, Screen, ScreenNews, commands, local_if,
+    resolve_common,
 };
 
 /// A change, an event or an unobserved period in the history list.
@@ -161,11 +162,11 @@ impl HistoryState {
 
     /// Selects the service that an event is about, with any image that the event deployed. A node event selects
     /// nothing.
-    fn selection_of_event<'a>(&self, one: &'a ClusterState, event: &ExternalEvent) -> Selection<'a> {
+    fn selection_of_event<'a>(&self, cluster_state: &'a ClusterState, event: &ExternalEvent) -> Selection<'a> {
         let nothing = Selection::new(self.cluster, Unavailable::NoService);
         let Some(EventService { group, id, name, .. }) = event.service() else { return nothing };
         let selection =
-            nothing.with_group(group).with_scope(Scope::Service(name.to_owned())).with_service(one, id, name);
+            nothing.with_group(group).with_scope(Scope::Service(name.to_owned())).with_service(cluster_state, id, name);
         let (ExternalEventKind::Deployed { to: image, .. } | ExternalEventKind::EngineRolledBack { to: image, .. }) =
             &event.what
         else {
@@ -256,10 +257,10 @@ impl Screen for HistoryState {
     }
 
     fn selection<'a>(&'a self, model: &'a Model) -> Selection<'a> {
-        let one = &model.clusters[self.cluster];
+        let cluster_state = &model.clusters[self.cluster];
         let item = chosen(model, self);
         if let Some(HistoryEntry::Event(event)) = item {
-            return self.selection_of_event(one, event);
+            return self.selection_of_event(cluster_state, event);
         }
         let entry = item.and_then(|item| item.change());
         let record = entry.and_then(|entry| entry.record.as_ref());
@@ -276,13 +277,13 @@ impl Screen for HistoryState {
         let mut step = active.first().copied();
         match (&self.span, active.as_slice()) {
             (HistoryScope::Service(group, name), active) => {
-                let service = one.world.service_named(name);
+                let service = cluster_state.world.service_named(name);
                 let id = service.map(|service| service.id.clone()).unwrap_or_default();
-                selection = selection.with_service(one, &id, name);
+                selection = selection.with_service(cluster_state, &id, name);
                 selection.group.get_or_insert_with(|| group.clone());
                 step = active.iter().copied().find(|step| step.name == *name).or(step);
             }
-            (_, [step]) => selection = selection.with_step(one, step),
+            (_, [step]) => selection = selection.with_step(cluster_state, step),
             _ => {}
         }
         let Some(record) = record else { return selection };
@@ -359,7 +360,7 @@ impl Screen for HistoryState {
         }
     }
 
-    fn follow_up(&mut self, model: &mut Model, news: News, _: &mut Vec<Effect>) {
+    fn follow_up(&mut self, model: &mut Model, news: ScreenNews, _: &mut Vec<Effect>) {
         if !news.is_on_top {
             return;
         }

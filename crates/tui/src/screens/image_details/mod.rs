@@ -7,7 +7,9 @@ use std::sync::Arc;
 
 use pinnace_core::finding::Severity;
 use pinnace_core::image::contract::Contract;
-use pinnace_core::image::registry::{FactQuery, FileEntry, FileKind, ImageFilesState, ImageInfo, LayerReadProgress};
+use pinnace_core::image::registry::{
+    FactQuery, FileEntry, ImageFileKind, ImageFilesState, ImageInfo, LayerReadProgress,
+};
 use pinnace_core::pins::PinOptions;
 use pinnace_core::reference::{Digest, ImageRef};
 use pinnace_core::report::inspect::{InspectionInput, LabelledLine, LineTone, Section};
@@ -23,7 +25,7 @@ use crate::model::selection::{PinDocRevision, SelectedImage, Selection};
 use crate::model::unavailable::Unavailable;
 use crate::motion;
 use crate::msg::{Effect, Msg};
-use crate::screens::{ActionOutcome, Closed, News, Resolution, Screen, local_if, resolve_common};
+use crate::screens::{ActionOutcome, Closed, Resolution, Screen, ScreenNews, local_if, resolve_common};
 use crate::widgets::hint;
 use crate::wrap::{width, wrapped};
 
@@ -76,14 +78,14 @@ pub enum ImageDetailRow<'a> {
 
 impl ImageState {
     /// Combines the image with the cluster's facts and the files read so far.
-    pub fn view<'a>(&'a self, one: &'a ClusterState) -> InspectionInput<'a> {
+    pub fn view<'a>(&'a self, cluster_state: &'a ClusterState) -> InspectionInput<'a> {
         let contract = match &self.contract {
             Some(ContractLookup::Loaded(contract)) => Some(&**contract),
             Some(ContractLookup::Missing { .. }) | None => None,
         };
         InspectionInput {
             image: &self.image,
-            facts: &one.facts,
+            facts: &cluster_state.facts,
             platform: None,
             base: self.base.as_deref(),
             contract,
@@ -92,7 +94,7 @@ impl ImageState {
     }
 
     /// Rebuilds the displayed sections from the current facts, including any error about the contract.
-    pub fn tell(&mut self, model: &Model) {
+    pub fn rebuild_sections(&mut self, model: &Model) {
         let mut sections = self.view(&model.clusters[self.cluster]).sections(model.now, model.offset);
         if let Some(ContractLookup::Missing { name, why, hint }) = &self.contract {
             let line = |tone, key: &str, text: &str| LabelledLine { key: key.to_owned(), text: text.into(), tone };
@@ -112,8 +114,8 @@ impl ImageState {
 
     /// Returns the files to list below the sections, for the platform that the sections describe. Empty until the files
     /// are read.
-    pub fn listed<'a>(&'a self, one: &'a ClusterState) -> &'a [FileEntry] {
-        let shown = self.view(one).shown().ok();
+    pub fn listed<'a>(&'a self, cluster_state: &'a ClusterState) -> &'a [FileEntry] {
+        let shown = self.view(cluster_state).shown().ok();
         shown.and_then(|about| self.files.get(&about.manifest)).and_then(ImageFilesState::known).unwrap_or_default()
     }
 
@@ -143,11 +145,11 @@ impl ImageState {
             Ok(contract) => ContractLookup::Loaded(Box::new(contract)),
             Err(Problem { why, hint, .. }) => ContractLookup::Missing { name, why, hint: hint.into() },
         });
-        let one = &mut model.clusters[cluster];
-        forget_image(one, &image.text, model.now);
+        let cluster_state = &mut model.clusters[cluster];
+        forget_image(cluster_state, &image.text, model.now);
         let mut screen =
             Self { cluster, image, base: rules.base, contract, files: BTreeMap::new(), sections: Vec::new(), top: 0 };
-        screen.tell(model);
+        screen.rebuild_sections(model);
         screen
     }
 }
@@ -178,16 +180,16 @@ impl Screen for ImageState {
     fn run(&mut self, model: &mut Model, action: Action, effects: &mut Vec<Effect>) -> ActionOutcome {
         let panes = Panes::without_pane(model.body());
         let (page, cells) = (usize::from(panes.table.height), view::cells(&panes));
-        let one = &model.clusters[self.cluster];
+        let cluster_state = &model.clusters[self.cluster];
         match action {
             Action::Copy => {
-                let digest = self.view(one).named().ok().map(|named| named.digest.clone());
+                let digest = self.view(cluster_state).named().ok().map(|named| named.digest.clone());
                 let text = digest.map_or_else(|| self.image.text.clone(), |digest| self.image.pinned(&digest));
                 copy(model, &text, effects);
             }
             Action::Files => read(model, self, cells, effects),
             _ => {
-                let len = self.rows(cells).len() + self.listed(one).len();
+                let len = self.rows(cells).len() + self.listed(cluster_state).len();
                 return ActionOutcome::handled(motion::slide(&mut self.top, action, len, page));
             }
         }
@@ -208,7 +210,7 @@ impl Screen for ImageState {
             // The screen lists no directories.
             let files = match files {
                 ImageFilesState::Known(all) => {
-                    let real = all.iter().filter(|file| file.kind != FileKind::Dir);
+                    let real = all.iter().filter(|file| file.kind != ImageFileKind::Dir);
                     ImageFilesState::Known(Arc::new(real.cloned().collect()))
                 }
                 other => other.clone(),
@@ -217,9 +219,9 @@ impl Screen for ImageState {
         }
     }
 
-    fn follow_up(&mut self, model: &mut Model, news: News, _: &mut Vec<Effect>) {
+    fn follow_up(&mut self, model: &mut Model, news: ScreenNews, _: &mut Vec<Effect>) {
         if news.image {
-            self.tell(model);
+            self.rebuild_sections(model);
         }
     }
 
@@ -238,12 +240,12 @@ impl Screen for ImageState {
 /// Starts reading the image's files, retrying earlier failures. If all files are already read, scrolls to the file list
 /// instead.
 fn read(model: &mut Model, screen: &mut ImageState, cells: usize, effects: &mut Vec<Effect>) {
-    let one = &model.clusters[screen.cluster];
+    let cluster_state = &model.clusters[screen.cluster];
     if screen.is_reading() {
         return model.say(Severity::Info, "still reading the files", "");
     }
     screen.files.retain(|_, files| !matches!(files, ImageFilesState::Failed(_)));
-    let view = screen.view(one);
+    let view = screen.view(cluster_state);
     let mut wanted: Vec<&ImageInfo> = view.unread();
     if let Some(about) = view.shown().ok().filter(|about| !screen.files.contains_key(&about.manifest))
         && !wanted.iter().any(|known| known.manifest == about.manifest)
@@ -261,5 +263,5 @@ fn read(model: &mut Model, screen: &mut ImageState, cells: usize, effects: &mut 
         screen.files.insert(about.manifest.clone(), ImageFilesState::Reading(reading));
     }
     effects.push(Effect::ReadFiles { cluster: screen.cluster, image: screen.image.text.clone(), abouts });
-    screen.tell(model);
+    screen.rebuild_sections(model);
 }

@@ -5,7 +5,7 @@ use std::collections::VecDeque;
 use std::sync::OnceLock;
 
 use pinnace_core::diagnosis::last_words::json_message;
-use pinnace_core::swarm::logs::{LogEntry, StyledText, is_late};
+use pinnace_core::swarm::logs::{ColouredText, LogEntry, is_late};
 use pinnace_core::time::Time;
 
 use crate::filter::TextFilter;
@@ -45,18 +45,18 @@ pub struct BufferedLine {
     /// True if the line arrived too late to be sorted in by its timestamp.
     pub is_late: bool,
     /// The message field of a JSON line, extracted when the line is first displayed.
-    message: OnceLock<Option<Box<StyledText>>>,
+    message: OnceLock<Option<Box<ColouredText>>>,
 }
 
 impl BufferedLine {
     /// Returns the text to display. For a JSON line, that is only the message unless `is_raw` is true.
-    pub(crate) fn text(&self, is_raw: bool) -> &StyledText {
+    pub(crate) fn text(&self, is_raw: bool) -> &ColouredText {
         let raw = &self.entry.text;
         if is_raw {
             return raw;
         }
         let message =
-            self.message.get_or_init(|| json_message(raw.as_str()).map(|text| Box::new(StyledText::read(&text))));
+            self.message.get_or_init(|| json_message(raw.as_str()).map(|text| Box::new(ColouredText::read(&text))));
         message.as_deref().unwrap_or(raw)
     }
 }
@@ -237,13 +237,13 @@ impl LogBuffer {
 mod tests {
     use std::sync::Arc;
 
-    use pinnace_core::swarm::logs::{LogOrigin, LoggedTask, StyledText};
+    use pinnace_core::swarm::logs::{ColouredText, LogOrigin, LoggedTask};
 
     use super::*;
 
     fn line(at: impl Into<Option<i64>>, task: &str, text: &str) -> LogEntry {
         let task = Arc::new(LoggedTask { id: task.to_owned(), ..LoggedTask::default() });
-        LogEntry { at: at.into().map(Time), task, origin: LogOrigin::Out, text: StyledText::read(text) }
+        LogEntry { at: at.into().map(Time), task, origin: LogOrigin::Out, text: ColouredText::read(text) }
     }
 
     fn text(buffer: &LogBuffer) -> String {

@@ -70,14 +70,14 @@ pub(crate) fn later(world: &World, logs: &LogsState) -> Option<String> {
 }
 
 fn neighbour(world: &World, logs: &LogsState, step: impl FnOnce(usize) -> Option<usize>) -> Option<String> {
-    let lives = lives(world, logs);
+    let lives = task_ids_in_slot(world, logs);
     let at = lives.iter().position(|id| Some(id.as_str()) == logs.lines.task())?;
     lives.get(step(at)?).cloned()
 }
 
 /// Returns the ids of all tasks in the shown task's slot, oldest first. Tasks that Docker has removed are included if
 /// they wrote lines.
-fn lives(world: &World, logs: &LogsState) -> Vec<String> {
+fn task_ids_in_slot(world: &World, logs: &LogsState) -> Vec<String> {
     let label = |id: &str| logs.tasks.get(id).and_then(|label| label.text.split('@').next());
     let mut known: Vec<&Task> = shown_task(world, logs).into_iter().flat_map(|shown| slot(world, shown)).collect();
     // A task that wrote nothing has no label, but others of its slot may have one.

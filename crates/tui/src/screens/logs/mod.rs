@@ -34,7 +34,9 @@ use crate::model::selection::Selection;
 use crate::model::unavailable::Unavailable;
 use crate::msg::{Effect, Msg};
 use crate::prompts::FooterInputPurpose;
-use crate::screens::{ActionOutcome, Click, Closed, LogSubject, News, Resolution, Screen, commands, resolve_common};
+use crate::screens::{
+    ActionOutcome, Click, Closed, LogSubject, Resolution, Screen, ScreenNews, commands, resolve_common,
+};
 use crate::wrap::width;
 
 /// The number of cells that one key press scrolls sideways.
@@ -218,13 +220,13 @@ impl Screen for LogsState {
     }
 
     fn selection<'a>(&'a self, model: &'a Model) -> Selection<'a> {
-        let one = &model.clusters[self.cluster];
+        let cluster_state = &model.clusters[self.cluster];
         let LogSubject { group, services, name, is_group } = &self.subject;
         let selection = Selection::new(self.cluster, Unavailable::NotHere).with_group(group);
         let selection = Selection { task: self.lines.task().map(str::to_owned), ..selection };
         let Some(id) = services.first().filter(|_| !is_group) else { return selection.with_scope(Scope::Group) };
-        let selection = selection.with_service(one, id, name);
-        let Some(service) = one.world.services.get(id) else { return selection };
+        let selection = selection.with_service(cluster_state, id, name);
+        let Some(service) = cluster_state.world.services.get(id) else { return selection };
         selection.with_scope(Scope::Service(service.name.clone())).with_image_of(Some(service))
     }
 
@@ -295,7 +297,7 @@ impl Screen for LogsState {
         }
     }
 
-    fn follow_up(&mut self, model: &mut Model, news: News, _: &mut Vec<Effect>) {
+    fn follow_up(&mut self, model: &mut Model, news: ScreenNews, _: &mut Vec<Effect>) {
         if news.knowledge && news.is_on_top {
             follow_ended_tasks(model, self);
         }

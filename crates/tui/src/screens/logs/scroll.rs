@@ -133,7 +133,7 @@ impl LogPage {
 mod tests {
     use std::sync::Arc;
 
-    use pinnace_core::swarm::logs::{LogEntry, LogOrigin, StyledText};
+    use pinnace_core::swarm::logs::{ColouredText, LogEntry, LogOrigin};
 
     use super::*;
 
@@ -143,7 +143,7 @@ mod tests {
             at: None,
             task: Arc::default(),
             origin: LogOrigin::Out,
-            text: StyledText::read(text),
+            text: ColouredText::read(text),
         };
         lines.add(texts.iter().map(entry).collect(), true, &mut []);
         lines

@@ -3,7 +3,7 @@
 use std::ops::Range;
 
 use pinnace_core::diagnosis::last_words::{is_error, timestamp_length};
-use pinnace_core::swarm::logs::{LogOrigin, StyledText, TextStyle, Tint, find};
+use pinnace_core::swarm::logs::{ColouredText, LogOrigin, TextStyle, Tint, find};
 use pinnace_core::text::name_list::{counted, plural};
 use pinnace_core::text::sanitize::clean;
 use pinnace_core::time::Time;
@@ -220,7 +220,7 @@ impl<'a> LogView<'a> {
     }
 
     /// Appends part of a log line in the line's own colours, highlighting the matches of the search or filter.
-    fn text(&self, pen: &mut LineBuilder<'_>, text: &StyledText, part: Range<usize>) {
+    fn text(&self, pen: &mut LineBuilder<'_>, text: &ColouredText, part: Range<usize>) {
         let searched = self.searched();
         // Colour an error red only if the program did not colour the line itself.
         let is_red = text.styles().iter().all(|style| style.tint.is_none()) && is_error(text.as_str());

@@ -22,7 +22,8 @@ use crate::motion::{self, ListState, to_next};
 use crate::msg::Effect;
 use crate::prompts::TextDialog;
 use crate::screens::{
-    ActionOutcome, Click, Closed, Intent, News, Resolution, Screen, commands, local_if, resolve_common, service_keys,
+    ActionOutcome, Click, Closed, Intent, Resolution, Screen, ScreenNews, commands, local_if, resolve_common,
+    service_keys,
 };
 use crate::widgets::task_table::task_dialog;
 use crate::widgets::{node_page, node_summary};
@@ -51,14 +52,15 @@ impl Screen for NodeScreenState {
     }
 
     fn selection<'a>(&'a self, model: &'a Model) -> Selection<'a> {
-        let one = &model.clusters[self.watched.cluster];
-        let node = one.world.nodes.get(&self.watched.node).map(|node| node.id.clone());
+        let cluster_state = &model.clusters[self.watched.cluster];
+        let node = cluster_state.world.nodes.get(&self.watched.node).map(|node| node.id.clone());
         let nothing =
             Selection { node, rolls_back_nodes: true, ..Selection::new(self.watched.cluster, Unavailable::NoRow) };
-        let tasks = nodes::watched_tasks(&one.world, &self.watched);
+        let tasks = nodes::watched_tasks(&cluster_state.world, &self.watched);
         let Some(task) = tasks.get(self.scroll.at) else { return nothing };
-        let selection = Selection { task: Some(task.id.clone()), ..nothing }.with_service(one, &task.service, "");
-        let Some(service) = one.world.services.get(task.service.as_str()) else { return selection };
+        let selection =
+            Selection { task: Some(task.id.clone()), ..nothing }.with_service(cluster_state, &task.service, "");
+        let Some(service) = cluster_state.world.services.get(task.service.as_str()) else { return selection };
         let selection = selection.with_group(&GroupKey::of(service)).with_scope(Scope::Service(service.name.clone()));
         selection.with_image_of(Some(service))
     }
@@ -119,7 +121,7 @@ impl Screen for NodeScreenState {
         service_keys::undone_node_change(model, selection).filter(|_| action == Action::Rollback)
     }
 
-    fn follow_up(&mut self, model: &mut Model, news: News, _: &mut Vec<Effect>) {
+    fn follow_up(&mut self, model: &mut Model, news: ScreenNews, _: &mut Vec<Effect>) {
         self.watched.follow_up(model, news.knowledge);
     }
 

@@ -49,7 +49,7 @@ use crate::model::timeline::HistoryScope;
 use crate::model::unavailable::Unavailable;
 use crate::msg::{Effect, Msg};
 use crate::prompts::{ImagePurpose, ImageRequest, PinTarget, TYPING_PAUSE, TextDialog};
-use crate::screens::{ActionOutcome, Click, Intent, News, Resolution, Screen, local_if, resolve_common};
+use crate::screens::{ActionOutcome, Click, Intent, Resolution, Screen, ScreenNews, local_if, resolve_common};
 use crate::widgets::editor::Editor;
 use crate::widgets::pane::{Pane, Title};
 use crate::widgets::styled_text::dotted;
@@ -290,7 +290,7 @@ impl Screen for PinsState {
     }
 
     fn selection<'a>(&'a self, model: &'a Model) -> Selection<'a> {
-        let one = &model.clusters[self.cluster];
+        let cluster_state = &model.clusters[self.cluster];
         let missing = if self.text().is_none() { Unavailable::Reading } else { Unavailable::NoService };
         let selection = Selection::new(self.cluster, missing).with_group(&self.group).with_scope(Scope::Group);
         let fix = self.text().map(|text| FixSource::Edited { doc: &text.doc, in_force: &text.in_force });
@@ -299,23 +299,31 @@ impl Screen for PinsState {
         let row = self.table.row().filter(|_| self.mode == PinsMode::Table);
         let key = row.map_or_else(|| text.pin_at(text.editor.cursor().0), |row| Some(&row.key));
         let covers = |service: &&Service| key.is_some_and(|key| pins::covers(key, &self.group, service));
-        let opened_for = self.service.as_ref().and_then(|name| one.world.service_named(name));
+        let opened_for = self.service.as_ref().and_then(|name| cluster_state.world.service_named(name));
         let opened_for = opened_for.filter(|service| key.is_none() || covers(service));
         let checked = || match row {
-            Some(row) => row.members(&one.world).next(),
-            None => one.world.services.get(text.judged.as_ref()?.first_covered.get(key?)?),
+            Some(row) => row.members(&cluster_state.world).next(),
+            None => cluster_state.world.services.get(text.judged.as_ref()?.first_covered.get(key?)?),
         };
-        let service =
-            opened_for.or_else(checked).or_else(|| key.and_then(|_| one.world.members(&self.group).find(covers)));
+        let service = opened_for
+            .or_else(checked)
+            .or_else(|| key.and_then(|_| cluster_state.world.members(&self.group).find(covers)));
         let selection = match service {
-            Some(service) => selection.with_service(one, &service.id, &service.name),
+            Some(service) => selection.with_service(cluster_state, &service.id, &service.name),
             None => selection,
         };
-        let service = service.or_else(|| one.world.members(&self.group).next());
+        let service = service.or_else(|| cluster_state.world.members(&self.group).next());
         let pinned = key.and_then(|key| text.doc.pins.get(key)).filter(|image| *image != MANIFEST).cloned();
         let wished = || {
             let service = service?;
-            let wished = pinning::effective(&self.group, &text.doc, &text.in_force, service, &one.world, &one.facts);
+            let wished = pinning::effective(
+                &self.group,
+                &text.doc,
+                &text.in_force,
+                service,
+                &cluster_state.world,
+                &cluster_state.facts,
+            );
             Some(wished.image.unwrap_or_else(|| service.image().to_owned()))
         };
         let image = pinned.or_else(wished).map(|image| SelectedImage {
@@ -466,7 +474,7 @@ impl Screen for PinsState {
         }
     }
 
-    fn follow_up(&mut self, model: &mut Model, news: News, effects: &mut Vec<Effect>) {
+    fn follow_up(&mut self, model: &mut Model, news: ScreenNews, effects: &mut Vec<Effect>) {
         self.has_news |= news.knowledge;
         if let Some(text) = self.text_mut() {
             text.has_news |= news.knowledge;

@@ -27,7 +27,7 @@ use crate::model::selection::{PinDocRevision, SelectedImage, Selection};
 use crate::model::unavailable::Unavailable;
 use crate::msg::Effect;
 use crate::prompts::PinTarget;
-use crate::screens::{ActionOutcome, Click, Intent, News, Resolution, Screen, local_if, resolve_common};
+use crate::screens::{ActionOutcome, Click, Intent, Resolution, Screen, ScreenNews, local_if, resolve_common};
 use crate::widgets::pane::Title;
 use crate::widgets::styled_text::dotted;
 
@@ -314,7 +314,7 @@ impl Screen for OutdatedState {
         }
     }
 
-    fn follow_up(&mut self, model: &mut Model, news: News, _: &mut Vec<Effect>) {
+    fn follow_up(&mut self, model: &mut Model, news: ScreenNews, _: &mut Vec<Effect>) {
         if std::mem::take(&mut self.is_outdated) || news.knowledge {
             self.look(model);
         }

@@ -56,7 +56,7 @@ use crate::model::unavailable::Unavailable;
 use crate::motion;
 use crate::msg::Effect;
 use crate::prompts::{ActionToConfirm, Confirmation, FooterInputPurpose, TextDialog};
-use crate::screens::{ActionOutcome, Click, Intent, News, Resolution, Screen, commands, resolve_common};
+use crate::screens::{ActionOutcome, Click, Intent, Resolution, Screen, ScreenNews, commands, resolve_common};
 use crate::widgets::change_page::charted_group;
 use crate::widgets::hint;
 use crate::widgets::step_table::effects;
@@ -120,9 +120,9 @@ impl AcknowledgementState {
 
 impl PlanState {
     /// Plans a goal from the data known now. The plan is incomplete if it still has open queries.
-    pub fn new(cluster: ClusterId, goal: Goal, one: &ClusterState, now: Time) -> Self {
+    pub fn new(cluster: ClusterId, goal: Goal, cluster_state: &ClusterState, now: Time) -> Self {
         let options = PlanOptions::offered_for(&goal);
-        let shown = plan(&goal, &options, &one.world, &one.facts, now);
+        let shown = plan(&goal, &options, &cluster_state.world, &cluster_state.facts, now);
         let mut state = Self {
             cluster,
             goal,
@@ -174,24 +174,24 @@ impl PlanState {
 
     /// Plans again after new data has arrived. An incomplete plan is replaced. A complete plan is kept and only checked
     /// for staleness, unless the plan was waiting for a change that has now ended.
-    pub fn look(&mut self, one: &ClusterState, now: Time) {
+    pub fn look(&mut self, cluster_state: &ClusterState, now: Time) {
         if self.fresh == Freshness::Incomplete {
-            self.shown = self.draft(one, now);
+            self.shown = self.draft(cluster_state, now);
             return self.completed();
         }
-        let draft = plan(&self.goal, &self.options, &one.world, &one.facts, now);
+        let draft = plan(&self.goal, &self.options, &cluster_state.world, &cluster_state.facts, now);
         if self.shown.plan.waits_for_change() && !draft.plan.waits_for_change() {
-            return self.again(one, now);
+            return self.again(cluster_state, now);
         }
         self.second.clone_from(&draft.wants);
-        self.fresh = Freshness::of(&self.shown.plan, &draft, &one.world);
+        self.fresh = Freshness::of(&self.shown.plan, &draft, &cluster_state.world);
     }
 
     /// Plans again with another option or goal. Warnings have to be
     /// acknowledged again; the operator's other choices stay.
-    pub fn choose(&mut self, one: &ClusterState, now: Time) {
+    pub fn choose(&mut self, cluster_state: &ClusterState, now: Time) {
         let needed_pauses = self.needs_pauses();
-        self.shown = self.draft(one, now);
+        self.shown = self.draft(cluster_state, now);
         if self.needs_pauses() && !needed_pauses {
             self.stepping = PauseMode::On;
         }
@@ -201,18 +201,18 @@ impl PlanState {
     }
 
     /// Replaces the plan with a fresh one, keeping the options, the reason and the cursor.
-    pub fn again(&mut self, one: &ClusterState, now: Time) {
+    pub fn again(&mut self, cluster_state: &ClusterState, now: Time) {
         let (options, why) = (self.options.clone(), std::mem::take(&mut self.why));
         *self = Self {
             at: self.at,
             part: self.part,
             why,
             follows: self.follows.take(),
-            ..Self::new(self.cluster, self.goal.clone(), one, now)
+            ..Self::new(self.cluster, self.goal.clone(), cluster_state, now)
         };
         if options != self.options {
             self.options = options;
-            self.choose(one, now);
+            self.choose(cluster_state, now);
         }
     }
 
@@ -338,27 +338,30 @@ impl PlanState {
 const CONFIRMED: Duration = Duration::from_secs(5);
 
 /// Drops the facts about a goal's images, secrets and configs that may be out of date, so that they are looked up again.
-pub(crate) fn forget_old(goal: &Goal, one: &mut ClusterState, now: Time) {
+pub(crate) fn forget_old(goal: &Goal, cluster_state: &mut ClusterState, now: Time) {
     if matches!(goal, Goal::Back { .. }) {
-        one.facts.expire_for_next_plan();
+        cluster_state.facts.expire_for_next_plan();
     }
-    one.facts.forget_databases(goal.group());
-    let draft = plan(goal, &PlanOptions::offered_for(goal), &one.world, &one.facts, now);
+    cluster_state.facts.forget_databases(goal.group());
+    let draft = plan(goal, &PlanOptions::offered_for(goal), &cluster_state.world, &cluster_state.facts, now);
     let mut images: BTreeSet<String> =
         draft.plan.steps.iter().filter_map(Step::service).map(|of| of.to.image.clone()).collect();
     // The current image only matters for telling whether the new one is the same build, so only failed lookups are
     // repeated.
     let present = draft.plan.steps.iter().filter_map(Step::service).map(|of| &of.from.image);
-    images.extend(present.filter(|image| one.facts.image(image).failed().is_some()).cloned());
-    if let Goal::Pins { group, text, .. } = goal.as_edit(&one.world).as_ref().unwrap_or(goal) {
-        images.extend(check::images(group, &pinnace_core::pins::read(text), &one.world, &one.facts).into_keys());
+    images.extend(present.filter(|image| cluster_state.facts.image(image).failed().is_some()).cloned());
+    if let Goal::Pins { group, text, .. } = goal.as_edit(&cluster_state.world).as_ref().unwrap_or(goal) {
+        images.extend(
+            check::images(group, &pinnace_core::pins::read(text), &cluster_state.world, &cluster_state.facts)
+                .into_keys(),
+        );
     }
     for image in images {
-        forget_image(one, &image, now);
+        forget_image(cluster_state, &image, now);
         // A digest's content never changes, but the registry may have gone down since, and the nodes have to pull from
         // it.
-        if matches!(one.facts.image(&image), Fact::Known { at, .. } if now.since(*at) >= CONFIRMED) {
-            one.facts.renew(&FactQuery::Image(image));
+        if matches!(cluster_state.facts.image(&image), Fact::Known { at, .. } if now.since(*at) >= CONFIRMED) {
+            cluster_state.facts.renew(&FactQuery::Image(image));
         }
     }
 }
@@ -403,7 +406,7 @@ impl Screen for PlanState {
     }
 
     fn selection<'a>(&'a self, model: &'a Model) -> Selection<'a> {
-        let one = &model.clusters[self.cluster];
+        let cluster_state = &model.clusters[self.cluster];
         let plan = &self.shown.plan;
         let selection = Selection::new(self.cluster, Unavailable::NothingPlanned).with_group(&plan.group);
         let fix =
@@ -421,7 +424,7 @@ impl Screen for PlanState {
                 ..selection
             }
             .with_scope(Scope::Service(unit.name.clone()))
-            .with_step(one, unit)
+            .with_step(cluster_state, unit)
             .with_image_after(plan, unit),
             None => selection,
         }
@@ -483,8 +486,8 @@ impl Screen for PlanState {
             Action::Acknowledge => acknowledge(model, self),
             // These choices apply to the plans of all groups on the screen.
             Action::AcceptUnverified => {
-                let said = self.unchecked.turned();
-                self.each_mut(|plan| plan.unchecked = said);
+                let consent = self.unchecked.turned();
+                self.each_mut(|plan| plan.unchecked = consent);
             }
             Action::StepMode => {
                 let mode = if self.stepping == PauseMode::On { PauseMode::Off } else { PauseMode::On };
@@ -574,7 +577,7 @@ impl Screen for PlanState {
         }
     }
 
-    fn follow_up(&mut self, model: &mut Model, news: News, _: &mut Vec<Effect>) {
+    fn follow_up(&mut self, model: &mut Model, news: ScreenNews, _: &mut Vec<Effect>) {
         if news.knowledge {
             self.each_mut(|plan| {
                 plan.look(&model.clusters[plan.cluster], model.now);
@@ -639,8 +642,8 @@ fn acknowledge(model: &mut Model, plan: &mut PlanState) {
         plan.go_to_place(unread);
         return model.say(Severity::Info, "you have not seen these warnings yet", "read them, then acknowledge");
     }
-    let said = plan.warnings.turned();
-    plan.each_mut(|plan| plan.warnings = said);
+    let consent = plan.warnings.turned();
+    plan.each_mut(|plan| plan.warnings = consent);
 }
 
 /// Builds the details dialog for the selected finding, or for the selected step and its findings.

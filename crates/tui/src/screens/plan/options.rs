@@ -106,7 +106,7 @@ pub(super) fn choose(model: &mut Model, plan: &mut PlanState, action: Action) {
     let RollbackOptions { whole_deploy, all_at_once, .. } = plan.options.rollback;
     let is_same = matches!(plan.goal, Goal::Redeploy { by: RedeployImage::Same, .. });
     plan.each_mut(|plan| {
-        let one = &mut model.clusters[plan.cluster];
+        let cluster_state = &mut model.clusters[plan.cluster];
         match (action, &mut plan.goal) {
             (Action::Credentials, _) => plan.options.sending = sending,
             (Action::StartFirst | Action::StopFirst, _) => plan.options.replacing = replacing,
@@ -121,10 +121,10 @@ pub(super) fn choose(model: &mut Model, plan: &mut PlanState, action: Action) {
             (Action::Override, _) => plan.options.allow.extend(guess.clone()),
             (_, Goal::Redeploy { by, .. }) => {
                 *by = if is_same { RedeployImage::Tag } else { RedeployImage::Same };
-                forget_old(&plan.goal, one, now);
+                forget_old(&plan.goal, cluster_state, now);
             }
             _ => {}
         }
-        plan.choose(one, now);
+        plan.choose(cluster_state, now);
     });
 }

@@ -51,14 +51,18 @@ impl PlanState {
 
     /// Plans with the operator's options. Choices about parts that the plan no longer has are dropped. Such a choice
     /// would cause an error, and the operator would have no row on which to undo the choice.
-    pub(super) fn draft(&mut self, one: &ClusterState, now: Time) -> PlanDraft {
-        let draft = plan(&self.goal, &self.options, &one.world, &one.facts, now);
+    pub(super) fn draft(&mut self, cluster_state: &ClusterState, now: Time) -> PlanDraft {
+        let draft = plan(&self.goal, &self.options, &cluster_state.world, &cluster_state.facts, now);
         let has = |name: &str, step: &Step| step.parts().iter().any(|part| choice_name(step, part) == name);
         let choices = &mut self.options.rollback.parts;
         let before = choices.len();
         let is_there = |name: &str| name == ALL || draft.plan.steps.iter().any(|step| has(name, step));
         choices.retain(|choice| !draft.wants.is_empty() || is_there(&choice.name));
-        if choices.len() == before { draft } else { plan(&self.goal, &self.options, &one.world, &one.facts, now) }
+        if choices.len() == before {
+            draft
+        } else {
+            plan(&self.goal, &self.options, &cluster_state.world, &cluster_state.facts, now)
+        }
     }
 
     /// Returns a step that restores settings other than the image, preferring the step under the cursor.

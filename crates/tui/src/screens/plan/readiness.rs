@@ -181,9 +181,10 @@ pub(crate) fn check_action(model: &Model, screen: &PlanState, action: Action) ->
 /// Returns why an option would have no effect on the plan, or `None` if the option is useful. An option that is on can
 /// always be turned off.
 fn why_option_has_no_effect(model: &Model, screen: &PlanState, action: Action) -> Option<String> {
-    let (one, plan, options) = (&model.clusters[screen.cluster], &screen.shown.plan, &screen.options);
-    let mut steps =
-        plan.image_updates().filter_map(|placed| Some((placed, one.world.services.get(&placed.image.service)?)));
+    let (cluster_state, plan, options) = (&model.clusters[screen.cluster], &screen.shown.plan, &screen.options);
+    let mut steps = plan
+        .image_updates()
+        .filter_map(|placed| Some((placed, cluster_state.world.services.get(&placed.image.service)?)));
     let why = match action {
         Action::Canary if options.care.canary.is_none() => {
             let all: Option<Vec<String>> =
@@ -211,7 +212,7 @@ fn why_option_has_no_effect(model: &Model, screen: &PlanState, action: Action) -
         Action::Credentials
             if steps.all(|(placed, _)| {
                 ImageRef::parse(&placed.image.to.image)
-                    .is_ok_and(|image| one.facts.login(&image.host).known() == Some(&false))
+                    .is_ok_and(|image| cluster_state.facts.login(&image.host).known() == Some(&false))
             }) =>
         {
             "you have no registry credentials for these images"
@@ -228,9 +229,9 @@ fn offers_stop_first(model: &Model, screen: &PlanState) -> bool {
     if has_pace(plan) && (lacks_room || screen.options.replacing == UpdateOrderOption::StopFirst) {
         return true;
     }
-    let one = &model.clusters[screen.cluster];
+    let cluster_state = &model.clusters[screen.cluster];
     let steps = plan.image_steps().filter(|placed| placed.step.action != StepAction::None);
-    steps.filter_map(|placed| one.world.services.get(&placed.image.service)).any(needs_stop_first)
+    steps.filter_map(|placed| cluster_state.world.services.get(&placed.image.service)).any(needs_stop_first)
 }
 
 /// True if the plan temporarily overrides a service's update policy, as a rollback does.

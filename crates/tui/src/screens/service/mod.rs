@@ -36,8 +36,8 @@ use crate::motion::{self, ListState, to_next};
 use crate::msg::{Effect, Msg};
 use crate::prompts::TextDialog;
 use crate::screens::{
-    ActionOutcome, Click, Closed, Intent, News, Resolution, Screen, commands, local_if, resolve_common, service_keys,
-    service_pane,
+    ActionOutcome, Click, Closed, Intent, Resolution, Screen, ScreenNews, commands, local_if, resolve_common,
+    service_keys, service_pane,
 };
 use crate::widgets::task_table::task_dialog;
 use crate::wrap::width;
@@ -120,8 +120,8 @@ impl ServiceState {
     }
 
     fn shell_command(&self, model: &Model) -> Option<String> {
-        let one = &model.clusters[self.cluster];
-        shell::command(model, self.cluster, self.chosen_task(&one.world)?).map(|words| command_line(&words))
+        let cluster_state = &model.clusters[self.cluster];
+        shell::command(model, self.cluster, self.chosen_task(&cluster_state.world)?).map(|words| command_line(&words))
     }
 
     /// Returns the service's tasks in display order.
@@ -159,8 +159,8 @@ impl Screen for ServiceState {
     }
 
     fn selection<'a>(&'a self, model: &'a Model) -> Selection<'a> {
-        let one = &model.clusters[self.cluster];
-        let world = &one.world;
+        let cluster_state = &model.clusters[self.cluster];
+        let world = &cluster_state.world;
         let change = || {
             let span = HistoryScope::Service(self.group.clone(), self.name.clone());
             entries(world, &span).get(self.scroll.at).and_then(|entry| Some(entry.change()?.ticket.change.clone()))
@@ -177,7 +177,7 @@ impl Screen for ServiceState {
             ..Selection::new(self.cluster, Unavailable::NotHere)
                 .with_group(&self.group)
                 .with_scope(Scope::Service(self.name.clone()))
-                .with_service(one, &self.service, &self.name)
+                .with_service(cluster_state, &self.service, &self.name)
                 .with_image_of(world.services.get(&self.service))
         }
     }
@@ -278,7 +278,7 @@ impl Screen for ServiceState {
         }
     }
 
-    fn follow_up(&mut self, model: &mut Model, news: News, _: &mut Vec<Effect>) {
+    fn follow_up(&mut self, model: &mut Model, news: ScreenNews, _: &mut Vec<Effect>) {
         if !news.is_on_top {
             return;
         }

@@ -20,7 +20,7 @@ use crate::model::unavailable::Unavailable;
 use crate::motion::{self, ListState, neighbour};
 use crate::msg::Effect;
 use crate::prompts::{ActionToConfirm, Confirmation};
-use crate::screens::{ActionOutcome, Click, Intent, News, Resolution, Screen, commands, resolve_common};
+use crate::screens::{ActionOutcome, Click, Intent, Resolution, Screen, ScreenNews, commands, resolve_common};
 
 /// The actions that only this screen has, without cursor movement.
 pub(crate) const ACTIONS: &[Action] =
@@ -149,7 +149,7 @@ impl Screen for UsageState {
         vec![Action::MeasureNodes, Action::SortNext, Action::Variables, Action::Logs, Action::Open]
     }
 
-    fn follow_up(&mut self, model: &mut Model, news: News, _: &mut Vec<Effect>) {
+    fn follow_up(&mut self, model: &mut Model, news: ScreenNews, _: &mut Vec<Effect>) {
         if news.is_on_top && self.round != self.present_round(model) {
             self.rebuild(model);
         }

@@ -4,8 +4,8 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use pinnace_core::image::registry::{
-    BuildStep, Fact, FactQuery, FactSource, FactUpdate, FileEntry, FileKind, ImageConfig, ImageFilesState, ImageInfo,
-    ImageLayer, IndexEntry, LayerReadProgress, LookupError, ResolvedImage,
+    BuildStep, Fact, FactQuery, FactSource, FactUpdate, FileEntry, ImageConfig, ImageFileKind, ImageFilesState,
+    ImageInfo, ImageLayer, IndexEntry, LayerReadProgress, LookupError, ResolvedImage,
 };
 use pinnace_core::reference::{Digest, ImageRef, Platform};
 use pinnace_core::time::Time;
@@ -231,8 +231,8 @@ fn the_contract_of_the_pins_is_judged() {
     );
 }
 
-fn files(paths: &[(&str, FileKind)]) -> ImageFilesState {
-    let file = |(path, kind): &(&str, FileKind)| FileEntry { path: (*path).to_owned(), kind: *kind, size: 1200 };
+fn files(paths: &[(&str, ImageFileKind)]) -> ImageFilesState {
+    let file = |(path, kind): &(&str, ImageFileKind)| FileEntry { path: (*path).to_owned(), kind: *kind, size: 1200 };
     ImageFilesState::Known(Arc::new(paths.iter().map(file).collect()))
 }
 
@@ -268,8 +268,8 @@ fn files_are_read_only_when_asked_for() {
     assert!(text(&state).contains("could not read the image's files: its layer ends too early"), "{}", text(&state));
     assert!(press(&mut state, "f").iter().any(|effect| matches!(effect, Effect::ReadFiles { .. })), "again");
     let many: Vec<String> = (0..100).map(|nth| format!("/usr/lib/x{nth:03}.so")).collect();
-    let mut all: Vec<(&str, FileKind)> = many.iter().map(|path| (path.as_str(), FileKind::File)).collect();
-    all.push(("/usr", FileKind::Dir));
+    let mut all: Vec<(&str, ImageFileKind)> = many.iter().map(|path| (path.as_str(), ImageFileKind::File)).collect();
+    all.push(("/usr", ImageFileKind::Dir));
     tell(&mut state, files(&all));
     press(&mut state, "g g f");
     let shown = text(&state);

@@ -10,7 +10,7 @@ use crate::diagnosis::calls::callees;
 use crate::diagnosis::cause::chain::Chain;
 use crate::diagnosis::cause::complaint::Complaint;
 use crate::diagnosis::cause::suspect::{Cause, Suspect};
-use crate::diagnosis::cause::used_service::{Event, UsedService};
+use crate::diagnosis::cause::used_service::{DependencyEvent, UsedService};
 use crate::history::last_deploy;
 use crate::reference::ImageRef;
 use crate::swarm::postmortem::Topic;
@@ -122,8 +122,10 @@ pub(super) fn with_lower_limit<'a>(
         let started = world.running_tasks(&server.id).filter_map(|task| task.since).min()?;
         let first_work = deploy.at.before(SLACK)..=started.after(SAME_ONSET);
         let at = Some(deploy.at);
-        let changed =
-            UsedService { undo: Some(Undo::Deploy), ..UsedService::of(server, Event::Changed(Box::new(deploy)), at) };
+        let changed = UsedService {
+            undo: Some(Undo::Deploy),
+            ..UsedService::of(server, DependencyEvent::Changed(Box::new(deploy)), at)
+        };
         (error.is_beginning && first_work.contains(&error.oldest)).then_some(changed)
     })
 }

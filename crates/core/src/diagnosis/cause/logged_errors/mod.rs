@@ -12,7 +12,7 @@ mod words;
 use super::Attribution;
 use super::rules::logged_error::ErrorFacts;
 use super::suspect::{Cause, Link, Objection};
-use super::used_service::{Event, UsedService};
+use super::used_service::{DependencyEvent, UsedService};
 use crate::diagnosis::calls::{FailingCall, callees, listed, tasks_by_error, to_unused_addresses};
 use crate::diagnosis::remedy::{advice, step};
 use crate::diagnosis::{NEIGHBOURS, NextStep, Remedy};
@@ -43,7 +43,7 @@ impl<'a> Attribution<'a> {
             let undo = behind.remedy.as_ref().filter(|remedy| remedy.rolls_back(backend)).map(|_| Undo::Deploy);
             facts.server = Some(match behind.cause() {
                 Some(Cause::Service(root)) => root.clone(),
-                _ => UsedService { undo, ..UsedService::of(backend, Event::LogsErrors, None) },
+                _ => UsedService { undo, ..UsedService::of(backend, DependencyEvent::LogsErrors, None) },
             });
             remedy = behind.remedy;
         }
@@ -82,7 +82,7 @@ pub fn has_own_errors(world: &World, service: &Service) -> bool {
 fn own_facts<'a>(world: &'a World, service: &'a Service, error: &'a LoggedError) -> ErrorFacts<'a> {
     let past = Past::of(world, service);
     let deploy = compared_deploy(world, service, &past, error);
-    let origin = world.earlier_erring_tasks(&service.id).pop().and_then(|task| past.deploy_of(task));
+    let origin = world.earlier_tasks_with_errors(&service.id).pop().and_then(|task| past.deploy_of(task));
     let mut edited = deploy.iter().flat_map(|deploy| &deploy.edits).flat_map(|edit| &edit.names);
     let start = error.past.filter(|past| past.is_start_whole).map(|past| past.start.duration);
     ErrorFacts {

@@ -61,7 +61,7 @@ impl<'a> ErrorFacts<'a> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::diagnosis::cause::used_service::Event;
+    use crate::diagnosis::cause::used_service::DependencyEvent;
 
     #[test]
     fn only_a_link_besides_timing_blames_anything() {
@@ -71,7 +71,7 @@ mod tests {
         let later = || ErrorFacts { onset: ErrorOnset::Unknown, ..new() };
         let older = || ErrorFacts { onset: ErrorOnset::Older, ..new() };
         let hotfix = || ErrorFacts { origin: Some(Deploy::default()), ..older() };
-        let down = || Some(UsedService::new("db", Event::Fails, None));
+        let down = || Some(UsedService::new("db", DependencyEvent::Fails, None));
         for (row, (facts, expected)) in [
             (new(), "deploy"),
             (ErrorFacts { deploy: None, ..new() }, ""),

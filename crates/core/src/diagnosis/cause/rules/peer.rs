@@ -2,7 +2,7 @@
 
 use super::Beginning;
 use crate::diagnosis::cause::suspect::{Cause, Link, Objection, Suspect};
-use crate::diagnosis::cause::used_service::{Event, UsedService};
+use crate::diagnosis::cause::used_service::{DependencyEvent, UsedService};
 use crate::swarm::postmortem::Topic;
 use crate::time::Time;
 use crate::timeline::limits::{CERTAIN_DEPLOY, CLIENT_FOLLOWS, NEW_REVISION, RESTART, SLACK};
@@ -50,9 +50,12 @@ impl PeerFacts {
     pub fn suspect<'a>(&self, mut used: UsedService<'a>) -> Suspect<'a> {
         let link = if self.is_named { Link::Named } else { Link::Used };
         if self.has_returned {
-            return Suspect::new(Cause::Service(UsedService { event: Event::Returned, undo: None, ..used }), link);
+            return Suspect::new(
+                Cause::Service(UsedService { event: DependencyEvent::Returned, undo: None, ..used }),
+                link,
+            );
         }
-        if matches!(used.event, Event::Absent) {
+        if matches!(used.event, DependencyEvent::Absent) {
             return Suspect::new(Cause::Service(used), Link::NoSuchName);
         }
         // A server that is down explains an error that names it, no matter how long ago the server went down.
@@ -147,7 +150,8 @@ mod tests {
     #[test]
     fn a_repair_is_suspect_only_if_the_trouble_is_known_to_follow_it() {
         for (is_forgotten, objection) in [(true, Some(Objection::WasRepair)), (false, None)] {
-            let repair = UsedService { is_repair: true, ..UsedService::new("db", Event::Restarted, Some(Time(0))) };
+            let repair =
+                UsedService { is_repair: true, ..UsedService::new("db", DependencyEvent::Restarted, Some(Time(0))) };
             assert_eq!(after(30, is_forgotten).suspect(repair).objection, objection);
         }
     }
@@ -158,27 +162,37 @@ mod tests {
         let works = Some(Objection::WorksForOthers);
         let later = Some(Time(3_600_000));
         for (row, (event, facts, link, objection)) in [
-            (Event::Fails, after(5, false), used, None),
-            (Event::Fails, after(600, false), None, None),
-            (Event::Fails, after(1800, true), used, None),
-            (Event::Fails, PeerFacts { is_named: true, ..after(600, false) }, Some(Link::Named), None),
-            (Event::Fails, after(-60, false), used, Some(Objection::TroubleIsOlder)),
-            (Event::Absent, after(5, false), Some(Link::NoSuchName), None),
-            (Event::Restarted, after(600, true), used, None),
-            (Event::Restarted, PeerFacts { topic: Topic::Timeout, ..after(600, true) }, None, None),
-            (Event::Restarted, PeerFacts { topic: Topic::OtherError, ..beside(&[]) }, None, None),
-            (Event::Restarted, PeerFacts { topic: Topic::OtherError, ..beside(&[Client::Broke]) }, used, None),
-            (Event::Restarted, beside(&[Client::LogsErrors, Client::Unread]), used, None),
-            (Event::Restarted, beside(&[Client::Unread]), used, Some(Objection::OthersUnread)),
-            (Event::Restarted, beside(&[Client::Works]), used, works),
-            (Event::Restarted, beside(&[Client::Works, Client::Complains]), used, None),
-            (Event::Restarted, PeerFacts { has_later_survivor: true, ..beside(&[]) }, used, works),
-            (Event::Restarted, PeerFacts { topic: Topic::Password, ..beside(&[Client::Works]) }, used, None),
+            (DependencyEvent::Fails, after(5, false), used, None),
+            (DependencyEvent::Fails, after(600, false), None, None),
+            (DependencyEvent::Fails, after(1800, true), used, None),
+            (DependencyEvent::Fails, PeerFacts { is_named: true, ..after(600, false) }, Some(Link::Named), None),
+            (DependencyEvent::Fails, after(-60, false), used, Some(Objection::TroubleIsOlder)),
+            (DependencyEvent::Absent, after(5, false), Some(Link::NoSuchName), None),
+            (DependencyEvent::Restarted, after(600, true), used, None),
+            (DependencyEvent::Restarted, PeerFacts { topic: Topic::Timeout, ..after(600, true) }, None, None),
+            (DependencyEvent::Restarted, PeerFacts { topic: Topic::OtherError, ..beside(&[]) }, None, None),
+            (
+                DependencyEvent::Restarted,
+                PeerFacts { topic: Topic::OtherError, ..beside(&[Client::Broke]) },
+                used,
+                None,
+            ),
+            (DependencyEvent::Restarted, beside(&[Client::LogsErrors, Client::Unread]), used, None),
+            (DependencyEvent::Restarted, beside(&[Client::Unread]), used, Some(Objection::OthersUnread)),
+            (DependencyEvent::Restarted, beside(&[Client::Works]), used, works),
+            (DependencyEvent::Restarted, beside(&[Client::Works, Client::Complains]), used, None),
+            (DependencyEvent::Restarted, PeerFacts { has_later_survivor: true, ..beside(&[]) }, used, works),
+            (DependencyEvent::Restarted, PeerFacts { topic: Topic::Password, ..beside(&[Client::Works]) }, used, None),
             // The server is blamed however late the user looks, unless the client has worked since.
-            (Event::Restarted, after(7200, true), used, None),
-            (Event::Restarted, PeerFacts { worked_at: Some(Time(600_000)), ..after(7200, true) }, None, None),
-            (Event::Fails, PeerFacts { topic: Topic::NoError, ..after(7200, true) }, used, None),
-            (Event::Fails, PeerFacts { topic: Topic::NoError, own_deploy: later, ..after(7200, true) }, None, None),
+            (DependencyEvent::Restarted, after(7200, true), used, None),
+            (DependencyEvent::Restarted, PeerFacts { worked_at: Some(Time(600_000)), ..after(7200, true) }, None, None),
+            (DependencyEvent::Fails, PeerFacts { topic: Topic::NoError, ..after(7200, true) }, used, None),
+            (
+                DependencyEvent::Fails,
+                PeerFacts { topic: Topic::NoError, own_deploy: later, ..after(7200, true) },
+                None,
+                None,
+            ),
         ]
         .into_iter()
         .enumerate()

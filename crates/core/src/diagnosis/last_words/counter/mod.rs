@@ -5,7 +5,7 @@
 use std::collections::{BTreeMap, VecDeque};
 use std::hash::{DefaultHasher, Hasher as _};
 
-use super::access::Request;
+use super::access::AccessLogRequest;
 use super::level::is_date_word;
 use super::record::{Record, RecordReader};
 use super::{Quoter, SEARCHED};
@@ -13,7 +13,7 @@ use crate::swarm::host_names::host_words;
 use crate::swarm::logs::LogOrigin;
 use crate::swarm::postmortem::{Calls, LastWords, MOST_CALLS, Topic};
 use crate::time::Time;
-use crate::timeline::activity::{Activity, Answer, Event, LineKind, Route};
+use crate::timeline::activity::{Activity, LineKind, LogRecordClass, ResponseClass, Route};
 
 /// The maximum number of words that are compared to decide whether two log lines are of the same kind.
 const WORDS: usize = 16;
@@ -30,20 +30,20 @@ const SEARCHED_BYTES: usize = 8000;
 pub struct LogCounter {
     /// One reader for standard output and one for standard error, because their lines may be interleaved.
     streams: [RecordReader; 2],
-    tally: Tally,
+    tally: RunningTally,
     last_lines: VecDeque<String>,
 }
 
 #[derive(Default)]
-struct Tally {
+struct RunningTally {
     activity: Activity,
     /// The newest log record for each event, kept as an example to quote.
-    newest: BTreeMap<Event, Record>,
+    newest: BTreeMap<LogRecordClass, Record>,
     /// For each category, how often an event that was not yet in `newest` has been seen. The count enforces the limit
     /// `HELD`.
-    held: BTreeMap<Event, usize>,
+    held: BTreeMap<LogRecordClass, usize>,
     /// The IP addresses that appeared in any record of each event in `newest`.
-    calls: BTreeMap<Event, Calls>,
+    calls: BTreeMap<LogRecordClass, Calls>,
 }
 
 fn hash<'a>(words: impl Iterator<Item = &'a str>) -> u64 {
@@ -65,28 +65,31 @@ fn kind_of(text: &str) -> LineKind {
     LineKind(hash(text.split_whitespace().filter(|word| !varies(word)).take(WORDS)))
 }
 
-fn answer_to(request: &Request) -> Answer {
+fn answer_to(request: &AccessLogRequest) -> ResponseClass {
     match request.status {
-        _ if request.has_failed() => Answer::Failed,
-        400.. => Answer::Refused,
-        _ => Answer::Served,
+        _ if request.has_failed() => ResponseClass::Failed,
+        400.. => ResponseClass::Refused,
+        _ => ResponseClass::Served,
     }
 }
 
-impl Tally {
+impl RunningTally {
     /// Counts a record, and keeps it as an example if it may be quoted. For a request, `line` is the raw log line.
     fn take(&mut self, at: Time, record: Record, line: &str) {
         let event = match &record {
             Record::Request(request) => {
                 self.activity.is_of_proxy |= request.is_of_proxy;
-                Event::Request(Route { hash: hash(request.route()), is_probe: request.is_probe() }, answer_to(request))
+                LogRecordClass::Request(
+                    Route { hash: hash(request.route()), is_probe: request.is_probe() },
+                    answer_to(request),
+                )
             }
-            Record::Error(error) => Event::Error(kind_of(&error.telling_text())),
-            Record::Warning(error) => Event::Warning(kind_of(&error.telling_text())),
-            Record::Other(text) => Event::Other(kind_of(text)),
+            Record::Error(error) => LogRecordClass::Error(kind_of(&error.telling_text())),
+            Record::Warning(error) => LogRecordClass::Warning(kind_of(&error.telling_text())),
+            Record::Other(text) => LogRecordClass::Other(kind_of(text)),
         };
         self.activity.count(event, at);
-        let is_plain = matches!(event, Event::Other(_) | Event::Request(_, Answer::Served));
+        let is_plain = matches!(event, LogRecordClass::Other(_) | LogRecordClass::Request(_, ResponseClass::Served));
         if !is_plain && self.holds(event) {
             match &record {
                 // A proxy logs the backend's address as a URL, and the visitor's address without a scheme.
@@ -104,7 +107,7 @@ impl Tally {
 
     /// True if `newest` already has an example of the event, or has room for one. A new event counts against the limit
     /// of its category.
-    fn holds(&mut self, event: Event) -> bool {
+    fn holds(&mut self, event: LogRecordClass) -> bool {
         if self.newest.contains_key(&event) {
             return true;
         }
@@ -113,7 +116,7 @@ impl Tally {
         *held <= HELD
     }
 
-    fn note_calls(&mut self, event: Event, text: &str) {
+    fn note_calls(&mut self, event: LogRecordClass, text: &str) {
         for address in host_words(text).filter(|word| word.is_address).filter_map(|word| word.text.parse().ok()) {
             let calls = self.calls.entry(event).or_default();
             if calls.len() < MOST_CALLS {
@@ -152,9 +155,9 @@ impl LogCounter {
     /// to mask secrets and to recognize hosts.
     pub fn quoted(mut self, variables: &[String], command: &[String]) -> Activity {
         self.finish();
-        let Tally { mut activity, newest, mut calls, .. } = self.tally;
+        let RunningTally { mut activity, newest, mut calls, .. } = self.tally;
         let quoter = Quoter::new(self.last_lines.iter().map(String::as_str), variables, command);
-        let mut quoted: BTreeMap<Event, usize> = BTreeMap::new();
+        let mut quoted: BTreeMap<LogRecordClass, usize> = BTreeMap::new();
         for event in activity.by_frequency() {
             let Some(record) = newest.get(&event) else { continue };
             let quoted = quoted.entry(event.sort()).or_default();
@@ -175,7 +178,7 @@ impl LogCounter {
     }
 }
 
-fn words_of(request: &Request, quoter: &Quoter<'_>) -> LastWords {
+fn words_of(request: &AccessLogRequest, quoter: &Quoter<'_>) -> LastWords {
     let target = if request.target.is_empty() { "status" } else { &request.target };
     // A proxy returns 502 or 504 when its backend does not answer.
     let topic = if matches!(request.status, 502 | 504) { Topic::Connection } else { Topic::NoError };

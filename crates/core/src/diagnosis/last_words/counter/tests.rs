@@ -5,7 +5,7 @@ use std::ops::Range;
 use proptest::prelude::*;
 
 use super::*;
-use crate::swarm::logs::StyledText;
+use crate::swarm::logs::ColouredText;
 use crate::timeline::activity::{Baseline, ErrorOnset, LoggedError, Period, StoppedWork, Weight};
 
 const JOB: &str = "INFO job 7 done";
@@ -274,7 +274,7 @@ fn the_logs_of_real_programs_are_told_apart() {
                 let is_trace =
                     line.starts_with([' ', '\t', '#', '/']) || line.contains("Traceback") || !line.contains(':');
                 end = Time(end.0 + if is_trace { 0 } else { 120 });
-                counter.push(end, LogOrigin::Out, StyledText::read(line).as_str());
+                counter.push(end, LogOrigin::Out, ColouredText::read(line).as_str());
             }
             let mut activity = counter.quoted(&[], &[]);
             activity.cover(Period { from: at(0), to: end });

@@ -55,7 +55,7 @@ impl RegistryWatch {
         let images: BTreeSet<&str> = world.services.values().map(Service::image).collect();
         let hosts: BTreeSet<_> = images
             .into_iter()
-            .filter_map(|image| Some(ImageRef::parse(image).ok().filter(|it| !it.is_id())?.host))
+            .filter_map(|image| Some(ImageRef::parse(image).ok().filter(|image| !image.is_id())?.host))
             .collect();
         if hosts == self.watched {
             return None;

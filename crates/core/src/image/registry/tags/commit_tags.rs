@@ -29,12 +29,12 @@ pub enum DateReach {
 
 /// How many commit tags a repository lists, and for how many of those tags the build metadata has been read.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Coverage {
+pub struct CommitTagCoverage {
     pub read: usize,
     pub listed: usize,
 }
 
-impl Coverage {
+impl CommitTagCoverage {
     pub fn describe(self) -> String {
         format!("newest of {} read", self.read)
     }
@@ -104,11 +104,11 @@ impl CommitTags {
 
     /// Counts the commit tags whose build metadata has been read. Returns `None` if nothing is left to read. A tag
     /// whose image is damaged is not left to read, because its build time will never arrive.
-    pub fn coverage(&self, facts: &Facts) -> Option<Coverage> {
+    pub fn coverage(&self, facts: &Facts) -> Option<CommitTagCoverage> {
         let (read, listed) = (self.read(facts).len(), self.references.len());
         let is_damaged = |text: &&String| facts.date(text).failed().is_some_and(|why| !why.may_succeed_later());
         (read < listed && read + self.references.iter().filter(is_damaged).count() < listed)
-            .then_some(Coverage { read, listed })
+            .then_some(CommitTagCoverage { read, listed })
     }
 }
 

@@ -22,12 +22,12 @@ use std::cell::LazyCell;
 use std::cmp::{Ordering, Reverse};
 use std::collections::{BTreeMap, BTreeSet};
 
-pub use commit_tags::{CommitTags, Coverage, DateReach, is_commit_tag};
+pub use commit_tags::{CommitTagCoverage, CommitTags, DateReach, is_commit_tag};
 pub use typing::{matching, taken};
 
 use crate::image::registry::{Build, Facts, POSTGRES, Stability, VersionEntry, VersionManifest};
 use crate::reference::commit::{CommitForm, commit_in};
-use crate::reference::release::{Place, Release, Shape, compile_tag_pattern, numbers_by};
+use crate::reference::release::{Place, ReleaseTag, Shape, compile_tag_pattern, numbers_by};
 use crate::reference::tag::{PgEdgeTag, TagMutability, TagScheme, Version, family, guess_mutability, leading};
 use crate::reference::{Digest, ImageRef, is_tag};
 
@@ -358,13 +358,13 @@ struct ParsedTag {
     family: String,
     major: Option<u64>,
     scheme: Option<TagScheme>,
-    release: Option<(Release, Shape)>,
+    release: Option<(ReleaseTag, Shape)>,
     place: Option<Place>,
 }
 
 impl ParsedTag {
     fn of(tag: &str) -> Self {
-        let Some(release) = Release::parse(tag) else {
+        let Some(release) = ReleaseTag::parse(tag) else {
             let family = family(tag).trim_end_matches(|c: char| c.is_ascii_digit()).to_owned();
             return Self { family, major: None, scheme: TagScheme::of(tag), release: None, place: None };
         };

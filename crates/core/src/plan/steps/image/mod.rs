@@ -30,7 +30,7 @@ pub struct ImageStep {
     /// The hash of all fields of the spec that are not edited.
     pub rest: UntouchedHash,
     /// Whether the image `from` was known to work or to fail when the plan was made.
-    pub fared: ImageRecord,
+    pub track_record: ImageRecord,
     /// True if the service's update policy makes Docker roll back automatically on a failure.
     pub engine_rolls_back: bool,
     pub credentials: CredentialOrigin,
@@ -237,7 +237,7 @@ impl ImageStep {
         {
             Some("the previous revision was failing")
         } else {
-            self.fared.failed.then_some("the previous image was failing")
+            self.track_record.failed.then_some("the previous image was failing")
         }
     }
 }
@@ -294,7 +294,13 @@ impl Describe for ImageStep {
     }
 
     fn service(&self) -> Option<StepService<'_>> {
-        Some(StepService { id: &self.service, from: &self.from, to: &self.to, fared: self.fared, lands: &self.lands })
+        Some(StepService {
+            id: &self.service,
+            from: &self.from,
+            to: &self.to,
+            track_record: self.track_record,
+            lands: &self.lands,
+        })
     }
 
     fn spec(&self) -> Option<SpecChange<'_>> {

@@ -300,8 +300,8 @@ impl Note {
     }
 }
 
-fn counted(count: u64, one: &str, several: &str) -> String {
-    format!("{count} {}", if count == 1 { one } else { several })
+fn counted(count: u64, singular: &str, several: &str) -> String {
+    format!("{count} {}", if count == 1 { singular } else { several })
 }
 
 fn face(build: &BuildSummary) -> String {

@@ -19,7 +19,7 @@ pub struct ScaleStep {
     /// The service's image, which scaling does not change.
     pub image: SpecImage,
     /// Whether the service's image was known to work or to fail when the plan was made.
-    pub fared: ImageRecord,
+    pub track_record: ImageRecord,
     /// The nodes with room for new tasks.
     pub lands: Vec<CandidateNode>,
 }
@@ -80,7 +80,7 @@ impl Describe for ScaleStep {
             id: &self.service,
             from: &self.image,
             to: &self.image,
-            fared: self.fared,
+            track_record: self.track_record,
             lands: &self.lands,
         })
     }

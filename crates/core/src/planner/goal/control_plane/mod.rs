@@ -13,7 +13,7 @@ mod targets;
 
 use std::collections::BTreeSet;
 
-use self::targets::{Part, part_of};
+use self::targets::{DatabasePart, part_of};
 use crate::finding::{Code, Finding, Severity};
 use crate::image::registry::FactQuery;
 use crate::pins::PinScope;
@@ -123,7 +123,8 @@ fn delegate(
         return Err(Problem::new("the database spec cannot be changed in part", "fix the other errors first"));
     }
     let targets = targets::find(input, draft, &managed.layout, named)?;
-    let order: Vec<Part> = input.options.order.iter().filter_map(|id| part_of(input.world.services.get(id)?)).collect();
+    let order: Vec<DatabasePart> =
+        input.options.order.iter().filter_map(|id| part_of(input.world.services.get(id)?)).collect();
     let mut requests = requests::requests(managed, &targets, &order);
     let mut request = Delegation {
         database: input.group.name.clone(),
@@ -145,7 +146,7 @@ fn delegate(
             let mut after = managed.layout.clone();
             after.postgres_version = last.postgres_version;
             let db_nodes =
-                managed.order.iter().cloned().map(Part::Node).filter(|part| targets.parts.contains_key(part));
+                managed.order.iter().cloned().map(DatabasePart::Node).filter(|part| targets.parts.contains_key(part));
             requests = vec![(db_nodes.collect(), after)];
         }
     }

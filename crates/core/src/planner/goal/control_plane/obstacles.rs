@@ -3,8 +3,8 @@
 use std::collections::BTreeSet;
 
 use super::direct;
-use super::requests::{Request, failed_db_nodes};
-use super::targets::{Part, Targets, part_of, tag};
+use super::requests::{RequestParts, failed_db_nodes};
+use super::targets::{DatabasePart, DatabaseTargets, part_of, tag};
 use crate::finding::{Code, Finding, Severity};
 use crate::planner::{Draft, Inputs, NAMED};
 use crate::reference::{digest_of, short, without_digest};
@@ -24,7 +24,11 @@ pub(super) fn check_hosts(managed: &ManagedDatabase) -> Result<(), Problem> {
 }
 
 /// Refuses requests that would leave or put an image in the database spec while a service is failing with that image.
-pub(super) fn check_failing(input: &Inputs<'_>, targets: &Targets, requests: &[Request]) -> Result<(), Problem> {
+pub(super) fn check_failing(
+    input: &Inputs<'_>,
+    targets: &DatabaseTargets,
+    requests: &[RequestParts],
+) -> Result<(), Problem> {
     let mut posted = requests.iter().flat_map(|(parts, _)| parts).map(|part| &targets.parts[part]);
     let kept = posted.find_map(|target| Some((target.failing.as_ref()?, target)));
     let Some((name, target)) = kept else { return Ok(()) };
@@ -59,7 +63,7 @@ pub(super) fn note_retry(input: &Inputs<'_>, draft: &mut Draft<'_>, managed: &Ma
 
 /// Warns about services that have no step, but may restart anyway. A direct update left a digest, platforms or a
 /// force-update counter in their specs, and any control plane task removes these fields.
-pub(super) fn note_others(input: &Inputs<'_>, draft: &mut Draft<'_>, targets: &Targets) {
+pub(super) fn note_others(input: &Inputs<'_>, draft: &mut Draft<'_>, targets: &DatabaseTargets) {
     let mut names = BTreeSet::new();
     for service in input.members() {
         let Some(part) = part_of(service) else { continue };
@@ -81,7 +85,7 @@ pub(super) fn note_others(input: &Inputs<'_>, draft: &mut Draft<'_>, targets: &T
 }
 
 /// Explains why the database spec has to pin the manifest's image, although the operator asked for no pin.
-pub(super) fn needed_pin(input: &Inputs<'_>, targets: &Targets) -> Option<Finding> {
+pub(super) fn needed_pin(input: &Inputs<'_>, targets: &DatabaseTargets) -> Option<Finding> {
     let mut wanted = targets.parts.values().map(|target| &target.wanted);
     let (runs, earlier) = wanted.find_map(|entry| Some((short(&entry.runs), short(entry.prevents.as_ref()?))))?;
     let message = format!("the spec must pin {runs}: without a pin, the control plane would deploy {earlier}");
@@ -97,14 +101,14 @@ pub(super) fn check_spec_is_complete(
     input: &Inputs<'_>,
     draft: &mut Draft<'_>,
     managed: &ManagedDatabase,
-    targets: &Targets,
+    targets: &DatabaseTargets,
 ) -> Result<Option<String>, Problem> {
     let layout = &managed.layout;
     let is_plain = layout.nodes.keys().all(|name| layout.of_node(name) == (None, layout.postgres_version.as_str()));
     let fits = |image: &&String| {
         targets.parts.iter().all(|(part, target)| match part {
-            Part::Node(_) => without_digest(&target.wanted.runs) == *image,
-            Part::Service(id) => target.wanted.pin == layout.services[id],
+            DatabasePart::Node(_) => without_digest(&target.wanted.runs) == *image,
+            DatabasePart::Service(id) => target.wanted.pin == layout.services[id],
         })
     };
     let hint = "pass the complete spec, as it was last sent, with `--spec FILE` or the `specs` setting; " + direct();

@@ -1,12 +1,12 @@
 //! Splits an edit of a pgEdge database spec into one request for each db node that gets a new image. A broken image
 //! then affects only the first db node.
 
-use super::targets::{Entry, Part, Targets, tag};
+use super::targets::{DatabasePart, DatabaseTargets, ImageSetting, tag};
 use crate::swarm::databases::control_plane::{ImageLayout, ManagedDatabase};
 
 /// One request to the control plane: the db nodes and supporting services that it updates, in the control plane's
 /// order, and the images to send.
-pub(super) type Request = (Vec<Part>, ImageLayout);
+pub(super) type RequestParts = (Vec<DatabasePart>, ImageLayout);
 
 /// Returns the db nodes on which an update has failed. The control plane's next task may deploy the failed image to
 /// them again.
@@ -16,14 +16,14 @@ pub(super) fn failed_db_nodes(managed: &ManagedDatabase) -> Vec<&str> {
     failed.map(|instance| instance.db_node.as_str()).collect()
 }
 
-fn put(layout: &mut ImageLayout, part: &Part, entry: &Entry, asked: Option<&String>) {
+fn put(layout: &mut ImageLayout, part: &DatabasePart, entry: &ImageSetting, asked: Option<&String>) {
     match part {
-        Part::Node(name) => {
+        DatabasePart::Node(name) => {
             let version = tag(&entry.runs).map(|tag| tag.postgres.to_string()).or(asked.cloned());
             let version = version.unwrap_or_else(|| layout.of_node(name).1.to_owned());
             layout.set_node(name, entry.pin.as_deref(), &version);
         }
-        Part::Service(id) => drop(layout.services.insert(id.clone(), entry.pin.clone())),
+        DatabasePart::Service(id) => drop(layout.services.insert(id.clone(), entry.pin.clone())),
     }
 }
 
@@ -31,20 +31,25 @@ fn put(layout: &mut ImageLayout, part: &Part, entry: &Entry, asked: Option<&Stri
 ///
 /// The first request also covers every db node or service that is broken or keeps its image. All other parts stay on
 /// their running images until their own request. The last request sets the database-wide pin.
-pub(super) fn requests(managed: &ManagedDatabase, targets: &Targets, order: &[Part]) -> Vec<Request> {
+pub(super) fn requests(
+    managed: &ManagedDatabase,
+    targets: &DatabaseTargets,
+    order: &[DatabasePart],
+) -> Vec<RequestParts> {
     let (now, parts, failed) = (&managed.layout, &targets.parts, failed_db_nodes(managed));
-    let apply = |layout: &mut ImageLayout, part: &Part| {
+    let apply = |layout: &mut ImageLayout, part: &DatabasePart| {
         let target = &parts[part];
         put(layout, part, &target.wanted, targets.postgres_version.as_ref().filter(|_| target.is_changed));
     };
-    let has_failed = |part: &Part| matches!(part, Part::Node(name) if failed.contains(&name.as_str()));
-    let differs = |part: &&Part| {
+    let has_failed = |part: &DatabasePart| matches!(part, DatabasePart::Node(name) if failed.contains(&name.as_str()));
+    let differs = |part: &&DatabasePart| {
         let mut layout = now.clone();
         apply(&mut layout, part);
         parts[*part].is_changed || has_failed(part) || !layout.means_as(now)
     };
-    let waits = |part: &Part| parts[part].is_changed && parts[part].may_wait && !has_failed(part);
-    let (mut later, mut first): (Vec<Part>, Vec<Part>) = parts.keys().filter(differs).cloned().partition(waits);
+    let waits = |part: &DatabasePart| parts[part].is_changed && parts[part].may_wait && !has_failed(part);
+    let (mut later, mut first): (Vec<DatabasePart>, Vec<DatabasePart>) =
+        parts.keys().filter(differs).cloned().partition(waits);
     later.sort_by_key(|part| order.iter().position(|chosen| chosen == part).unwrap_or(order.len()));
     if !later.is_empty() && !first.iter().any(|part| parts[part].is_changed) {
         first.push(later.remove(0));
@@ -56,10 +61,10 @@ pub(super) fn requests(managed: &ManagedDatabase, targets: &Targets, order: &[Pa
         return Vec::new();
     }
     first.sort_by_key(|part| match part {
-        Part::Node(name) => {
+        DatabasePart::Node(name) => {
             (failed.first() != Some(&name.as_str()), managed.order.iter().position(|other| other == name))
         }
-        Part::Service(_) => (true, Some(usize::MAX)),
+        DatabasePart::Service(_) => (true, Some(usize::MAX)),
     });
 
     let mut layout = now.clone();

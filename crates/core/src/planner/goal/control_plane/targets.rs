@@ -21,14 +21,14 @@ use crate::text::command::Flag;
 /// A part of a pgEdge database that has its own image: a db node by name, or a supporting service by id. Db nodes sort
 /// first.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Part {
+pub(super) enum DatabasePart {
     Node(String),
     Service(String),
 }
 
 /// The image setting of one db node or supporting service in a pgEdge database spec.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) struct Entry {
+pub(super) struct ImageSetting {
     /// The image to write to the database spec. `None` lets the control plane choose from its version manifest.
     pub pin: Option<String>,
     /// The image that the services are expected to run with this setting.
@@ -38,7 +38,7 @@ pub(super) struct Entry {
     pub prevents: Option<String>,
 }
 
-impl Entry {
+impl ImageSetting {
     fn new(pin: Option<&str>, runs: &str) -> Self {
         Self { pin: pin.map(str::to_owned), runs: runs.to_owned(), prevents: None }
     }
@@ -46,9 +46,9 @@ impl Entry {
 
 #[derive(Clone, Debug)]
 pub(super) struct PartTarget {
-    pub wanted: Entry,
+    pub wanted: ImageSetting,
     /// The setting that keeps this part on its running image until its own request is sent.
-    pub kept: Entry,
+    pub kept: ImageSetting,
     /// True if at least one service of this part gets a different image.
     pub is_changed: bool,
     /// True if this part can wait for a later request. False if the part is failing or its instances run different
@@ -61,15 +61,15 @@ pub(super) struct PartTarget {
 /// The wanted image of a single Swarm service, before the instances of a db node are merged into one target.
 struct ServiceTarget<'a> {
     service: &'a Service,
-    wanted: Entry,
-    kept: Entry,
+    wanted: ImageSetting,
+    kept: ImageSetting,
     /// True if setting or clearing a pin decided the wanted image. False if the service just keeps its running image.
     is_chosen: bool,
     fails: bool,
 }
 
-pub(super) struct Targets {
-    pub parts: BTreeMap<Part, PartTarget>,
+pub(super) struct DatabaseTargets {
+    pub parts: BTreeMap<DatabasePart, PartTarget>,
     /// The database-wide image to write to the spec. `None` if the spec should have no database-wide pin.
     pub shared: Option<String>,
     pub postgres_version: Option<String>,
@@ -89,11 +89,11 @@ pub(super) fn tag(image: &str) -> Option<PgEdgeTag> {
     PgEdgeTag::parse(ImageRef::parse(image).ok()?.tag.as_deref()?)
 }
 
-pub(super) fn part_of(service: &Service) -> Option<Part> {
+pub(super) fn part_of(service: &Service) -> Option<DatabasePart> {
     if is_postgres(service) {
-        Some(Part::Node(member_of(service)))
+        Some(DatabasePart::Node(member_of(service)))
     } else {
-        service.label(SERVICE_ID).map(|id| Part::Service(id.to_owned()))
+        service.label(SERVICE_ID).map(|id| DatabasePart::Service(id.to_owned()))
     }
 }
 
@@ -108,14 +108,14 @@ pub(super) fn find(
     draft: &Draft<'_>,
     layout: &ImageLayout,
     named: &BTreeSet<PinScope>,
-) -> Result<Targets, Problem> {
+) -> Result<DatabaseTargets, Problem> {
     let edit = PinEdit { input, steps: &draft.steps, after: draft.pins_afterwards(), named, layout };
     let shared = edit.shared_pin();
-    let mut services: BTreeMap<Part, Vec<ServiceTarget<'_>>> = BTreeMap::new();
+    let mut services: BTreeMap<DatabasePart, Vec<ServiceTarget<'_>>> = BTreeMap::new();
     for service in input.members() {
-        let is_in_spec = |part: &Part| match part {
-            Part::Node(name) => layout.nodes.contains_key(name),
-            Part::Service(id) => layout.services.contains_key(id),
+        let is_in_spec = |part: &DatabasePart| match part {
+            DatabasePart::Node(name) => layout.nodes.contains_key(name),
+            DatabasePart::Service(id) => layout.services.contains_key(id),
         };
         let Some(part) = part_of(service).filter(is_in_spec) else {
             if draft.steps.iter().any(|step| step.is_on(&service.id) && step.action.is_active()) {
@@ -130,7 +130,7 @@ pub(super) fn find(
         parts.insert(part, join(&services, layout)?);
     }
     let shared = edit.followed_pin(shared, &parts);
-    Ok(Targets { parts, shared, postgres_version: edit.after.postgres_version })
+    Ok(DatabaseTargets { parts, shared, postgres_version: edit.after.postgres_version })
 }
 
 /// Merges the targets of a db node's instances, because the spec allows only one image for each db node.
@@ -165,7 +165,7 @@ fn join(services: &[ServiceTarget<'_>], layout: &ImageLayout) -> Result<PartTarg
 
 /// True if two settings mean the same image. One setting may have a digest and the other only the tag, as when a single
 /// instance was rolled back.
-fn is_same_pin(one: &Entry, other: &Entry) -> bool {
+fn is_same_pin(one: &ImageSetting, other: &ImageSetting) -> bool {
     one.pin == other.pin || pins::means(&one.runs, &other.runs) || pins::means(&other.runs, &one.runs)
 }
 
@@ -196,7 +196,7 @@ impl PinEdit<'_, '_> {
     /// Returns the database-wide pin to write. If no db node should run the image in `shared`, the result is the wanted
     /// pin of a db node that inherits the database-wide pin. A wrong pin is thus corrected at the level where it was
     /// set.
-    fn followed_pin(&self, shared: Option<String>, parts: &BTreeMap<Part, PartTarget>) -> Option<String> {
+    fn followed_pin(&self, shared: Option<String>, parts: &BTreeMap<DatabasePart, PartTarget>) -> Option<String> {
         let Inputs { world, group, .. } = *self.input;
         let instances = || self.input.members().filter(|service| is_postgres(service));
         let wanted = |service: &Service| Some(parts.get(&part_of(service)?)?.wanted.pin.clone());
@@ -232,14 +232,14 @@ impl PinEdit<'_, '_> {
 
     /// Returns the spec setting that gives the service the version manifest's image. The setting only has a pin if the
     /// control plane would otherwise deploy an earlier build.
-    fn of_manifest(&self, service: &Service) -> Result<Entry, Problem> {
+    fn of_manifest(&self, service: &Service) -> Result<ImageSetting, Problem> {
         let runs = self.manifest_image(&self.after, service).ok_or_else(|| {
             let why = format!("the version manifest has no known image for {}", member_of(service));
             Problem::new(why, "set `postgres_version` and `spock_version` in the pins")
         })?;
-        let Some(remembered) = self.remembered_build(service, &runs) else { return Ok(Entry::new(None, &runs)) };
+        let Some(remembered) = self.remembered_build(service, &runs) else { return Ok(ImageSetting::new(None, &runs)) };
         let pin = self.layout.pin(service).filter(|pin| pins::means(&runs, pin)).unwrap_or(&runs);
-        Ok(Entry { prevents: Some(remembered), ..Entry::new(Some(pin), pin) })
+        Ok(ImageSetting { prevents: Some(remembered), ..ImageSetting::new(Some(pin), pin) })
     }
 
     /// Returns the build that the control plane would deploy instead of the manifest's image, if any.
@@ -260,8 +260,8 @@ impl PinEdit<'_, '_> {
     fn target_of<'s>(&self, service: &'s Service, shared: Option<&str>) -> Result<ServiceTarget<'s>, Problem> {
         let Inputs { world, group, .. } = *self.input;
         let (image, planned) = (service.image(), self.planned_image(service));
-        let pinned = |pin: &str| Entry::new(Some(pin), pin);
-        let kept = self.keeping_pin(service).map_or_else(|| Entry::new(None, image), |pin| pinned(&pin));
+        let pinned = |pin: &str| ImageSetting::new(Some(pin), pin);
+        let kept = self.keeping_pin(service).map_or_else(|| ImageSetting::new(None, image), |pin| pinned(&pin));
         let is_edited = self.steps.iter().any(|step| step.is_on(&service.id));
         // A db node's own pin in the spec is kept when the database-wide pin is cleared.
         let has_own = self.layout.nodes.get(&member_of(service)).is_some_and(|node| node.has_options);

@@ -24,8 +24,8 @@ pub(super) fn send(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Service,
         let message = "keeps its registry credentials, because sending new ones would run the job again";
         return draft.findings.push(about(service, Severity::Info, Code::LoginSent, message));
     }
-    let mends = !input.deploys_file() && fails_to_pull(input, service);
-    let effect = if mends { retried_tasks(input, service) } else { TaskImpact::default() };
+    let repairs = !input.deploys_file() && fails_to_pull(input, service);
+    let effect = if repairs { retried_tasks(input, service) } else { TaskImpact::default() };
     let effect = add_restarts(input, service, proposed, effect);
     let mut step = object_step(service, ObjectStep::Login { service: service.id.clone() }, effect);
     step.note(Note::LoginOverwritesPrevious);
@@ -35,11 +35,11 @@ pub(super) fn send(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Service,
         step.add_notes((is_resting && service.mode != ServiceMode::Replicated(0)).then_some(Note::Parked));
     }
     let roll_back = || Hint::from("roll the service back first, unless it is failing for lack of registry credentials");
-    if mends && service.is_rollout_paused() {
+    if repairs && service.is_rollout_paused() {
         let message = "once the registry credentials are sent, Docker resumes the paused update";
         draft.findings.push(about(service, Severity::Info, Code::AlreadyFailing, message));
     }
-    let harm = if mends {
+    let harm = if repairs {
         None
     } else if service.is_rollout_paused() && !input.world.timeline(service).is_paused_by_its_end() {
         Some(("the service's update is paused, and sending registry credentials would resume it", roll_back()))

@@ -223,7 +223,7 @@ fn push_rewrite(
         rewrite: Some(Box::new(Rewrite { origin_worked, ..rewrite.clone() })),
         ..image_step(input, service, &EditableFields { update: None, ..after.editable_fields.clone() })
     };
-    image.fared.is_job = workload == Workload::Job;
+    image.track_record.is_job = workload == Workload::Job;
     let mounts = || rewrite.changes.iter().filter(|change| change.key.path == MOUNTS);
     if let Some(Replicas { from, to }) = rewrite.replicas() {
         check_replicas(input, draft, after, from, to);

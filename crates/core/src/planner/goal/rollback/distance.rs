@@ -95,7 +95,7 @@ fn describe_passed<'p, 'a: 'p>(
     way: &RollbackTarget,
     passed: impl Iterator<Item = &'p PassedDeploy<'p, 'a>>,
 ) -> Vec<String> {
-    let erring = input.world.earlier_erring_tasks(&service.id);
+    let failing = input.world.earlier_tasks_with_errors(&service.id);
     let mut named = vec![service.image(), &way.editable_fields.image];
     let mut all = Vec::new();
     for PassedDeploy { deploy, standing, .. } in passed {
@@ -103,9 +103,9 @@ fn describe_passed<'p, 'a: 'p>(
             continue;
         }
         named.push(deploy.image);
-        let has_erred = erring.iter().any(|task| past.deploy_of(task).is_some_and(|own| own.at == deploy.at));
+        let logged_errors = failing.iter().any(|task| past.deploy_of(task).is_some_and(|own| own.at == deploy.at));
         let why = match standing {
-            _ if has_erred => "kept logging errors",
+            _ if logged_errors => "kept logging errors",
             PastDeployOutcome::Failed => "failed here",
             PastDeployOutcome::RolledBack => "was rolled back",
             PastDeployOutcome::Unknown => "is not known to have worked",
@@ -120,7 +120,7 @@ fn describe_passed<'p, 'a: 'p>(
 /// `change`.
 pub(super) fn name_later_deploy(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Service, change: &ChangeId) {
     let past = input.past(service);
-    let Some(later) = past.standing_after(change) else { return };
+    let Some(later) = past.deploy_in_effect_after(change) else { return };
     let Some(step) = draft.steps.last().and_then(Step::image).filter(|step| step.service == service.id) else { return };
     let undoes_image = later.images().is_some() && !step.keeps_image();
     let undoes_part = step.other_parts().iter().any(|part| past.may_have_changed(later, &part.key));

@@ -1,6 +1,6 @@
 //! Handles the rollback of a healthy service whose last deploy changed other settings, with or without the image.
 
-use super::Targets;
+use super::RollbackTargets;
 use super::dead_ends::{DeadEnd, DeadEndCause};
 use crate::diagnosis::cause::may_undo_last_deploy;
 use crate::finding::{Code, Finding, Severity};
@@ -13,7 +13,7 @@ use crate::text::command::Flag;
 use crate::text::{Hint, quoted};
 
 /// Extends the rollback targets of healthy services to undo their whole last deploy, and not only the image.
-pub(super) fn widen(input: &Inputs<'_>, draft: &mut Draft<'_>, ways: &mut Targets) {
+pub(super) fn widen(input: &Inputs<'_>, draft: &mut Draft<'_>, ways: &mut RollbackTargets) {
     for (service, way) in ways.iter_mut().filter(|(service, _)| may_undo_last_deploy(input.world, service)) {
         draft.want_history(input, service);
         let search = TargetSearch::Found(Box::new(way.clone()));
@@ -36,13 +36,13 @@ pub(super) fn undo(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Service)
 
 /// Returns targets that undo the last deploy of services which have no earlier image. Empty if the operator passed
 /// `--image-only`, or selected particular settings to restore instead.
-pub(super) fn instead_of_images(input: &Inputs<'_>, draft: &mut Draft<'_>, dead_end: &DeadEnd) -> Targets {
+pub(super) fn instead_of_images(input: &Inputs<'_>, draft: &mut Draft<'_>, dead_end: &DeadEnd) -> RollbackTargets {
     let options = &input.options.rollback;
     let names_parts = !options.last_deploy && options.parts.iter().any(|part| part.is_taken);
     // If the scope has several services, only those of the newest deploy are rolled back.
     let is_meant = dead_end.cause == DeadEndCause::ImageStayed || input.members_in(&dead_end.scope).nth(1).is_none();
     if options.image_only || names_parts || !is_meant {
-        return Targets::new();
+        return RollbackTargets::new();
     }
     let services = dead_end.services.iter().filter_map(|name| input.world.service_named(name));
     services.filter_map(|service| undo(input, draft, service)).collect()

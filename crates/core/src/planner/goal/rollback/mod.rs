@@ -50,7 +50,7 @@ use crate::text::hint::Hint;
 use crate::timeline::{RunVerdict, Workload};
 
 /// The services to roll back, each with the image or revision that it returns to.
-type Targets = Vec<(Service, RollbackTarget)>;
+type RollbackTargets = Vec<(Service, RollbackTarget)>;
 
 /// Reports that a service was redeployed with the same tag and no digest. If the tag was rebuilt, the swarm has no
 /// reference to the earlier build.
@@ -205,7 +205,13 @@ pub(super) fn spare_job(input: &Inputs<'_>, draft: &mut Draft<'_>, scope: &Scope
 ///
 /// The operator may want to undo a change to something other than the image. Such a service therefore gets a step that
 /// lists its changed settings, but restores none unless the operator selects them.
-fn explain_left_out(input: &Inputs<'_>, draft: &mut Draft<'_>, scope: &Scope, ways: &Targets, dead_ends: Vec<DeadEnd>) {
+fn explain_left_out(
+    input: &Inputs<'_>,
+    draft: &mut Draft<'_>,
+    scope: &Scope,
+    ways: &RollbackTargets,
+    dead_ends: Vec<DeadEnd>,
+) {
     let world = input.world;
     let mut left: Vec<&Service> = input.members_in(scope).collect();
     left.retain(|service| ways.iter().all(|(going, _)| going.id != service.id));

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use super::{Targets, in_scope};
+use super::{RollbackTargets, in_scope};
 use crate::finding::{Code, Finding, Severity};
 use crate::history::past_queries;
 use crate::history::{
@@ -27,8 +27,8 @@ use crate::text::name_list::first_names;
 
 /// Returns a rollback target for each service in `scope` that has an earlier revision with this id. Adds a finding if
 /// no service has such a revision.
-pub(crate) fn named_revision(input: &Inputs<'_>, draft: &mut Draft<'_>, scope: &Scope, id: &str) -> Targets {
-    let mut ways = Targets::new();
+pub(crate) fn named_revision(input: &Inputs<'_>, draft: &mut Draft<'_>, scope: &Scope, id: &str) -> RollbackTargets {
+    let mut ways = RollbackTargets::new();
     let mut is_present = false;
     for service in in_scope(input, scope) {
         draft.wants.extend(past_queries(input.world, input.group, &service));
@@ -81,7 +81,12 @@ fn replaced_revision(
 }
 
 /// Returns the rollback targets that restore the services in `scope` to their state before `change`.
-pub(crate) fn before_change(input: &Inputs<'_>, draft: &mut Draft<'_>, scope: &Scope, change: &ChangeId) -> Targets {
+pub(crate) fn before_change(
+    input: &Inputs<'_>,
+    draft: &mut Draft<'_>,
+    scope: &Scope,
+    change: &ChangeId,
+) -> RollbackTargets {
     let history = input.history;
     let Some(entry) = history.find(change) else {
         let message = format!("{} has no such change", input.group);
@@ -116,7 +121,7 @@ pub(crate) fn before_change(input: &Inputs<'_>, draft: &mut Draft<'_>, scope: &S
 
 /// Returns the rollback targets for the image that the operator typed. `text` may match an image in a service's
 /// history, or a tag in the service's repository.
-pub(crate) fn named_image(input: &Inputs<'_>, draft: &mut Draft<'_>, scope: &Scope, text: &str) -> Targets {
+pub(crate) fn named_image(input: &Inputs<'_>, draft: &mut Draft<'_>, scope: &Scope, text: &str) -> RollbackTargets {
     let mut ways = Vec::new();
     let mut ambiguous = BTreeSet::new();
     let mut is_present = false;
@@ -193,17 +198,17 @@ fn find_image(
         had.iter().map(|candidate| candidate.editable_fields.image.as_str()),
         input.facts,
     );
-    if let Some(one) =
+    if let Some(entry) =
         had.iter().find(|candidate| candidate.build(&builds).is_some_and(|build| build.is_of_commit(text)))
     {
-        return Ok(Some(target(one)));
+        return Ok(Some(target(entry)));
     }
     draft.want(input, FactQuery::Image(service.image().to_owned()));
-    for one in had
+    for entry in had
         .iter()
         .filter(|candidate| candidate.digest.is_some() && tag_of(candidate).is_none_or(|tag| commit_in(&tag).is_none()))
     {
-        draft.want_all(input, Build::queries([one.editable_fields.image.as_str()], input.facts));
+        draft.want_all(input, Build::queries([entry.editable_fields.image.as_str()], input.facts));
     }
 
     let Some(runs) =

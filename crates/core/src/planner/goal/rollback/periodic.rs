@@ -3,7 +3,7 @@
 
 use serde_json::json;
 
-use super::Targets;
+use super::RollbackTargets;
 use crate::finding::{Code, Severity};
 use crate::history::{RollbackTarget, before_last_deploy, failed_here};
 use crate::plan::{Note, SpecEdit};
@@ -43,7 +43,7 @@ pub(super) fn earlier_target(input: &Inputs<'_>, service: &Service) -> Option<Ro
 
 /// Reports the scheduled services that are not rolled back, although the deploy that is being undone may have changed
 /// them too. Only applies to a deploy by another tool.
-pub(super) fn name_unknown(input: &Inputs<'_>, draft: &mut Draft<'_>, ways: &Targets) {
+pub(super) fn name_unknown(input: &Inputs<'_>, draft: &mut Draft<'_>, ways: &RollbackTargets) {
     let world = input.world;
     let deployed =
         ways.iter().filter(|(_, way)| way.undoes.is_none()).filter_map(|(service, _)| service.last_update()).max();

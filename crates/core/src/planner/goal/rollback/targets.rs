@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 
 use super::dead_ends::{DeadEnd, DeadEndCause};
-use super::{Targets, edits, in_scope, periodic};
+use super::{RollbackTargets, edits, in_scope, periodic};
 use crate::diagnosis::cause::{
     breaks_others, default_rollback_target, fails_although_running, fails_for_outside_cause, root_cause,
 };
@@ -37,7 +37,7 @@ pub(crate) fn default_targets(
     draft: &mut Draft<'_>,
     scope: &Scope,
     dead_ends: &mut Vec<DeadEnd>,
-) -> Targets {
+) -> RollbackTargets {
     if let Scope::Services(names) = scope {
         // The operator selected each of these services, so each is rolled back regardless of what changed last in the
         // others.
@@ -161,7 +161,7 @@ fn of_failing_or_newest(
     draft: &mut Draft<'_>,
     scope: &Scope,
     dead_ends: &mut Vec<DeadEnd>,
-) -> Targets {
+) -> RollbackTargets {
     let world = input.world;
     let services = in_scope(input, scope);
     let is_alone = services.len() == 1;
@@ -183,7 +183,7 @@ fn of_failing_or_newest(
             .is_some_and(|health| health.state == HealthState::Updating && health.crashes.is_some());
         is_broken || has_own_trouble(world, service) || (has_crashed && service.rollback().is_none())
     };
-    let (mut ways, mut without, mut rolled_back) = (Targets::new(), Vec::new(), Vec::new());
+    let (mut ways, mut without, mut rolled_back) = (RollbackTargets::new(), Vec::new(), Vec::new());
     for service in services.iter().filter(fails) {
         if is_whole_stack(input, scope) && leaves_victim(input, service, dead_ends) {
             if is_alone {
@@ -246,7 +246,7 @@ fn is_meant(input: &Inputs<'_>, scope: &Scope, blamed: &Service) -> bool {
 
 /// Adds targets for the other instances of each db node that is rolled back, if they have the same faulty image or
 /// setting.
-fn add_db_nodes(input: &Inputs<'_>, draft: &mut Draft<'_>, services: &[Service], ways: &mut Targets) {
+fn add_db_nodes(input: &Inputs<'_>, draft: &mut Draft<'_>, services: &[Service], ways: &mut RollbackTargets) {
     for service in services.iter().filter(|service| is_postgres(service)) {
         let mut peers = ways.clone();
         peers.retain(|(other, _)| member_of(other) == member_of(service));
@@ -258,13 +258,13 @@ fn add_db_nodes(input: &Inputs<'_>, draft: &mut Draft<'_>, services: &[Service],
 
 /// Reports the healthy services that changed in the same deploy as the services being rolled back. Adds the healthy
 /// services to `ways` if the operator asked for the whole deploy. Idle periodic services are always added.
-fn add_same_deploy(input: &Inputs<'_>, draft: &mut Draft<'_>, healthy: &[&Service], ways: &mut Targets) {
+fn add_same_deploy(input: &Inputs<'_>, draft: &mut Draft<'_>, healthy: &[&Service], ways: &mut RollbackTargets) {
     let (history, options) = (input.history, &input.options.rollback);
     let all_run = !input.members().any(|service| has_own_trouble(input.world, service));
     let is_whole = options.whole_deploy || (options.last_deploy && all_run);
     let mut undone = ways.iter().filter_map(|(_, way)| history.find(way.undoes.as_ref()?));
     let deploy = undone.find(|entry| entry.record.as_ref().is_some_and(|record| record.plan.deploy.is_some()));
-    let mut others: Targets = match deploy {
+    let mut others: RollbackTargets = match deploy {
         Some(entry) if is_whole => {
             let mut all = before_change(input, draft, &Scope::Group, &entry.ticket.change);
             all.retain(|(service, _)| healthy.iter().any(|other| other.id == service.id));
@@ -310,13 +310,13 @@ fn add_same_deploy(input: &Inputs<'_>, draft: &mut Draft<'_>, healthy: &[&Servic
 }
 
 /// Returns the targets that undo a stack's newest deploy, and nothing older.
-fn before_newest_deploy(input: &Inputs<'_>, draft: &mut Draft<'_>, dead_ends: &mut Vec<DeadEnd>) -> Targets {
+fn before_newest_deploy(input: &Inputs<'_>, draft: &mut Draft<'_>, dead_ends: &mut Vec<DeadEnd>) -> RollbackTargets {
     let (world, scope) = (input.world, &Scope::Group);
     let deploy = match StackDeploy::of(world, input.group) {
         Ok(deploy) => deploy,
         Err(wants) => {
             draft.wants.extend(wants);
-            return Targets::new();
+            return RollbackTargets::new();
         }
     };
     if let Some(change) = deploy.change.filter(|_| deploy.is_proposed) {
@@ -326,7 +326,7 @@ fn before_newest_deploy(input: &Inputs<'_>, draft: &mut Draft<'_>, dead_ends: &m
         && deploy.is_restore
     {
         dead_ends.push(DeadEnd::new(scope, DeadEndCause::RolledBackBy(change.clone()), &deploy.updated));
-        return Targets::new();
+        return RollbackTargets::new();
     }
     if deploy.updated.is_empty() {
         dead_ends.push(if !deploy.taken_back.is_empty() {
@@ -336,7 +336,7 @@ fn before_newest_deploy(input: &Inputs<'_>, draft: &mut Draft<'_>, dead_ends: &m
         } else {
             DeadEnd::new(scope, DeadEndCause::ImageStayed, &deploy.edited)
         });
-        return Targets::new();
+        return RollbackTargets::new();
     }
     let mut ways =
         immediately_before(input, draft, scope, deploy.updated.iter().copied().cloned().collect(), dead_ends);
@@ -358,7 +358,7 @@ fn with_its_database(
     input: &Inputs<'_>,
     draft: &mut Draft<'_>,
     service: &Service,
-    failing: &Targets,
+    failing: &RollbackTargets,
 ) -> Option<RollbackTarget> {
     let Inputs { world, group, .. } = *input;
     let cluster = world.survey(group).and_then(|survey| survey.find(&service.id)).map(|(cluster, _)| cluster);
@@ -427,7 +427,7 @@ fn same_deploy(
     input: &Inputs<'_>,
     draft: &mut Draft<'_>,
     service: &Service,
-    failing: &Targets,
+    failing: &RollbackTargets,
 ) -> Option<RollbackTarget> {
     match before_last_change(&input.past(service), input.facts) {
         Some(TargetSearch::Found(way)) if failing.iter().any(|(_, other)| other.undoes == way.undoes) => {
@@ -463,7 +463,7 @@ fn immediately_before(
     scope: &Scope,
     services: Vec<Service>,
     dead_ends: &mut Vec<DeadEnd>,
-) -> Targets {
+) -> RollbackTargets {
     let names = services.iter().map(|service| service.name.clone()).collect();
     let mut ways: Vec<(u64, Service, RollbackTarget)> = Vec::new();
     let mut stands: BTreeMap<u64, ChangeId> = BTreeMap::new();
@@ -491,7 +491,7 @@ fn immediately_before(
         others.clear();
     }
     // The remaining services return to Docker's previous spec, or to the spec of an old task.
-    let mut found = Targets::new();
+    let mut found = RollbackTargets::new();
     let mut no_way = Vec::new();
     for service in others {
         match search(input, &service) {

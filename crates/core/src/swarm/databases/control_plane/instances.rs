@@ -228,7 +228,7 @@ impl ManagedDatabase {
 
 #[cfg(test)]
 mod tests {
-    use super::super::Answers;
+    use super::super::ControlPlaneResponses;
     use super::*;
     use crate::time::Time;
 
@@ -241,8 +241,13 @@ mod tests {
     fn read(database: &str, hosts: &str) -> ManagedDatabase {
         let [database, hosts] = [database, hosts].map(|text| serde_json::from_str::<Value>(text).unwrap());
         let version = serde_json::json!({ "version": "v0.10.0-rc.1" });
-        let answers =
-            Answers { version: &version, database: &database, tasks: &Value::Null, hosts: &hosts, services: &[] };
+        let answers = ControlPlaneResponses {
+            version: &version,
+            database: &database,
+            tasks: &Value::Null,
+            hosts: &hosts,
+            services: &[],
+        };
         ManagedDatabase::read(answers, None, Time(0)).unwrap()
     }
 

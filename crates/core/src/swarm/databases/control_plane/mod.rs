@@ -80,7 +80,7 @@ pub struct ManagedDatabase {
 
 /// The control plane's API responses from which a [`ManagedDatabase`] is built.
 #[derive(Clone, Copy, Debug)]
-pub struct Answers<'a> {
+pub struct ControlPlaneResponses<'a> {
     pub version: &'a Value,
     pub database: &'a Value,
     pub tasks: &'a Value,
@@ -115,8 +115,12 @@ impl ManagedDatabase {
     ///
     /// # Errors
     /// Fails if the response has no spec with db nodes.
-    pub fn read(answers: Answers<'_>, file: Option<Result<Value, String>>, at: Time) -> Result<Self, String> {
-        let Answers { version, database, tasks, hosts, services } = answers;
+    pub fn read(
+        answers: ControlPlaneResponses<'_>,
+        file: Option<Result<Value, String>>,
+        at: Time,
+    ) -> Result<Self, String> {
+        let ControlPlaneResponses { version, database, tasks, hosts, services } = answers;
         let spec = DatabaseSpec::of(database)?;
         let (layout, exact) = (spec.layout(), spec.clone().with_limits(services));
         let offered = |host: &Value| -> BTreeSet<String> {
@@ -143,7 +147,7 @@ impl ManagedDatabase {
             unreachable: unreachable.map(|host| text(&host["id"])).collect(),
             tasks: open.map(|task| text(&task["type"])).collect(),
             rest: spec.rest(),
-            versions: hosts.map(offered).reduce(|all, one| &all & &one).unwrap_or_default(),
+            versions: hosts.map(offered).reduce(|all, of_host| &all & &of_host).unwrap_or_default(),
             upgrades: entries(&database["available_upgrades"]).iter().map(|upgrade| text(&upgrade["image"])).collect(),
             losses: exact.losses(keeps_secrets(version)),
             completion: file.map(|file| exact.clone().complete(&file?, keeps_secrets(version))),

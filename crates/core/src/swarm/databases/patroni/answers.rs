@@ -9,7 +9,7 @@ use std::time::Duration;
 use serde::Deserialize;
 use serde_json::Value;
 
-use super::{LogLine, Member, MemberService, MemberState, PatroniCluster, ServerStarts, Source, Survey};
+use super::{Member, MemberService, MemberState, PatroniCluster, PatroniLogLine, ServerStarts, Survey, SurveySource};
 use crate::swarm::NodeId;
 use crate::swarm::databases::entries;
 use crate::text::{clean, grouped};
@@ -21,14 +21,14 @@ const JUST_STARTED: Duration = Duration::from_secs(15);
 /// `/history`.
 #[derive(Clone, Debug, Default, Deserialize)]
 #[serde(default)]
-pub struct Reply {
+pub struct PatroniReply {
     pub patroni: Value,
     pub cluster: Value,
     pub config: Value,
     pub history: Value,
 }
 
-impl Reply {
+impl PatroniReply {
     /// Returns Patroni's scope, which is the name of the cluster; `None` if the response is not from Patroni.
     pub fn scope(&self) -> Option<&str> {
         self.patroni["patroni"]["scope"].as_str()
@@ -76,21 +76,21 @@ impl Reply {
 
 /// Everything that was gathered about one possible Patroni member: its task, its API response and its logs.
 #[derive(Clone, Debug)]
-pub struct Seen {
+pub struct MemberEvidence {
     pub service: MemberService,
     /// The id of the service's task; `None` unless the task has a container.
     pub task: Option<String>,
     pub node: Option<NodeId>,
     /// The host name and the addresses of the task's container.
     pub hosts: Vec<String>,
-    pub reply: Option<Reply>,
+    pub reply: Option<PatroniReply>,
     /// Patroni's log lines about leadership, from all of the service's tasks.
-    pub log: Vec<LogLine>,
+    pub log: Vec<PatroniLogLine>,
     /// The attempts to start PostgreSQL, from the log of the service's current task.
     pub starts: ServerStarts,
 }
 
-impl Seen {
+impl MemberEvidence {
     fn scope(&self) -> Option<&str> {
         self.reply.as_ref()?.scope()
     }
@@ -104,7 +104,7 @@ impl Seen {
         self.service.is_certain || self.scope().is_some() || !self.log.is_empty()
     }
 
-    fn last_line(&self) -> Option<&LogLine> {
+    fn last_line(&self) -> Option<&PatroniLogLine> {
         self.log.iter().filter(|line| line.task == self.task).max_by_key(|line| line.at)
     }
 
@@ -128,19 +128,20 @@ impl Seen {
 ///
 /// A member without a db node or scope joins the cluster that lists the member, or else the cluster with the most
 /// similar service names.
-pub fn survey(seen: &[Seen], source: Source, silence: Option<String>, at: Time) -> Survey {
+pub fn survey(seen: &[MemberEvidence], source: SurveySource, silence: Option<String>, at: Time) -> Survey {
     let mut scopes = grouped(seen.iter().filter_map(|seen| Some((seen.cluster()?, seen))));
-    for one in seen.iter().filter(|seen| seen.cluster().is_none()) {
-        let lists = |peer: &&Seen| {
+    for member in seen.iter().filter(|seen| seen.cluster().is_none()) {
+        let lists = |peer: &&MemberEvidence| {
             let mut listed = peer.reply.iter().flat_map(|reply| entries(&reply.cluster["members"]));
-            listed.any(|entry| one.is_listed_as(entry))
+            listed.any(|entry| member.is_listed_as(entry))
         };
-        let likeness =
-            |peer: &&Seen| peer.service.name.bytes().zip(one.service.name.bytes()).take_while(|(a, b)| a == b).count();
-        let rank = |peers: &[&Seen]| (peers.iter().any(lists), peers.iter().map(likeness).max());
+        let likeness = |peer: &&MemberEvidence| {
+            peer.service.name.bytes().zip(member.service.name.bytes()).take_while(|(a, b)| a == b).count()
+        };
+        let rank = |peers: &[&MemberEvidence]| (peers.iter().any(lists), peers.iter().map(likeness).max());
         let best = scopes.iter().map(|(scope, peers)| (rank(peers), *scope)).max();
-        if one.runs_patroni() || best.is_some_and(|((is_listed, _), _)| is_listed) {
-            scopes.entry(best.map_or("", |(_, scope)| scope)).or_default().push(one);
+        if member.runs_patroni() || best.is_some_and(|((is_listed, _), _)| is_listed) {
+            scopes.entry(best.map_or("", |(_, scope)| scope)).or_default().push(member);
         }
     }
     Survey { at, source, silence, clusters: scopes.values().flat_map(|peers| groups(peers)).collect() }
@@ -148,12 +149,12 @@ pub fn survey(seen: &[Seen], source: Source, silence: Option<String>, at: Time) 
 
 /// Returns the cluster of one Patroni scope. A Citus cluster is split into its groups, because each group has its own
 /// data and primary.
-fn groups(peers: &[&Seen]) -> Vec<PatroniCluster> {
+fn groups(peers: &[&MemberEvidence]) -> Vec<PatroniCluster> {
     let replies = peers.iter().filter_map(|seen| seen.reply.as_ref());
-    if replies.filter(|reply| reply.is_primary()).filter_map(Reply::system).collect::<BTreeSet<_>>().len() < 2 {
+    if replies.filter(|reply| reply.is_primary()).filter_map(PatroniReply::system).collect::<BTreeSet<_>>().len() < 2 {
         return vec![cluster(peers)];
     }
-    let groups = grouped(peers.iter().map(|seen| (seen.reply.as_ref().and_then(Reply::system), *seen)));
+    let groups = grouped(peers.iter().map(|seen| (seen.reply.as_ref().and_then(PatroniReply::system), *seen)));
     groups.values().map(|peers| PatroniCluster { is_citus: true, ..cluster(peers) }).collect()
 }
 
@@ -163,7 +164,7 @@ fn is_on(value: &Value) -> bool {
     *value == true || *value == 1 || value.as_str().is_some_and(|word| words.contains(&word.to_lowercase().as_str()))
 }
 
-fn cluster(peers: &[&Seen]) -> PatroniCluster {
+fn cluster(peers: &[&MemberEvidence]) -> PatroniCluster {
     let replies = || peers.iter().filter_map(|seen| seen.reply.as_ref());
     let shared = replies().find(|reply| reply.cluster.is_object()).cloned().unwrap_or_default();
     let listed = entries(&shared.cluster["members"]);
@@ -184,7 +185,7 @@ fn cluster(peers: &[&Seen]) -> PatroniCluster {
     let is_synchronous = is_on(&shared.config["synchronous_mode"]) && !is_standby;
     let newest_line = lines().max_by_key(|line| line.at).filter(|_| !has_answered);
     PatroniCluster {
-        scope: replies().find_map(Reply::scope).map(clean).unwrap_or_default(),
+        scope: replies().find_map(PatroniReply::scope).map(clean).unwrap_or_default(),
         db_node: peers.iter().find_map(|seen| seen.service.db_node.clone()),
         has_answered,
         is_leaderless: !has_leader && (!listed.is_empty() || lines().any(|line| line.leads.is_none())),
@@ -199,10 +200,10 @@ fn cluster(peers: &[&Seen]) -> PatroniCluster {
     }
 }
 
-fn entry_of<'a>(one: &Seen, listed: &'a [Value]) -> &'a Value {
+fn entry_of<'a>(member: &MemberEvidence, listed: &'a [Value]) -> &'a Value {
     let as_leader =
-        || listed.iter().find(|entry| is_leader(entry) && one.reply.as_ref().is_some_and(Reply::is_primary));
-    listed.iter().find(|entry| one.is_listed_as(entry)).or_else(as_leader).unwrap_or(&Value::Null)
+        || listed.iter().find(|entry| is_leader(entry) && member.reply.as_ref().is_some_and(PatroniReply::is_primary));
+    listed.iter().find(|entry| member.is_listed_as(entry)).or_else(as_leader).unwrap_or(&Value::Null)
 }
 
 fn is_leader(entry: &Value) -> bool {
@@ -211,16 +212,16 @@ fn is_leader(entry: &Value) -> bool {
 
 /// The cluster-wide data that each member is compared with: the primary, the WAL senders and the timeline history.
 struct ClusterView<'a> {
-    primary: Option<&'a Reply>,
+    primary: Option<&'a PatroniReply>,
     senders: Vec<&'a Value>,
     /// The PostgreSQL timelines that have ended, each with its last WAL position.
     history: &'a [Value],
 }
 
 impl ClusterView<'_> {
-    fn member(&self, seen: Option<&Seen>, entry: &Value) -> Member {
+    fn member(&self, seen: Option<&MemberEvidence>, entry: &Value) -> Member {
         let reply = seen.and_then(|seen| seen.reply.as_ref());
-        let line = seen.and_then(Seen::last_line).filter(|_| reply.is_none());
+        let line = seen.and_then(MemberEvidence::last_line).filter(|_| reply.is_none());
         let sends_to_it = |sender: &&&Value| match entry["name"].as_str() {
             Some(name) => sender["application_name"] == name,
             None => seen.is_some_and(|seen| seen.hosts.iter().any(|host| sender["client_addr"] == host.as_str())),
@@ -271,16 +272,16 @@ impl ClusterView<'_> {
             is_delayed: false,
             has_answered: reply.is_some(),
             started: reply.and_then(|reply| reply.patroni["postmaster_start_time"].as_str()).map(str::to_owned),
-            has_just_started: reply.and_then(Reply::uptime).is_some_and(|uptime| uptime < JUST_STARTED),
+            has_just_started: reply.and_then(PatroniReply::uptime).is_some_and(|uptime| uptime < JUST_STARTED),
             has_failed: false,
-            received: reply.and_then(Reply::received),
+            received: reply.and_then(PatroniReply::received),
             has_diverged: streams == Some(false) && reply.is_some_and(|reply| self.is_ahead(reply) == Some(true)),
         }
     }
 
     /// True if a replica has diverged: it is on a later timeline than the primary, or has replayed past the point where
     /// the primary left the replica's timeline. `None` if unknown.
-    fn is_ahead(&self, replica: &Reply) -> Option<bool> {
+    fn is_ahead(&self, replica: &PatroniReply) -> Option<bool> {
         let timeline = replica.patroni["timeline"].as_u64()?;
         if timeline > self.primary?.patroni["timeline"].as_u64()? {
             return Some(true);
@@ -294,10 +295,10 @@ impl ClusterView<'_> {
 mod tests {
     use serde_json::json;
 
-    use super::super::{Access, MemberCheck};
+    use super::super::{MemberCheck, PatroniAccess};
     use super::*;
 
-    fn seen(number: u8, patroni: Value) -> Seen {
+    fn seen(number: u8, patroni: Value) -> MemberEvidence {
         let service = MemberService {
             id: format!("id{number}").into(),
             name: format!("db_pg{number}"),
@@ -305,11 +306,11 @@ mod tests {
             db_node: None,
             is_certain: true,
             published: None,
-            access: Access::default(),
+            access: PatroniAccess::default(),
         };
-        let reply = patroni.is_object().then(|| Reply { patroni, ..Reply::default() });
+        let reply = patroni.is_object().then(|| PatroniReply { patroni, ..PatroniReply::default() });
         let hosts = vec![format!("10.0.1.{number}")];
-        Seen {
+        MemberEvidence {
             service,
             task: Some(format!("t{number}")),
             node: None,
@@ -338,7 +339,7 @@ mod tests {
             reply.cluster =
                 json!({"members": [entry("a", "leader", 1), entry("b", "replica", 2), entry("c", "replica", 3)]});
             reply.history = json!([[23, 100, ""], [24, end, ""]]);
-            let found = survey(&all, Source::Port, None, Time(0));
+            let found = survey(&all, SurveySource::Port, None, Time(0));
             let words: Vec<String> = found.members().map(Member::describe).collect();
             assert_eq!(words[..2], ["primary", "replica, streams, lag 0 B"]);
             assert!(words.len() == 3 && words[2].contains(third), "{words:?}");
@@ -352,7 +353,7 @@ mod tests {
         leader["replication"] = json!([{"client_addr": "10.0.1.2", "state": "streaming"}]);
         let xlog = json!({"received_location": 8192, "replayed_location": 9000});
         let replica = json!({"state": "running", "role": "replica", "xlog": xlog, "patroni": {"scope": "db"}});
-        let found = survey(&[seen(1, leader), seen(2, replica)], Source::Port, None, Time(0));
+        let found = survey(&[seen(1, leader), seen(2, replica)], SurveySource::Port, None, Time(0));
         assert_eq!(found.clusters[0].gate(&"id2".into(), None), MemberCheck::Passed("is streaming, and has caught up"));
     }
 
@@ -373,7 +374,11 @@ mod tests {
             let reply = all[0].reply.as_mut().unwrap();
             (reply.patroni["role"], reply.cluster, reply.config) =
                 (json!(role), json!({}), json!({"synchronous_mode": mode}));
-            assert_eq!(survey(&all, Source::Port, None, Time(0)).clusters[0].is_synchronous, wanted, "{mode} {role}");
+            assert_eq!(
+                survey(&all, SurveySource::Port, None, Time(0)).clusters[0].is_synchronous,
+                wanted,
+                "{mode} {role}"
+            );
         }
     }
 
@@ -389,7 +394,7 @@ mod tests {
             let all =
                 [seen(1, json!({"state": "running", "role": "replica", "tags": tags, "patroni": {"scope": "db"}}))];
             assert_eq!(
-                survey(&all, Source::Port, None, Time(0)).clusters[0].members[0].is_nofailover,
+                survey(&all, SurveySource::Port, None, Time(0)).clusters[0].members[0].is_nofailover,
                 wanted,
                 "{tags}"
             );
@@ -400,7 +405,7 @@ mod tests {
     fn the_groups_of_citus_are_not_merged() {
         let groups = |systems: [&str; 2]| {
             let all = [seen(1, primary(systems[0])), seen(2, primary(systems[1]))];
-            survey(&all, Source::Port, None, Time(0)).clusters.iter().map(|one| one.is_citus).collect::<Vec<_>>()
+            survey(&all, SurveySource::Port, None, Time(0)).clusters.iter().map(|one| one.is_citus).collect::<Vec<_>>()
         };
         assert_eq!((groups(["1", "2"]), groups(["1", "1"])), (vec![true, true], vec![false]));
     }
@@ -408,14 +413,14 @@ mod tests {
     #[test]
     fn logs_give_roles_of_the_present_tasks_only() {
         let line = |text: &str, at, task: &str| {
-            LogLine::read(&format!("2026-12-26 02:09:34,224 {text}"), Time(at), Some(task.to_owned()))
+            PatroniLogLine::read(&format!("2026-12-26 02:09:34,224 {text}"), Time(at), Some(task.to_owned()))
         };
         let mut all = [seen(1, Value::Null), seen(2, Value::Null), seen(3, Value::Null)];
         all[0].log.extend(line("INFO: no action. I am (a), the leader with the lock", 1, "ended"));
         all[1].log.extend(line("INFO: no action. I am (b), a secondary, and following a leader (a)", 1, "t2"));
         all[2].log.extend(line("LOG:  statement: select 'the leader with the lock'", 1, "t3"));
-        let roles = |all: &[Seen]| {
-            let found = survey(all, Source::Log, None, Time(9));
+        let roles = |all: &[MemberEvidence]| {
+            let found = survey(all, SurveySource::Log, None, Time(9));
             (found.members().map(Member::role).collect::<Vec<_>>(), found.clusters[0].is_leaderless)
         };
         assert_eq!(roles(&all), (vec!["unknown", "replica", "unknown"], false));

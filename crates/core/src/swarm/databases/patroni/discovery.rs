@@ -30,12 +30,12 @@ pub struct MemberService {
     /// The published port that leads to Patroni's REST API, if any.
     pub published: Option<u16>,
     #[serde(flatten)]
-    pub access: Access,
+    pub access: PatroniAccess,
 }
 
 /// How to connect to a member's Patroni REST API.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
-pub struct Access {
+pub struct PatroniAccess {
     /// The port in the container.
     pub port: u16,
     pub tls: bool,
@@ -44,13 +44,13 @@ pub struct Access {
     pub secret: Option<String>,
 }
 
-impl Default for Access {
+impl Default for PatroniAccess {
     fn default() -> Self {
         Self { port: 8008, tls: false, user: None, secret: None }
     }
 }
 
-impl Access {
+impl PatroniAccess {
     /// Parses the value of [`PATRONI_LABEL`]. Returns `None` for `off`.
     pub(crate) fn read(label: &str) -> Result<Option<Self>, String> {
         let mut access = Self::default();
@@ -102,7 +102,7 @@ fn certainty(service: &Service) -> Option<bool> {
         return None;
     }
     if let Some(label) = service.safety_label(PATRONI_LABEL) {
-        return (Access::read(label) != Ok(None)).then_some(true);
+        return (PatroniAccess::read(label) != Ok(None)).then_some(true);
     }
     if is_postgres(service) {
         return command.health_port.map(|_| true).or(command.starts_patroni.then_some(false));
@@ -115,18 +115,18 @@ fn certainty(service: &Service) -> Option<bool> {
     let repository = service.image().split('@').next().and_then(|image| image.rsplit('/').next()).unwrap_or_default();
     let has_sign = ["patroni", "spilo"].iter().any(|name| repository.contains(name))
         || variables.iter().any(|name| name.starts_with("PATRONI_") || name.starts_with("SPILO_"))
-        || published(service, Access::default().port).is_some();
+        || published(service, PatroniAccess::default().port).is_some();
     // With its own command, a Patroni image may only run a backup.
-    let asks_patroni = command.health_port == Some(Access::default().port);
+    let asks_patroni = command.health_port == Some(PatroniAccess::default().port);
     Some(command.starts_patroni || asks_patroni || (has_sign && !service.own_command))
 }
 
 /// Returns the default API access for a member without a `pinnace.patroni` label.
-fn usual_access(service: &Service) -> Access {
+fn usual_access(service: &Service) -> PatroniAccess {
     if !is_postgres(service) {
-        return Access::default();
+        return PatroniAccess::default();
     }
-    Access { port: service.names.command.health_port.unwrap_or(PGEDGE_PORT), ..Access::default() }
+    PatroniAccess { port: service.names.command.health_port.unwrap_or(PGEDGE_PORT), ..PatroniAccess::default() }
 }
 
 /// Returns a short name that is unique among the members. A pgEdge instance cannot be named after its db node, because
@@ -159,7 +159,7 @@ pub(crate) fn members_at_any_scale<'a>(services: impl Iterator<Item = &'a Servic
     if matches!(found[..], [(_, false)]) {
         return Vec::new();
     }
-    let own = |service: &Service| Access::read(service.safety_label(PATRONI_LABEL)?).ok()?;
+    let own = |service: &Service| PatroniAccess::read(service.safety_label(PATRONI_LABEL)?).ok()?;
     // The label of one member applies to all members without a label.
     let shared = found.iter().find_map(|(service, _)| own(service));
     let member = |(service, is_certain): &(&Service, bool)| {
@@ -179,7 +179,7 @@ pub(crate) fn members_at_any_scale<'a>(services: impl Iterator<Item = &'a Servic
 
 pub(crate) fn doubts(service: &Service) -> Option<Doubt> {
     certainty(service).filter(|is_certain| *is_certain)?;
-    match service.safety_label(PATRONI_LABEL).map(Access::read) {
+    match service.safety_label(PATRONI_LABEL).map(PatroniAccess::read) {
         Some(Err(mistake)) => Some(Doubt::Label(mistake)),
         _ if is_citus(service) => Some(Doubt::Citus),
         _ => (!matches!(service.mode, ServiceMode::Replicated(0 | 1))).then_some(Doubt::SeveralTasks),
@@ -192,10 +192,13 @@ mod tests {
 
     #[test]
     fn a_label_names_the_access_or_its_mistake() {
-        let named = Access { port: 8443, tls: true, user: Some("ops".into()), secret: Some("Rest_pw".into()) };
-        assert_eq!(Access::read(" port=8443, TLS ,user=ops,secret=Rest_pw,"), Ok(Some(named)));
-        assert_eq!((Access::read("Off"), Access::read("")), (Ok(None), Ok(Some(Access::default()))));
-        assert_eq!(Access::read("port=80080"), Err("`80080` is not a port".into()));
-        assert_eq!(Access::read("tls,password=x"), Err("`password=x` is not understood".into()));
+        let named = PatroniAccess { port: 8443, tls: true, user: Some("ops".into()), secret: Some("Rest_pw".into()) };
+        assert_eq!(PatroniAccess::read(" port=8443, TLS ,user=ops,secret=Rest_pw,"), Ok(Some(named)));
+        assert_eq!(
+            (PatroniAccess::read("Off"), PatroniAccess::read("")),
+            (Ok(None), Ok(Some(PatroniAccess::default())))
+        );
+        assert_eq!(PatroniAccess::read("port=80080"), Err("`80080` is not a port".into()));
+        assert_eq!(PatroniAccess::read("tls,password=x"), Err("`password=x` is not understood".into()));
     }
 }

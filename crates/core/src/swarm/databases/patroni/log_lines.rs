@@ -11,7 +11,7 @@ const BEGINNINGS: [&str; 6] =
 const FAILSAFE: &str = "continue to run as a leader because failsafe mode is enabled";
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct LogLine {
+pub struct PatroniLogLine {
     pub(super) at: Time,
     pub(super) task: Option<String>,
     /// Whether the member that logged the line holds the leader lock; `None` if no member does.
@@ -20,7 +20,7 @@ pub struct LogLine {
     pub(super) is_failsafe: bool,
 }
 
-impl LogLine {
+impl PatroniLogLine {
     /// Parses a line of a task's log. Returns `None` unless the line is a message from Patroni about leadership.
     pub fn read(text: &str, at: Time, task: Option<String>) -> Option<Self> {
         let json = text.trim_start().starts_with('{').then(|| serde_json::from_str::<Value>(text).ok()).flatten();
@@ -59,7 +59,7 @@ mod tests {
             (r#"{"message": "Lock owner: None; I am a"}"#, Some(None)),
             (r#"{"error_severity": "INFO", "message": "statement: select 'the leader with the lock'"}"#, None),
         ] {
-            assert_eq!(LogLine::read(line, Time(0), None).map(|line| line.leads), leads, "{line}");
+            assert_eq!(PatroniLogLine::read(line, Time(0), None).map(|line| line.leads), leads, "{line}");
         }
     }
 }

@@ -13,12 +13,12 @@ mod rules;
 mod server_starts;
 mod survey;
 
-pub use answers::{Reply, Seen, survey};
-pub use discovery::{Access, MemberService};
+pub use answers::{MemberEvidence, PatroniReply, survey};
 pub(crate) use discovery::{Doubt, doubts, may_be_member, members, members_at_any_scale};
-pub use log_lines::LogLine;
+pub use discovery::{MemberService, PatroniAccess};
+pub use log_lines::PatroniLogLine;
 pub use promotion::{NEW_PRIMARY, Promotion, PromotionCheck};
 pub use rules::{MemberCheck, MemberRule, PlannedRole, StopDecision};
 pub(crate) use server_starts::ATTEMPT;
 pub use server_starts::ServerStarts;
-pub use survey::{Member, MemberState, PatroniCluster, Source, Survey};
+pub use survey::{Member, MemberState, PatroniCluster, Survey, SurveySource};

@@ -222,12 +222,12 @@ impl PatroniCluster {
 
     fn not_whole(&self, why: String) -> Problem {
         let diverged = self.members.iter().find(|member| member.has_diverged);
-        let mend = match (diverged, self.members.iter().find(|member| !member.works())) {
+        let hint = match (diverged, self.members.iter().find(|member| !member.works())) {
             (Some(member), _) => self.reinit(member).into(),
             (None, Some(member)) => Hint::from("fix that first: ") + member.where_to_look(),
             (None, None) => "fix that first".into(),
         };
-        Problem::new(why, mend)
+        Problem::new(why, hint)
     }
 
     /// Decides whether the primary may stop, and to which replicas it should switch over first.

@@ -10,7 +10,7 @@ use crate::time::Time;
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Survey {
     pub at: Time,
-    pub source: Source,
+    pub source: SurveySource,
     /// Empty if no service turned out to be a Patroni member.
     pub clusters: Vec<PatroniCluster>,
     /// Why Patroni did not respond. `None` if Patroni responded or was not queried.
@@ -21,7 +21,7 @@ pub struct Survey {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, strum::IntoStaticStr)]
 #[serde(rename_all = "lowercase")]
 #[strum(serialize_all = "kebab-case")]
-pub enum Source {
+pub enum SurveySource {
     Port,
     Exec,
     Job,
@@ -29,7 +29,7 @@ pub enum Source {
     Log,
 }
 
-impl Source {
+impl SurveySource {
     pub fn label(self) -> &'static str {
         self.into()
     }

@@ -14,14 +14,14 @@ enum Accepted {
     /// The value must be one of these words in any letter case, or empty.
     WordsInAnyCase(&'static [&'static str]),
     /// The value must be zero, or at least this number.
-    ZeroOrAtLeast(i64, Unit),
+    ZeroOrAtLeast(i64, FieldUnit),
     Within(RangeInclusive<f64>),
     Outside(Range<i64>),
     Constraint,
 }
 
 #[derive(Clone, Copy)]
-enum Unit {
+enum FieldUnit {
     Nanoseconds,
     NanoCpus,
     Bytes,
@@ -36,21 +36,26 @@ struct Rule {
 }
 
 const fn duration(path: &'static str, key: &'static str) -> Rule {
-    Rule { path, key, accepted: Accepted::ZeroOrAtLeast(1, Unit::Nanoseconds), hint: "write `0s` or more" }
+    Rule { path, key, accepted: Accepted::ZeroOrAtLeast(1, FieldUnit::Nanoseconds), hint: "write `0s` or more" }
 }
 
 const fn health_duration(path: &'static str, key: &'static str) -> Rule {
-    let accepted = Accepted::ZeroOrAtLeast(1_000_000, Unit::Nanoseconds);
+    let accepted = Accepted::ZeroOrAtLeast(1_000_000, FieldUnit::Nanoseconds);
     Rule { path, key, accepted, hint: "write at least `1ms`, for example `10s`" }
 }
 
 const fn memory(path: &'static str, key: &'static str) -> Rule {
-    let accepted = Accepted::ZeroOrAtLeast(4 << 20, Unit::Bytes);
+    let accepted = Accepted::ZeroOrAtLeast(4 << 20, FieldUnit::Bytes);
     Rule { path, key, accepted, hint: "write at least `4M`, with its unit, for example `512M`" }
 }
 
 const fn cpus(path: &'static str, key: &'static str) -> Rule {
-    Rule { path, key, accepted: Accepted::ZeroOrAtLeast(1_000_000, Unit::NanoCpus), hint: "write at least `0.001`" }
+    Rule {
+        path,
+        key,
+        accepted: Accepted::ZeroOrAtLeast(1_000_000, FieldUnit::NanoCpus),
+        hint: "write at least `0.001`",
+    }
 }
 
 const fn failure_action(path: &'static str, key: &'static str, hint: &'static str) -> Rule {
@@ -150,12 +155,14 @@ impl Accepted {
     /// Formats a value from a spec in stack file notation, such as `10s` or `512M`.
     fn written(&self, value: &Value) -> String {
         match (self, value.as_i64()) {
-            (Self::ZeroOrAtLeast(_, Unit::Nanoseconds), Some(nanos)) => {
+            (Self::ZeroOrAtLeast(_, FieldUnit::Nanoseconds), Some(nanos)) => {
                 let sign = if nanos < 0 { "-" } else { "" };
                 format!("{sign}{:#}", SignedDuration::from_nanos(nanos).abs()).replace(' ', "")
             }
-            (Self::ZeroOrAtLeast(_, Unit::NanoCpus), _) => (value.as_f64().unwrap_or_default() / 1e9).to_string(),
-            (Self::ZeroOrAtLeast(_, Unit::Bytes), Some(bytes)) if bytes % (1 << 20) == 0 => format!("{}M", bytes >> 20),
+            (Self::ZeroOrAtLeast(_, FieldUnit::NanoCpus), _) => (value.as_f64().unwrap_or_default() / 1e9).to_string(),
+            (Self::ZeroOrAtLeast(_, FieldUnit::Bytes), Some(bytes)) if bytes % (1 << 20) == 0 => {
+                format!("{}M", bytes >> 20)
+            }
             _ => value.as_str().map_or_else(|| value.to_string(), str::to_owned),
         }
     }

@@ -114,7 +114,7 @@ async fn abandon_after_failure(request: &Delegation, run: &mut ChangeRun) -> Res
     let Some((culprit, failed)) = steps.iter().find(|(at, _)| has_failed(*at)) else { return Ok(()) };
     cancel(request, run, *culprit).await?;
     for (at, step) in &steps {
-        let is_peer = run.state_of(*at) == StepState::Done && step.member == failed.member && step.tries_build();
+        let is_peer = run.state_of(*at) == StepState::Done && step.member == failed.member && step.updates_image();
         let Some(image) = step.image().filter(|_| is_peer || run.state_of(*at) == StepState::Updating) else {
             continue;
         };

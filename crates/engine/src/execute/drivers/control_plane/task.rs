@@ -29,7 +29,7 @@ use crate::execute::run::{ChangeRun, Turn};
 use crate::execute::watch::{Observer, Posted, Watch, WatchEnd, converge};
 
 /// A control plane task, with the state learned from its log so far.
-struct Task<'a> {
+struct ControlPlaneTaskWatch<'a> {
     api: ControlPlane,
     request: &'a Delegation,
     id: String,
@@ -55,7 +55,7 @@ enum ControlPlaneTaskState {
     Abandoned,
 }
 
-impl Task<'_> {
+impl ControlPlaneTaskWatch<'_> {
     fn step_in(&self, message: &str) -> Option<usize> {
         self.instances.iter().find(|(_, id)| names_instance(message, id)).map(|(at, _)| *at)
     }
@@ -110,8 +110,8 @@ impl Task<'_> {
 }
 
 /// Watches one of the services that a control plane request updates.
-struct ServiceWatch<'a> {
-    task: Arc<Mutex<Task<'a>>>,
+struct RequestedServiceWatch<'a> {
+    task: Arc<Mutex<ControlPlaneTaskWatch<'a>>>,
     request: &'a Delegation,
     /// The service's step, updated with the image that the control plane actually chose.
     image: ImageStep,
@@ -122,7 +122,7 @@ struct ServiceWatch<'a> {
     has_converged: bool,
 }
 
-impl ServiceWatch<'_> {
+impl RequestedServiceWatch<'_> {
     /// True once the control plane has finished with the service's spec. Fails if the resulting image is not the
     /// planned one.
     fn has_arrived(
@@ -212,7 +212,7 @@ impl ServiceWatch<'_> {
 }
 
 #[async_trait]
-impl Observer for ServiceWatch<'_> {
+impl Observer for RequestedServiceWatch<'_> {
     async fn observe(&mut self, run: &mut ChangeRun, watch: &mut Watch<'_>) -> Option<WatchEnd> {
         let task = Arc::clone(&self.task);
         let mut task = task.lock().await;
@@ -260,7 +260,7 @@ pub(super) async fn watch(
         instances.insert(*at, id.to_owned());
     }
     let (current, heard) = (steps.first().map_or(0, |(at, _)| *at), run.now());
-    let task = Task {
+    let task = ControlPlaneTaskWatch {
         api,
         request,
         id,
@@ -275,7 +275,7 @@ pub(super) async fn watch(
     let mut posted = Vec::new();
     for (at, step) in &steps {
         let Some(image) = step.image().cloned() else { continue };
-        let observer = ServiceWatch {
+        let observer = RequestedServiceWatch {
             task: Arc::clone(&task),
             request,
             image,

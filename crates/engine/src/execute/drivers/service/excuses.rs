@@ -4,11 +4,11 @@
 use std::time::Duration;
 
 use pinnace_core::plan::{Step, StepState};
-use pinnace_core::rollout::{Crash, Excuse, Parts};
+use pinnace_core::rollout::{Crash, DeployState, Excuse};
 use pinnace_core::text::problem::Problem;
 use pinnace_core::timeline::limits::{SETTLED, SLACK};
 
-use super::{Aim, Reading, ServiceMemory};
+use super::{Aim, ServiceMemory, ServiceReading};
 use crate::execute::run::ChangeRun;
 use crate::execute::watch::Watch;
 
@@ -30,7 +30,7 @@ impl ServiceMemory {
         &mut self,
         run: &mut ChangeRun,
         watch: &mut Watch<'_>,
-        seen: &Reading,
+        seen: &ServiceReading,
         aim: Aim<'_>,
     ) {
         let record = run.record.clone();
@@ -53,7 +53,7 @@ impl ServiceMemory {
                 !step.is_job() && record.plan.active().any(|(nth, other)| nth != at && is_part(other));
             let output = if may_be_dependent { run.read_output(&task.id).await } else { None };
             let last_words = output.as_ref().and_then(|output| output.last_words.as_ref().ok()?.as_ref());
-            let parts = Parts { plan: &record.plan, progress: &run.progress, crashed: &run.crashed, stuck };
+            let parts = DeployState { plan: &record.plan, progress: &run.progress, crashed: &run.crashed, stuck };
             let crash = Crash { parts, step, look: &look, task, last_words, waited };
             let Some(excuse) = crash.excuse() else {
                 self.excused.is_over = true;
@@ -64,7 +64,7 @@ impl ServiceMemory {
             }
             let problem = look.describe(task);
             let note = format!("a task has failed; {}", excuse.describe(&record.plan, stuck));
-            if run.progress.steps[at].notes.iter().all(|said| **said != note) {
+            if run.progress.steps[at].notes.iter().all(|known| **known != note) {
                 run.note(at, note);
             }
             match excuse {
@@ -88,7 +88,7 @@ impl ServiceMemory {
 
 /// Reruns a job by posting its unchanged spec, and returns true if Docker accepted the write. The version index ensures
 /// at most one run, however late the write arrives.
-async fn start_again(run: &ChangeRun, seen: &Reading) -> bool {
+async fn start_again(run: &ChangeRun, seen: &ServiceReading) -> bool {
     tokio::time::sleep(SLACK).await;
     run.keeper.fresh().await.is_ok() && run.cluster.docker.post_as_read(&seen.revision).await.is_ok()
 }

@@ -15,13 +15,13 @@ mod recovery;
 use std::time::Duration;
 
 use async_trait::async_trait;
-use pinnace_core::change::{ChangeEventKind, Concern};
+use pinnace_core::change::{ChangeEventKind, ChangeRisk};
 use pinnace_core::finding::Code;
 use pinnace_core::journal::ChangeTicket;
 use pinnace_core::plan::{Direction, GateWait, Step, StepState};
 use pinnace_core::swarm::ServiceMode;
 use pinnace_core::swarm::databases::patroni::{
-    MemberCheck, MemberRule, MemberService, PatroniCluster, Source, StopDecision,
+    MemberCheck, MemberRule, MemberService, PatroniCluster, StopDecision, SurveySource,
 };
 use pinnace_core::swarm::databases::{Effort, Situation};
 use pinnace_core::swarm::id::ServiceId;
@@ -31,9 +31,9 @@ use pinnace_core::text::hint::Hint;
 use pinnace_core::text::problem::Problem;
 
 use self::new_primary::NewPrimary;
-use self::recovery::Recovery;
+use self::recovery::MemberRecovery;
 use super::peers::{FIRST_PATIENCE, Peers, asking_in_rollback, fail_later, goes_back};
-use super::{Gate, GateReading, Ruled, Ruling};
+use super::{Gate, GateReading, GateVerdict, Ruled};
 use crate::databases::{JobName, Patroni, Switchover};
 use crate::execute::lease::LeaseLost;
 use crate::execute::run::{ChangeRun, Turn};
@@ -53,7 +53,7 @@ pub(super) struct PatroniGate {
     new_primary: NewPrimary,
     /// The WAL position that the member had received when it was about to stop, and the time of that reading.
     unreplayed: Option<(u64, Duration)>,
-    recovery: Recovery,
+    recovery: MemberRecovery,
 }
 
 /// Returns a Patroni client for the given members, after announcing its helper jobs in the ticket.
@@ -79,7 +79,7 @@ impl Gate for PatroniGate {
     async fn after(&mut self, run: &mut ChangeRun, watch: &mut Watch<'_>, sight: &mut GateReading<'_>) -> Ruled {
         // A stack file may edit a member and scale it to zero at the same time.
         if watch.turn.step.rewrite().is_some() && sight.look.service.mode == ServiceMode::Replicated(0) {
-            return Ok(Ruling::Pass);
+            return Ok(GateVerdict::Pass);
         }
         self.await_recovery(run, watch, sight).await
     }
@@ -98,7 +98,7 @@ impl Gate for PatroniGate {
 
 impl PatroniGate {
     pub(super) fn new(rule: MemberRule) -> Self {
-        let (new_primary, recovery) = (NewPrimary::default(), Recovery::default());
+        let (new_primary, recovery) = (NewPrimary::default(), MemberRecovery::default());
         Self { rule, attempts: 0, refusal: None, new_primary, unreplayed: None, recovery }
     }
 
@@ -108,18 +108,18 @@ impl PatroniGate {
         &self,
         run: &mut ChangeRun,
         at: usize,
-    ) -> Result<Result<(PatroniCluster, Source), String>, LeaseLost> {
+    ) -> Result<Result<(PatroniCluster, SurveySource), String>, LeaseLost> {
         let survey = match client(run, at, &self.rule.cluster).await?.survey(Effort::Ask).await {
             Ok(survey) => survey,
             Err(fault) => return Ok(Err(fault.why())),
         };
         let mut cluster = survey.find(&self.rule.service).map(|(cluster, _)| cluster.clone()).unwrap_or_default();
         for member in &mut cluster.members {
-            let is_noted = |concern: fn(ServiceId) -> Concern| {
+            let is_noted = |concern: fn(ServiceId) -> ChangeRisk| {
                 member.service.clone().is_some_and(|id| run.progress.answered.contains(&concern(id)))
             };
             (member.is_delayed, member.has_failed) =
-                (is_noted(Concern::DelayedReplica), is_noted(Concern::FailingPrimary));
+                (is_noted(ChangeRisk::DelayedReplica), is_noted(ChangeRisk::FailingPrimary));
         }
         let citus = cluster.is_citus.then(|| "this seems to be a Citus cluster, which is not supported".to_owned());
         Ok(survey.silence.or(citus).map_or(Ok((cluster, survey.source)), Err))
@@ -133,15 +133,22 @@ impl PatroniGate {
 
     /// Orders the restart when the shutdown of a Patroni cluster is rolled back. If another member was stopped later,
     /// this member waits until the cluster has a primary again. A step that reactivates a node never waits.
-    async fn start_again(&self, run: &mut ChangeRun, turn: Turn<'_>, waited: Duration) -> Result<Ruling, LeaseLost> {
+    async fn start_again(
+        &self,
+        run: &mut ChangeRun,
+        turn: Turn<'_>,
+        waited: Duration,
+    ) -> Result<GateVerdict, LeaseLost> {
         if turn.step.replicas().is_none() || self.peers(run).situation(run, turn).passed.is_empty() {
-            return Ok(Ruling::Pass);
+            return Ok(GateVerdict::Pass);
         }
         let lack = "the last primary has not become the primary again yet";
         Ok(match self.survey(run, turn.at).await? {
-            Ok((cluster, _)) if cluster.primary().is_some() => Ruling::Pass,
-            _ if waited < run.options.stuck => Ruling::Wait(GateWait::Cluster(lack.to_owned())),
-            _ => Ruling::Fail(Problem::new(lack, "start this member once the cluster has a primary").not_started()),
+            Ok((cluster, _)) if cluster.primary().is_some() => GateVerdict::Pass,
+            _ if waited < run.options.stuck => GateVerdict::Wait(GateWait::Cluster(lack.to_owned())),
+            _ => {
+                GateVerdict::Fail(Problem::new(lack, "start this member once the cluster has a primary").not_started())
+            }
         })
     }
 
@@ -171,13 +178,18 @@ impl PatroniGate {
         };
         let (mark, since) = *self.unreplayed.get_or_insert((received, run.now()));
         if replayed < mark && run.now() >= since + REPLAY {
-            run.progress.answered.insert(Concern::DelayedReplica(self.rule.service.clone()));
+            run.progress.answered.insert(ChangeRisk::DelayedReplica(self.rule.service.clone()));
             return false;
         }
         replayed < mark
     }
 
-    async fn clear_way(&mut self, run: &mut ChangeRun, turn: Turn<'_>, waited: Duration) -> Result<Ruling, LeaseLost> {
+    async fn clear_way(
+        &mut self,
+        run: &mut ChangeRun,
+        turn: Turn<'_>,
+        waited: Duration,
+    ) -> Result<GateVerdict, LeaseLost> {
         let (peers, waited) = (self.peers(run), waited.saturating_sub(self.new_primary.watched));
         let now = Situation {
             has_switched: self.attempts > 0,
@@ -204,43 +216,43 @@ impl PatroniGate {
         // pgEdge's control plane orders the restarts and switches over, but does not check that the cluster is healthy.
         let is_delegated = turn.step.via().is_some() && turn.direction == Direction::Forward;
         let problem = match seen {
-            Err(_) if is_beyond_harm => return Ok(Ruling::Pass),
+            Err(_) if is_beyond_harm => return Ok(GateVerdict::Pass),
             Err(_) if is_delegated => {
-                run.progress.answered.insert(Concern::WithoutPatroni(turn.at));
-                return Ok(Ruling::Pass);
+                run.progress.answered.insert(ChangeRisk::WithoutPatroni(turn.at));
+                return Ok(GateVerdict::Pass);
             }
             Err(why) if self.rule.was_reached || now.has_switched => {
                 Problem::new(format!("Patroni cannot be reached: {why}"), "plan again")
             }
             // The plan has just warned that Patroni cannot be reached.
-            Err(_) if self.rule.is_blind && !is_touched => return Ok(Ruling::Pass),
+            Err(_) if self.rule.is_blind && !is_touched => return Ok(GateVerdict::Pass),
             // With a single member there is no order to keep, and the plan has warned that writes will stop.
             Err(_) if is_alone => {
-                run.progress.answered.insert(Concern::WithoutPatroni(turn.at));
-                return Ok(Ruling::Pass);
+                run.progress.answered.insert(ChangeRisk::WithoutPatroni(turn.at));
+                return Ok(GateVerdict::Pass);
             }
             Err(why) => {
                 let name = &turn.step.name;
                 let text =
                     format!("Patroni cannot be reached ({why}): check with `patronictl list` that {name} may stop");
-                return Ok(Ruling::Ask(Some(Concern::WithoutPatroni(turn.at)), text));
+                return Ok(GateVerdict::Ask(Some(ChangeRisk::WithoutPatroni(turn.at)), text));
             }
             Ok(cluster) => match cluster.way(&self.rule, &now) {
                 StopDecision::Clear(_) | StopDecision::First(_) | StopDecision::SwitchOver { .. } if is_delegated => {
-                    return Ok(Ruling::Pass);
+                    return Ok(GateVerdict::Pass);
                 }
                 StopDecision::Clear(_) if is_rejoining && waited < run.options.stuck => {
-                    return Ok(Ruling::Wait(GateWait::Cluster(
+                    return Ok(GateVerdict::Wait(GateWait::Cluster(
                         "the member has not rejoined as a replica yet".to_owned(),
                     )));
                 }
                 StopDecision::Clear(_) if !now.is_drain && self.may_be_delayed(run, &cluster) => {
-                    return Ok(Ruling::Wait(GateWait::Cluster(
+                    return Ok(GateVerdict::Wait(GateWait::Cluster(
                         "the member has not replayed all received WAL yet".to_owned(),
                     )));
                 }
                 StopDecision::Clear(cost) => {
-                    run.progress.answered.remove(&Concern::FailingPrimary(self.rule.service.clone()));
+                    run.progress.answered.remove(&ChangeRisk::FailingPrimary(self.rule.service.clone()));
                     if is_rejoining {
                         run.note(
                             turn.at,
@@ -254,18 +266,18 @@ impl PatroniGate {
                     {
                         run.note(turn.at, format!("{} is now the primary", primary.title));
                     }
-                    return Ok(Ruling::Pass);
+                    return Ok(GateVerdict::Pass);
                 }
                 StopDecision::First(service) => {
                     run.emit(ChangeEventKind::Preferred { unit: peers.step_of(&service).unwrap_or(turn.at) });
-                    return Ok(Ruling::Yield);
+                    return Ok(GateVerdict::Yield);
                 }
                 StopDecision::Unsettled(why) => {
                     self.new_primary.look_for_crash(run, &cluster);
-                    return Ok(Ruling::Wait(GateWait::Cluster(why.to_owned())));
+                    return Ok(GateVerdict::Wait(GateWait::Cluster(why.to_owned())));
                 }
                 StopDecision::SwitchOver { .. } if is_late && now.has_switched => {
-                    return Ok(Ruling::Fail(self.not_switched(run, turn, self.refusal.clone())));
+                    return Ok(GateVerdict::Fail(self.not_switched(run, turn, self.refusal.clone())));
                 }
                 StopDecision::SwitchOver { leader, candidates } => {
                     let candidate = &candidates[self.attempts % candidates.len()];
@@ -274,15 +286,15 @@ impl PatroniGate {
                     match answer.status {
                         200 => {
                             self.new_primary.expect(&candidate.0, run.now());
-                            return Ok(Ruling::Hold);
+                            return Ok(GateVerdict::Hold);
                         }
-                        401 | 403 => return Ok(Ruling::Fail(self.not_switched(run, turn, Some(answer)))),
+                        401 | 403 => return Ok(GateVerdict::Fail(self.not_switched(run, turn, Some(answer)))),
                         _ => self.refusal = Some(answer),
                     }
                     self.not_switched(run, turn, self.refusal.clone())
                 }
                 StopDecision::Blocked(Code::PatroniPaused, problem) => {
-                    return Ok(Ruling::Fail(problem.not_started()));
+                    return Ok(GateVerdict::Fail(problem.not_started()));
                 }
                 StopDecision::Blocked(code, Problem { why, hint, .. }) if is_late => {
                     // If a member that passed its gate has broken since, fail that member's step instead.
@@ -293,20 +305,20 @@ impl PatroniGate {
                                 (run.state_of(at), cluster.gate(&service, Some(0)))
                             {
                                 fail_later(run, at, lack.causing("became unhealthy after it was ready")).await?;
-                                return Ok(Ruling::Yield);
+                                return Ok(GateVerdict::Yield);
                             }
                         }
                     }
                     let hint = hint + format!("; to override this, plan again with `--allow {code}`");
-                    return Ok(Ruling::Fail(Problem::new(why, hint).not_started()));
+                    return Ok(GateVerdict::Fail(Problem::new(why, hint).not_started()));
                 }
                 StopDecision::Blocked(_, problem) => problem,
             },
         };
         if (is_late && self.attempts == 0) || waited >= patience.saturating_mul(2) {
-            return Ok(Ruling::Fail(problem.not_started()));
+            return Ok(GateVerdict::Fail(problem.not_started()));
         }
-        Ok(Ruling::Wait(GateWait::Cluster(problem.why)))
+        Ok(GateVerdict::Wait(GateWait::Cluster(problem.why)))
     }
 
     fn not_switched(&self, run: &ChangeRun, turn: Turn<'_>, answer: Option<Switchover>) -> Problem {

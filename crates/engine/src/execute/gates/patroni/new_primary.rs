@@ -3,7 +3,7 @@
 
 use std::time::Duration;
 
-use pinnace_core::change::{ChangeEventKind, Concern};
+use pinnace_core::change::{ChangeEventKind, ChangeRisk};
 use pinnace_core::plan::{GateWait, StepState};
 use pinnace_core::swarm::databases::Situation;
 use pinnace_core::swarm::databases::patroni::{Member, NEW_PRIMARY, PatroniCluster, Promotion, PromotionCheck};
@@ -12,7 +12,7 @@ use pinnace_core::text::hint::Hint;
 use pinnace_core::text::problem::Problem;
 
 use super::PatroniGate;
-use crate::execute::gates::Ruling;
+use crate::execute::gates::GateVerdict;
 use crate::execute::gates::peers::fail_later;
 use crate::execute::lease::LeaseLost;
 use crate::execute::run::{ChangeRun, Turn};
@@ -23,13 +23,13 @@ const SWITCH_BACK: Duration = Duration::from_secs(20);
 
 #[derive(Default)]
 pub(super) struct NewPrimary {
-    state: State,
+    state: NewPrimaryState,
     /// The time spent watching the new primary, which does not count towards the gate's time limit.
     pub watched: Duration,
 }
 
 #[derive(Default)]
-enum State {
+enum NewPrimaryState {
     #[default]
     None,
     Watched(Promotion),
@@ -43,20 +43,20 @@ enum State {
 
 impl NewPrimary {
     pub(super) fn expect(&mut self, service: &ServiceId, now: Duration) {
-        self.state = State::Watched(Promotion::new(service.clone(), now));
+        self.state = NewPrimaryState::Watched(Promotion::new(service.clone(), now));
     }
 
     /// Records the leader as failing if it crashes while being observed. A single reading is not enough, because the
     /// leader seems to work between crashes.
     pub(super) fn look_for_crash(&mut self, run: &mut ChangeRun, cluster: &PatroniCluster) {
         let Some(leader) = cluster.leader().and_then(|leader| leader.service.as_ref()) else { return };
-        if !matches!(&self.state, State::Watched(promotion) if promotion.service == *leader) {
+        if !matches!(&self.state, NewPrimaryState::Watched(promotion) if promotion.service == *leader) {
             self.expect(leader, run.now());
         }
-        if let State::Watched(promotion) = &mut self.state
+        if let NewPrimaryState::Watched(promotion) = &mut self.state
             && let PromotionCheck::Failed(_) = promotion.check(cluster, run.now())
         {
-            run.progress.answered.insert(Concern::FailingPrimary(promotion.service.clone()));
+            run.progress.answered.insert(ChangeRisk::FailingPrimary(promotion.service.clone()));
         }
     }
 }
@@ -70,32 +70,34 @@ impl PatroniGate {
         turn: Turn<'_>,
         cluster: &PatroniCluster,
         now: &Situation,
-    ) -> Result<Option<Ruling>, LeaseLost> {
-        if now.goes_back || !turn.step.tries_build() {
+    ) -> Result<Option<GateVerdict>, LeaseLost> {
+        if now.goes_back || !turn.step.updates_image() {
             return Ok(None);
         }
         // Patroni may have changed the primary by itself, or at the request of a previous owner of the change.
         let leader = cluster.leader().and_then(|leader| leader.service.as_ref()).filter(|id| **id != self.rule.service);
-        if let (State::None, Some(leader)) = (&self.new_primary.state, leader)
+        if let (NewPrimaryState::None, Some(leader)) = (&self.new_primary.state, leader)
             && (now.has_switched || now.passed.contains(leader))
         {
             self.new_primary.expect(leader, run.now());
         }
-        if let State::Watched(promotion) = &mut self.new_primary.state {
+        if let NewPrimaryState::Watched(promotion) = &mut self.new_primary.state {
             let service = promotion.service.clone();
             let member = cluster.member(&service).map(|member| member.title.clone()).unwrap_or_default();
             match promotion.check(cluster, run.now()) {
                 PromotionCheck::Watching => {
-                    return Ok(Some(Ruling::Wait(GateWait::NewPrimary { member, time: NEW_PRIMARY })));
+                    return Ok(Some(GateVerdict::Wait(GateWait::NewPrimary { member, time: NEW_PRIMARY })));
                 }
-                PromotionCheck::Passed => self.new_primary = NewPrimary { state: State::Passed, watched: NEW_PRIMARY },
+                PromotionCheck::Passed => {
+                    self.new_primary = NewPrimary { state: NewPrimaryState::Passed, watched: NEW_PRIMARY }
+                }
                 PromotionCheck::Failed(what) => {
                     let problem = self.take_build_out(run, (&service, &member), what).await?;
-                    self.new_primary.state = State::Failed { service, problem, since: run.now() };
+                    self.new_primary.state = NewPrimaryState::Failed { service, problem, since: run.now() };
                 }
             }
         }
-        let State::Failed { service, problem, since } = &self.new_primary.state else { return Ok(None) };
+        let NewPrimaryState::Failed { service, problem, since } = &self.new_primary.state else { return Ok(None) };
         let own = cluster.member(&self.rule.service);
         let leads_again = own.is_some_and(Member::is_primary);
         if !leads_again && run.now() < *since + SWITCH_BACK {
@@ -103,7 +105,7 @@ impl PatroniGate {
             if let Some((leader, own)) = leader.and_then(Member::named).zip(own.and_then(Member::named)) {
                 self.switch_over(run, turn.at, [&leader, &own], true).await?;
             }
-            return Ok(Some(Ruling::Wait(GateWait::Cluster(format!("{}; switching back", problem.why)))));
+            return Ok(Some(GateVerdict::Wait(GateWait::Cluster(format!("{}; switching back", problem.why)))));
         }
         let note = if leads_again {
             "this member is the primary again, and keeps its current image"
@@ -114,9 +116,9 @@ impl PatroniGate {
         Ok(Some(match self.peers(run).step_of(service).filter(|at| run.state_of(*at) == StepState::Failed) {
             Some(unit) => {
                 run.emit(ChangeEventKind::Preferred { unit });
-                Ruling::Yield
+                GateVerdict::Yield
             }
-            None => Ruling::Fail(Problem::new(&problem.why, "roll the updated members back").not_started()),
+            None => GateVerdict::Fail(Problem::new(&problem.why, "roll the updated members back").not_started()),
         }))
     }
 
@@ -135,7 +137,7 @@ impl PatroniGate {
         let Some(first) = peers.step_of(service).filter(|at| run.state_of(*at) == StepState::Done) else {
             return Ok(problem);
         };
-        run.progress.answered.insert(Concern::FailingPrimary(service.clone()));
+        run.progress.answered.insert(ChangeRisk::FailingPrimary(service.clone()));
         fail_later(run, first, problem.clone()).await?;
         for (at, _) in peers.0 {
             if run.state_of(at) == StepState::Done && build(at) == build(first) {

@@ -2,11 +2,11 @@
 
 use std::time::Duration;
 
-use pinnace_core::change::Concern;
+use pinnace_core::change::ChangeRisk;
 use pinnace_core::plan::{Direction, GateWait};
 use pinnace_core::rollout::Convergence;
 use pinnace_core::swarm::TaskState;
-use pinnace_core::swarm::databases::patroni::{MemberCheck, PatroniCluster, Source};
+use pinnace_core::swarm::databases::patroni::{MemberCheck, PatroniCluster, SurveySource};
 use pinnace_core::text::command::Command;
 use pinnace_core::text::hint::Hint;
 use pinnace_core::text::problem::Problem;
@@ -15,7 +15,7 @@ use pinnace_core::time::span;
 use super::PatroniGate;
 use super::failed_starts::FailedStarts;
 use crate::execute::gates::peers::goes_back;
-use crate::execute::gates::{AGAIN, GateReading, Ruling};
+use crate::execute::gates::{AGAIN, GateReading, GateVerdict};
 use crate::execute::lease::LeaseLost;
 use crate::execute::run::ChangeRun;
 use crate::execute::watch::Watch;
@@ -28,7 +28,7 @@ const FAILING: u32 = 3;
 
 /// The progress of a restarted member towards replicating again.
 #[derive(Default)]
-pub(super) struct Recovery {
+pub(super) struct MemberRecovery {
     /// When the member last made progress. The stuck limit applies once to starting, and again to catching up.
     since: Option<Duration>,
     /// The primary's WAL position at the last check.
@@ -54,20 +54,20 @@ impl PatroniGate {
         run: &mut ChangeRun,
         watch: &mut Watch<'_>,
         sight: &GateReading<'_>,
-    ) -> Result<Ruling, LeaseLost> {
+    ) -> Result<GateVerdict, LeaseLost> {
         let started = sight.look.tasks.iter().find(|task| {
             task.desired == TaskState::Running
                 && matches!(task.state, TaskState::Starting | TaskState::Running)
                 && sight.look.is_fresh(task)
         });
         let Some(task) = started.filter(|_| watch.turn.step.image().is_some() && !self.recovery.has_passed) else {
-            return Ok(Ruling::Pass);
+            return Ok(GateVerdict::Pass);
         };
         if let Some(problem) = self.recovery.failed_starts.check(run, watch.turn.at, task).await {
-            return Ok(Ruling::Fail(problem));
+            return Ok(GateVerdict::Fail(problem));
         }
         if self.recovery.is_over {
-            return Ok(Ruling::Pass);
+            return Ok(GateVerdict::Pass);
         }
         let now = run.now();
         let (lack, ruling) = match &sight.verdict {
@@ -77,10 +77,10 @@ impl PatroniGate {
                 if !wait.is_stuck() && (!watch.up.value.is_empty() || goes_back(run, watch.turn)) =>
             {
                 self.recovery.since = None;
-                return Ok(Ruling::Pass);
+                return Ok(GateVerdict::Pass);
             }
             Convergence::Pending(wait) => {
-                (Problem::new(wait.to_string(), Hint::server_logs(&run.name_of(watch.turn.at))), Ruling::Pass)
+                (Problem::new(wait.to_string(), Hint::server_logs(&run.name_of(watch.turn.at))), GateVerdict::Pass)
             }
             Convergence::Converged => {
                 if self.recovery.looked.is_none() {
@@ -92,23 +92,24 @@ impl PatroniGate {
                     self.recovery.is_over = true;
                     return Ok(end);
                 }
-                (self.recovery.lack.clone(), Ruling::Wait(GateWait::Cluster(self.recovery.lack.why.clone())))
+                (self.recovery.lack.clone(), GateVerdict::Wait(GateWait::Cluster(self.recovery.lack.why.clone())))
             }
-            _ => return Ok(Ruling::Pass),
+            _ => return Ok(GateVerdict::Pass),
         };
         if now.saturating_sub(*self.recovery.since.get_or_insert(now)) < run.options.stuck {
             return Ok(ruling);
         }
-        Ok(Ruling::Fail(lack.causing(&format!("not ready after {}", span(run.options.stuck)))))
+        Ok(GateVerdict::Fail(lack.causing(&format!("not ready after {}", span(run.options.stuck)))))
     }
 
     /// Checks a restarted member once. Returns a ruling if the wait is over; otherwise records what is still wrong.
-    async fn look(&mut self, run: &mut ChangeRun, watch: &mut Watch<'_>) -> Result<Option<Ruling>, LeaseLost> {
-        let is_waived = self.rule.is_blind || run.progress.answered.contains(&Concern::WithoutPatroni(watch.turn.at));
+    async fn look(&mut self, run: &mut ChangeRun, watch: &mut Watch<'_>) -> Result<Option<GateVerdict>, LeaseLost> {
+        let is_waived =
+            self.rule.is_blind || run.progress.answered.contains(&ChangeRisk::WithoutPatroni(watch.turn.at));
         match self.survey(run, watch.turn.at).await? {
             Err(_) if is_waived => {
                 watch.note(run, "streaming replication was not checked: Patroni cannot be reached".to_owned());
-                return Ok(Some(Ruling::Pass));
+                return Ok(Some(GateVerdict::Pass));
             }
             Err(why) => {
                 let hint = Command::Logs(run.name_of(watch.turn.at)).shows("Patroni's output");
@@ -124,13 +125,13 @@ impl PatroniGate {
                         let is_back = watch.turn.direction == Direction::Back;
                         let proof = if is_back { "was rolled back, and works again" } else { proof };
                         let route = match source {
-                            Source::Port => "Patroni's port",
-                            Source::Exec => "docker exec",
-                            Source::Job => "a helper service",
-                            Source::Log => "the logs",
+                            SurveySource::Port => "Patroni's port",
+                            SurveySource::Exec => "docker exec",
+                            SurveySource::Job => "a helper service",
+                            SurveySource::Log => "the logs",
                         };
                         watch.note(run, format!("{proof} (checked through {route})"));
-                        return Ok(Some(Ruling::Pass));
+                        return Ok(Some(GateVerdict::Pass));
                     }
                 }
                 if let Some(end) = self.behind_failing_leader(run, watch, &cluster).await? {
@@ -156,7 +157,7 @@ impl PatroniGate {
             && member.received >= mark
             && recovery.since.is_some_and(|since| run.now() >= since + no_gain)
         {
-            run.progress.answered.insert(Concern::DelayedReplica(self.rule.service.clone()));
+            run.progress.answered.insert(ChangeRisk::DelayedReplica(self.rule.service.clone()));
         }
     }
 
@@ -167,7 +168,7 @@ impl PatroniGate {
         run: &mut ChangeRun,
         watch: &mut Watch<'_>,
         cluster: &PatroniCluster,
-    ) -> Result<Option<Ruling>, LeaseLost> {
+    ) -> Result<Option<GateVerdict>, LeaseLost> {
         if cluster.leader().is_some_and(|leader| !leader.is(&self.rule.service)) {
             self.new_primary.look_for_crash(run, cluster);
         }
@@ -183,11 +184,11 @@ impl PatroniGate {
                     "streaming replication was not checked: the primary {name} is failing, and is rolled back next"
                 ),
             );
-            return Ok(Some(Ruling::Pass));
+            return Ok(Some(GateVerdict::Pass));
         }
         if !now.goes_back && now.passed.contains(service) {
             let problem = self.take_build_out(run, (service, name), "it accepts no writes").await?;
-            return Ok(Some(Ruling::Fail(problem.causing("cannot replicate"))));
+            return Ok(Some(GateVerdict::Fail(problem.causing("cannot replicate"))));
         }
         Ok(None)
     }

@@ -170,7 +170,7 @@ impl<'a> ChangeView<'a> {
         let stopped = self.names(&ids, |state| state == HealthState::Stopped);
         self.sentence(&stopped, ("is stopped", "are stopped"), lines);
         let wants_none =
-            |id: &&ServiceId| world.services.get(*id).is_some_and(|it| it.mode == ServiceMode::Replicated(0));
+            |id: &&ServiceId| world.services.get(*id).is_some_and(|service| service.mode == ServiceMode::Replicated(0));
         let stopping =
             self.names(&ids.into_iter().filter(wants_none).collect(), |state| state == HealthState::Updating);
         self.sentence(&stopping, ("is stopping", "are stopping"), lines);
@@ -204,24 +204,24 @@ impl<'a> ChangeView<'a> {
     /// Returns the names of the services that have no running task yet, and are waiting for or starting on a node that
     /// the change activated. The change itself is done as soon as the node accepts tasks.
     fn down_on_active_nodes(&self) -> Vec<String> {
-        let one = &self.model.clusters[self.screen.cluster];
+        let cluster_state = &self.model.clusters[self.screen.cluster];
         let steps = self.seen.plan.into_iter().flat_map(Plan::active).map(|(_, step)| step);
         let activated = steps.filter(|step| step.node_action() == Some(NodeAction::Activate));
         let nodes: BTreeSet<&NodeId> = activated.filter_map(|step| Some(&step.node()?.node)).collect();
         let is_down = |service: &&Service| {
-            let tasks = one.world.tasks(&service.id);
+            let tasks = cluster_state.world.tasks(&service.id);
             let starts = |task: &Task| {
                 let is_here = task.node.as_ref().is_none_or(|node| nodes.contains(node));
                 is_here && task.state < TaskState::Running && task.desired <= TaskState::Running
             };
             tasks.iter().any(starts)
                 && !tasks.iter().any(|task| task.state == TaskState::Running)
-                && one.world.candidates(service).iter().any(|node| nodes.contains(&node.id))
+                && cluster_state.world.candidates(service).iter().any(|node| nodes.contains(&node.id))
         };
         if nodes.is_empty() {
             return Vec::new();
         }
-        one.world.services.values().filter(is_down).map(|service| clean(&service.name)).collect()
+        cluster_state.world.services.values().filter(is_down).map(|service| clean(&service.name)).collect()
     }
 
     /// Reports that another tool has edited the service of step `at`, and what the service runs now.
@@ -241,18 +241,18 @@ impl<'a> ChangeView<'a> {
         self.sentence(&self.names(&before, HealthState::is_trouble), as_before, lines);
     }
 
-    fn sentence(&self, names: &[String], (one, several): (&str, &str), lines: &mut Vec<Line<'static>>) {
+    fn sentence(&self, names: &[String], (singular, several): (&str, &str), lines: &mut Vec<Line<'static>>) {
         if !names.is_empty() {
-            let verb = if names.len() == 1 { one } else { several };
+            let verb = if names.len() == 1 { singular } else { several };
             self.say(StyleRole::Waiting, &format!("{} {verb}.", join_names(names, NAMED)), lines);
         }
     }
 
     /// Returns the names of the given services whose health state matches the predicate.
     fn names(&self, ids: &BTreeSet<&ServiceId>, is_meant: impl Fn(HealthState) -> bool) -> Vec<String> {
-        let one = &self.model.clusters[self.screen.cluster];
-        let meant = ids.iter().filter(|id| is_meant(one.world.state(id)));
-        meant.filter_map(|id| one.world.services.get(*id)).map(|service| clean(&service.name)).collect()
+        let cluster_state = &self.model.clusters[self.screen.cluster];
+        let meant = ids.iter().filter(|id| is_meant(cluster_state.world.state(id)));
+        meant.filter_map(|id| cluster_state.world.services.get(*id)).map(|service| clean(&service.name)).collect()
     }
 
     /// Returns the services that the change affects, including those with tasks on a drained node. A drain counts as

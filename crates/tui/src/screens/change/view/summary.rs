@@ -21,7 +21,7 @@ use crate::widgets::styled_text::{StyledText, styled};
 
 /// The state of a service that was failing before the change, ordered from worst to best.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-enum Recovery {
+enum RepairState {
     StillFailing,
     Unknown,
     Stopped,
@@ -125,7 +125,7 @@ impl ChangeView<'_> {
     }
 
     fn fixes(&self) -> StyledText {
-        let Some(local) = self.seen.local.filter(|local| local.troubled_before.is_some()) else {
+        let Some(local) = self.seen.local.filter(|local| local.unhealthy_before.is_some()) else {
             return self.stored_failures();
         };
         if self.seen.progress.ended.is_none() || self.screen.has_more_to_apply(self.seen) {
@@ -141,14 +141,14 @@ impl ChangeView<'_> {
                 let Some(service) = cluster.world.services.get(id) else { continue };
                 let repair = change.progress.effects.get(&service.name).and_then(|effect| effect.repair.as_ref());
                 let recovery = match (repair.map(|repair| repair.end), Status::of(&cluster.world, service).condition) {
-                    (Some(RepairEnd::Unknown), _) => Recovery::Unknown,
-                    (_, Condition::Stopped) => Recovery::Stopped,
-                    (_, Condition::Failing) | (Some(RepairEnd::Failed), Condition::AtRisk) => Recovery::StillFailing,
-                    (Some(RepairEnd::Helped), _) => Recovery::Works,
-                    _ if change.progress.is_too_early() => Recovery::Unknown,
-                    (_, Condition::Ok | Condition::Finished) if !is_failing(&cluster.world, id) => Recovery::Works,
-                    _ if cluster.world.recurring_error(id).is_some() => Recovery::StillFailing,
-                    _ => Recovery::Unknown,
+                    (Some(RepairEnd::Unknown), _) => RepairState::Unknown,
+                    (_, Condition::Stopped) => RepairState::Stopped,
+                    (_, Condition::Failing) | (Some(RepairEnd::Failed), Condition::AtRisk) => RepairState::StillFailing,
+                    (Some(RepairEnd::Helped), _) => RepairState::Works,
+                    _ if change.progress.is_too_early() => RepairState::Unknown,
+                    (_, Condition::Ok | Condition::Finished) if !is_failing(&cluster.world, id) => RepairState::Works,
+                    _ if cluster.world.recurring_error(id).is_some() => RepairState::StillFailing,
+                    _ => RepairState::Unknown,
                 };
                 services.push((recovery, name.clone(), (cluster, service), &change.failures));
             }
@@ -160,16 +160,16 @@ impl ChangeView<'_> {
         let names: Vec<String> =
             services.iter().filter(|(own, ..)| own == worst).map(|(_, name, ..)| name.clone()).collect();
         match worst {
-            Recovery::StillFailing => {
+            RepairState::StillFailing => {
                 let text = format!("✖ {} still failing", with_verb(&names, ["is", "are"]));
                 quoting(self.model, (StyleRole::Failing, text), &error_of(&cluster.world, &cluster.facts, service))
             }
-            Recovery::Unknown => styled(
+            RepairState::Unknown => styled(
                 StyleRole::Waiting,
                 format!("? too early to tell whether {} recovered", with_verb(&names, ["has", "have"])),
             ),
-            Recovery::Stopped => styled(StyleRole::Text, format!("{} stopped", with_verb(&names, ["is", "are"]))),
-            Recovery::Works => {
+            RepairState::Stopped => styled(StyleRole::Text, format!("{} stopped", with_verb(&names, ["is", "are"]))),
+            RepairState::Works => {
                 let text = format!("✓ {} again; before", with_verb(&names, ["works", "work"]));
                 quoting(self.model, (StyleRole::Ok, text), &before.error)
             }

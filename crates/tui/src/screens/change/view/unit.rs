@@ -89,12 +89,12 @@ impl ChangeView<'_> {
 
     /// Adds the error from the service's log and the most likely cause. Adds nothing if the group has a newer change.
     fn cause(&self, planned: Option<&Step>, lines: &mut Vec<Line<'static>>) {
-        let one = &self.model.clusters[self.screen.cluster];
-        let newest = one.world.history(&self.screen.group).newest_first().next();
+        let cluster_state = &self.model.clusters[self.screen.cluster];
+        let newest = cluster_state.world.history(&self.screen.group).newest_first().next();
         let is_newest = self.seen.entry.zip(newest).is_none_or(|(own, newest)| own.ticket.seq == newest.ticket.seq);
         if is_newest
-            && let Some(service) = planned.and_then(|step| one.world.services.get(step.service()?.id))
-            && let Some(found) = ServiceReport::of(&one.world, &one.facts, service).diagnosis
+            && let Some(service) = planned.and_then(|step| cluster_state.world.services.get(step.service()?.id))
+            && let Some(found) = ServiceReport::of(&cluster_state.world, &cluster_state.facts, service).diagnosis
         {
             if let Some(words) = &found.last_words {
                 self.say(StyleRole::Failing, &format!("{}: {words}", found.log_label()), lines);

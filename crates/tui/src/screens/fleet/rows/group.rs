@@ -50,7 +50,7 @@ pub(super) struct GroupSummary {
     /// The number of services, missing ones included.
     pub count: usize,
     /// The number of services that are not healthy or no longer exist.
-    pub troubled: usize,
+    pub unhealthy: usize,
     /// The services that do not run their pinned image, each with that pinned image.
     pub drifted: Vec<(ServiceId, String)>,
 }
@@ -167,7 +167,7 @@ impl<'a> GroupMembers<'a> {
         let loss =
             self.services.iter().map(|member| ServiceLoss::of(view.world, &member.service.id)).fold(caused, Ord::min);
         let roots = self.services.iter().filter_map(|member| causes(view.world).roots.get(&member.service.id));
-        let mut victims = roots.flat_map(|root| root.victims.iter().chain(&root.erring));
+        let mut victims = roots.flat_map(|root| root.victims.iter().chain(&root.logging_errors));
         let loud = self.services.iter().filter(|member| member.urgency() != Urgency::Healthy).count();
         let due = |GroupMember { service, .. }: &GroupMember<'_>| {
             Some((service.id.clone(), view.due(key, self.pins.as_ref(), service)?))
@@ -181,7 +181,7 @@ impl<'a> GroupMembers<'a> {
                 .any(|member| member.has_concern && has_own_errors(view.world, member.service)),
             loss: if self.missing.is_empty() { loss } else { ServiceLoss::Whole },
             count: self.services.len() + self.missing.len(),
-            troubled: loud + self.missing.len(),
+            unhealthy: loud + self.missing.len(),
             drifted: self.services.iter().filter_map(due).collect(),
         }
     }
@@ -216,7 +216,7 @@ impl<'a> GroupMembers<'a> {
             running: unfinished().map(|health| health.running).sum(),
             desired: unfinished().map(|health| health.desired).sum(),
             services: self.services.len() + self.missing.len(),
-            troubled: self.healths().filter(|health| health.state.is_trouble()).count() + self.missing.len(),
+            unhealthy: self.healths().filter(|health| health.state.is_trouble()).count() + self.missing.len(),
             images: images.into_iter().map(str::to_owned).collect(),
             drifted: self.services.iter().filter(has_drifted).count(),
             returned: self.services.iter().filter(|member| member.has_returned).count(),

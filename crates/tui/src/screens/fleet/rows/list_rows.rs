@@ -19,14 +19,14 @@ pub(crate) struct RowTotals {
     pub rows: usize,
     pub lines: usize,
     /// The number of rows that need attention.
-    pub troubled: usize,
+    pub unhealthy: usize,
 }
 
 impl AddAssign for RowTotals {
     fn add_assign(&mut self, more: Self) {
         self.rows += more.rows;
         self.lines += more.lines;
-        self.troubled += more.troubled;
+        self.unhealthy += more.unhealthy;
     }
 }
 
@@ -36,7 +36,7 @@ impl From<Vec<FleetRow>> for ListRows {
         let mut sum = RowTotals::default();
         above.push(sum);
         for row in &rows {
-            sum += RowTotals { rows: 1, lines: row.lines(), troubled: usize::from(row.is_trouble()) };
+            sum += RowTotals { rows: 1, lines: row.lines(), unhealthy: usize::from(row.is_trouble()) };
             above.push(sum);
         }
         Self { rows, above }
@@ -59,7 +59,7 @@ impl ListRows {
         RowTotals {
             rows: end.rows.saturating_sub(start.rows),
             lines: end.lines.saturating_sub(start.lines),
-            troubled: end.troubled.saturating_sub(start.troubled),
+            unhealthy: end.unhealthy.saturating_sub(start.unhealthy),
         }
     }
 

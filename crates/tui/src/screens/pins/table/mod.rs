@@ -15,7 +15,7 @@ use pinnace_core::pins::PinScope;
 use pinnace_core::plan::Goal;
 use pinnace_core::reference::ImageRef;
 use pinnace_core::refresh::{Remark, RemarkKind};
-use pinnace_core::report::updates::{self, Level, Offer, Outdated, Survey};
+use pinnace_core::report::updates::{self, Level, Offer, Outdated, UpdateFinder};
 use pinnace_core::swarm::id::ServiceId;
 use pinnace_core::swarm::{GroupKey, Service};
 use pinnace_core::world::World;
@@ -39,7 +39,7 @@ pub struct PinTable {
     /// True on the refresh screen, where the table covers all groups.
     pub(super) is_of_all_groups: bool,
     pub(super) scroll: ListState,
-    pub(super) survey: Survey,
+    pub(super) survey: UpdateFinder,
     /// The available updates for each row, keyed by the row's first service.
     pub(super) newer: BTreeMap<ServiceId, Outdated>,
     /// The reasons why a refresh would skip some services.
@@ -58,7 +58,7 @@ impl PinTable {
             rows: Vec::new(),
             is_of_all_groups: false,
             scroll: ListState::default(),
-            survey: Survey::default(),
+            survey: UpdateFinder::default(),
             newer: BTreeMap::new(),
             remarks: Vec::new(),
             usual_level,

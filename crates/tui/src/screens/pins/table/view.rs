@@ -15,7 +15,7 @@ use pinnace_core::pins::{self, MANIFEST, PinDoc};
 use pinnace_core::reference::{ImageRef, short};
 use pinnace_core::refresh::RemarkKind;
 use pinnace_core::report::summary::Status;
-use pinnace_core::report::updates::{Level, OLD_BASE, Offer, Unread, describe_build};
+use pinnace_core::report::updates::{Level, OLD_BASE, Offer, UnreadRegistryData, describe_build};
 use pinnace_core::swarm::{HealthState, Service};
 use pinnace_core::text::name_list::counted;
 use pinnace_core::text::sanitize::clean;
@@ -31,7 +31,7 @@ use crate::model::clusters::ClusterState;
 use crate::model::widest::HEADROOM;
 use crate::prompts::TextDialog;
 use crate::screens::pins::text::EditedPins;
-use crate::widgets::image_checks::{CHECK, Check, CheckedImage};
+use crate::widgets::image_checks::{CHECK, CheckedImage, ImageCheckItem};
 use crate::widgets::pane::{LabelledText, Pane, Title};
 use crate::widgets::styled_text::{StyledText, styled};
 use crate::widgets::symbols::{self, ShownStatus};
@@ -239,7 +239,7 @@ pub(super) fn findings<'a>(model: &Model, table: &'a PinTable, row: &PinRow) -> 
     found
 }
 
-fn checks(model: &Model, table: &PinTable, row: &PinRow) -> Vec<Check> {
+fn checks(model: &Model, table: &PinTable, row: &PinRow) -> Vec<ImageCheckItem> {
     let cluster = &model.clusters[table.cluster];
     let findings = findings(model, table, row);
     let judged = table.drafts.get(&row.group).filter(|text| text.judged.is_some());
@@ -248,7 +248,7 @@ fn checks(model: &Model, table: &PinTable, row: &PinRow) -> Vec<Check> {
         return findings
             .into_iter()
             .filter(is_notable)
-            .map(|finding| Check::of_finding(model, finding, None))
+            .map(|finding| ImageCheckItem::of_finding(model, finding, None))
             .collect();
     };
     let key = row.key_in(&text.doc);
@@ -256,7 +256,7 @@ fn checks(model: &Model, table: &PinTable, row: &PinRow) -> Vec<Check> {
     let services: Vec<&Service> = row.members(&cluster.world).filter(is_decided).collect();
     let mut checks = CheckedImage { cluster, services: &services, image }.checks(model, findings);
     if services.is_empty() {
-        checks.insert(0, Check::overridden());
+        checks.insert(0, ImageCheckItem::overridden());
     }
     checks
 }
@@ -308,7 +308,7 @@ pub(crate) fn details(model: &Model, table: &PinTable) -> Option<TextDialog> {
 }
 
 /// Returns the pin text's first error if that error belongs to no row. Such an error blocks every pin.
-fn error_outside_rows(model: &Model, table: &PinTable, text: &EditedPins) -> Option<Check> {
+fn error_outside_rows(model: &Model, table: &PinTable, text: &EditedPins) -> Option<ImageCheckItem> {
     let world = &model.clusters[table.cluster].world;
     let placed = text.placed.iter().find(|placed| placed.finding.severity == Severity::Error)?;
     let key = model.config.keymap.keys_for(model.focus.screen, Action::PinView)?;
@@ -317,7 +317,7 @@ fn error_outside_rows(model: &Model, table: &PinTable, text: &EditedPins) -> Opt
         text.line_of(placed.at.start) + 1,
         placed.finding.message
     );
-    table.rows.iter().all(|row| !row.owns(placed, world)).then(|| Check::error("", words))
+    table.rows.iter().all(|row| !row.owns(placed, world)).then(|| ImageCheckItem::error("", words))
 }
 
 /// Lists the pane's facts about a row: the running image, the origin of the pin, and the available updates.
@@ -381,7 +381,7 @@ fn about(model: &Model, table: &PinTable, row: &PinRow) -> Vec<LabelledText> {
         };
         facts.push(LabelledText::new(remark.kind.label(), StyleRole::Text, clean(&format!("{}{hint}", remark.text))));
     }
-    if outdated.unread.contains(&Unread::Dates) && !outdated.is_pending {
+    if outdated.unread.contains(&UnreadRegistryData::Dates) && !outdated.is_pending {
         remarks.extend(key(Action::Refresh).map(|key| format!("press {key} to load the dates of all commits")));
     }
     facts.extend(remarks.iter().map(|remark| LabelledText::new("", StyleRole::Dim, clean(remark))));
