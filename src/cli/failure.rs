@@ -56,30 +56,20 @@ pub struct Failure {
     /// What the operator can do about the error. Empty if there is no advice.
     pub hint: String,
     pub exit: Exit,
-    /// What kept a change from starting, for a report that already says that the change did not start. Set by
-    /// [`Self::not_started`].
-    obstacle: Option<String>,
 }
 
 impl Failure {
-    pub fn new(exit: Exit, message: impl Into<String>, hint: impl Into<String>) -> Self {
-        Self { message: message.into(), hint: hint.into(), exit, obstacle: None }
+    pub(super) fn new(exit: Exit, message: impl Into<String>, hint: impl Into<String>) -> Self {
+        Self { message: message.into(), hint: hint.into(), exit }
     }
 
-    #[must_use]
-    pub fn with_hint(self, hint: impl Into<String>) -> Self {
+    pub(super) fn with_hint(self, hint: impl Into<String>) -> Self {
         Self { hint: hint.into(), ..self }
     }
 
     /// Reports that this failure kept a change from starting.
-    #[must_use]
-    pub fn not_started(self) -> Self {
-        Self { message: not_started(&self.message), obstacle: Some(self.message), ..self }
-    }
-
-    /// Returns what went wrong, without the words that [`Self::not_started`] adds.
-    pub fn cause(&self) -> &str {
-        self.obstacle.as_ref().unwrap_or(&self.message)
+    pub(super) fn not_started(self) -> StartFailure {
+        StartFailure { failure: Self { message: not_started(&self.message), ..self }, cause: self.message }
     }
 
     /// Prints the message and the hint to stderr, and returns the exit code.
@@ -102,17 +92,45 @@ impl From<NameMatchError> for Failure {
     }
 }
 
+/// A failure to start a change. A refresh lists the cause beside the update, where "not started" is said already.
+#[derive(Debug)]
+pub struct StartFailure {
+    pub failure: Failure,
+    /// What went wrong, without the words that [`Failure::not_started`] adds.
+    pub cause: String,
+}
+
+impl From<Failure> for StartFailure {
+    fn from(failure: Failure) -> Self {
+        Self { cause: failure.message.clone(), failure }
+    }
+}
+
+impl From<StartFailure> for Failure {
+    fn from(start: StartFailure) -> Self {
+        start.failure
+    }
+}
+
 impl From<StartRefusal> for Failure {
+    fn from(refusal: StartRefusal) -> Self {
+        StartFailure::from(refusal).into()
+    }
+}
+
+impl From<StartRefusal> for StartFailure {
     fn from(refusal: StartRefusal) -> Self {
         use StartRefusal::{
             CutOff, Fault, GroupBusy, JournalRefused, Lost, Misplaced, Newer, NotJournaled, NumberBlocked, Stale,
             Unknown,
         };
-        let failure = |exit| Self::new(exit, refusal.to_string(), refusal.hint());
+        let failure = |exit| Failure::new(exit, refusal.to_string(), refusal.hint());
         match refusal {
             CutOff(_) | Fault(_) | JournalRefused(_) => failure(Exit::Unusable).not_started(),
             NotJournaled { .. } | NumberBlocked { .. } | Unknown { .. } => failure(Exit::Choice).not_started(),
-            Stale { .. } | GroupBusy { .. } | Lost { .. } | Newer { .. } | Misplaced { .. } => failure(Exit::Choice),
+            Stale { .. } | GroupBusy { .. } | Lost { .. } | Newer { .. } | Misplaced { .. } => {
+                failure(Exit::Choice).into()
+            }
         }
     }
 }

@@ -28,6 +28,7 @@ use crate::cli::args::{OnErrors, OnFailureArg, PinArgs, PlanApplyArgs, PlanArgs,
 use crate::cli::connect::cluster_guard::{admit_change, admit_journal_write, consent};
 use crate::cli::connect::session::{CliContext, Session};
 use crate::cli::end_signals::EndSignals;
+use crate::cli::failure::StartFailure;
 use crate::cli::{Exit, Failure, releases, trouble, usage};
 use crate::out::{Printer, Stream};
 
@@ -157,7 +158,7 @@ pub(super) async fn compare_secrets(session: &Session, names: &[String]) -> Resu
         if !session.cluster.docker.is_same_secret(name).await? {
             let message =
                 format!("the secret {name} already exists with different content, which Docker cannot change");
-            return Err(trouble(message, Rotate::HINT).not_started());
+            return Err(trouble(message, Rotate::HINT).not_started().into());
         }
     }
     Ok(())
@@ -216,7 +217,7 @@ pub(super) async fn carry_out(
     how: &SharedApplyArgs,
     rerun: Option<Rerun>,
     json: bool,
-) -> Result<(Progress, RunOutcome), Failure> {
+) -> Result<(Progress, RunOutcome), StartFailure> {
     let (change, plan) = (change_id(session.cluster.docker.process(), &admitted), &admitted.plan().clone());
     let start = ExecutionStart::prepare(&session.cluster, admitted, change, |ticket| {
         rerun.is_some_and(|rerun| rerun.is_silent(ticket))

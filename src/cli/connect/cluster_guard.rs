@@ -23,6 +23,7 @@ use pinnace_engine::docker::DockerError;
 use super::clusters::{ClusterChoice, ClusterReach, contexts, guard_of, matching_cluster_settings};
 use super::session::Session;
 use crate::cli::args::SharedApplyArgs;
+use crate::cli::failure::StartFailure;
 use crate::cli::{Exit, Failure};
 
 /// How long a guarded cluster gets to report its swarm id, which shows whether it is the swarm about to be changed.
@@ -45,7 +46,11 @@ pub fn consent(how: &SharedApplyArgs) -> Consent {
 ///
 /// # Errors
 /// If a requirement is not met. The error describes the first such requirement, and the flag that meets it.
-pub async fn admit_change(session: &Session, request: Request<'_>, how: &SharedApplyArgs) -> Result<Admitted, Failure> {
+pub async fn admit_change(
+    session: &Session,
+    request: Request<'_>,
+    how: &SharedApplyArgs,
+) -> Result<Admitted, StartFailure> {
     let (protection, cluster) = &guard_before_write(session).await?;
     let guard = Guard { cluster, protection: *protection, ..session.own_guard() };
     let (Request::Apply { draft: PlanDraft { plan, .. }, .. } | Request::TakeOver { plan, .. }) = request;
@@ -61,7 +66,10 @@ pub async fn admit_change(session: &Session, request: Request<'_>, how: &SharedA
 pub async fn admit_journal_write(session: &Session, named: Option<&str>) -> Result<(), Failure> {
     let (protection, cluster) = &guard_before_write(session).await?;
     let guard = Guard { cluster, protection: *protection, ..session.own_guard() };
-    guard.journal_need(named).and_then(|need| guard_refusal(&need, cluster)).map_or(Ok(()), Err)
+    guard
+        .journal_need(named)
+        .and_then(|need| guard_refusal(&need, cluster))
+        .map_or(Ok(()), |refusal| Err(refusal.into()))
 }
 
 /// True if releases are enabled and the cluster is not read-only. A protected cluster needs no confirmation, because
@@ -79,7 +87,7 @@ pub async fn guarded(session: Session) -> Session {
 }
 
 /// Builds the error for a need that comes from the cluster's guard. Returns `None` for a need that comes from the plan.
-fn guard_refusal(need: &Need, cluster: &str) -> Option<Failure> {
+fn guard_refusal(need: &Need, cluster: &str) -> Option<StartFailure> {
     let (why, hint) = match need {
         Need::Locked(mistake) => (
             format!("cluster {cluster} is read-only, because the configuration has an error"),
@@ -98,7 +106,7 @@ fn guard_refusal(need: &Need, cluster: &str) -> Option<Failure> {
     Some(Failure::new(Exit::Choice, why, hint).not_started())
 }
 
-fn plan_refusal(need: &Need, plan: &Plan, how: &SharedApplyArgs) -> Failure {
+fn plan_refusal(need: &Need, plan: &Plan, how: &SharedApplyArgs) -> StartFailure {
     let roles_unknown =
         plan.findings.iter().any(|found| found.is(Code::RolesUnknown) && found.severity == Severity::Warning);
     let list = match need {
@@ -121,7 +129,7 @@ fn plan_refusal(need: &Need, plan: &Plan, how: &SharedApplyArgs) -> Failure {
 }
 
 /// Returns the swarm's strictest protection, and the name of the cluster that this protection is configured for.
-async fn guard_before_write(session: &Session) -> Result<(WriteProtection, String), Failure> {
+async fn guard_before_write(session: &Session) -> Result<(WriteProtection, String), StartFailure> {
     ask_guarded_clusters(session).await.map_err(|fault| {
         let why = format!("cannot check whether a guard applies to this swarm: {}", fault.why());
         Failure::new(Exit::Unusable, why, fault.hint()).not_started()

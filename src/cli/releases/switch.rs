@@ -135,5 +135,5 @@ fn acknowledge(removal: &RemovalArgs, what: &str) -> Result<(), Failure> {
         return Ok(());
     }
     let message = format!("this removes {what}, and cannot be undone");
-    Err(Failure::new(Exit::Choice, message, "add `--ack` to confirm").not_started())
+    Err(Failure::new(Exit::Choice, message, "add `--ack` to confirm").not_started().into())
 }

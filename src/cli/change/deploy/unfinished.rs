@@ -124,7 +124,9 @@ pub(in crate::cli::change) async fn plan_of(
 }
 
 fn not_started(ticket: &ChangeTicket, why: &str, hint: String) -> Failure {
-    Failure::new(Exit::Choice, format!("change {} by {} {why}", ticket.name(), ticket.labels.by), hint).not_started()
+    Failure::new(Exit::Choice, format!("change {} by {} {why}", ticket.name(), ticket.labels.by), hint)
+        .not_started()
+        .into()
 }
 
 /// How a deploy dealt with an earlier, unfinished change of its stack.

@@ -24,6 +24,7 @@ use crate::cli::change::result::ChangeResult;
 use crate::cli::connect::cluster_guard::admit_change;
 use crate::cli::connect::session::Session;
 use crate::cli::end_signals::EndSignals;
+use crate::cli::failure::StartFailure;
 use crate::cli::{Exit, Failure};
 use crate::out::Document;
 
@@ -106,20 +107,21 @@ impl<'a> RefreshRun<'a> {
         while let Some(at) = self.queue.next_turn() {
             if let Some(signal) = self.signals.as_mut().and_then(|signals| signals.next().now_or_never()) {
                 self.queue.stop(format!("the refresh was stopped by {signal}"));
-            } else if let Err(failure) = Box::pin(self.take_turn(at)).await {
-                self.queue.stop(failure.cause().to_owned());
+            } else if let Err(StartFailure { failure, cause }) = Box::pin(self.take_turn(at)).await {
+                self.queue.stop(cause);
                 return Err(failure);
             }
         }
         Ok(())
     }
 
-    async fn take_turn(&mut self, at: usize) -> Result<(), Failure> {
+    async fn take_turn(&mut self, at: usize) -> Result<(), StartFailure> {
         let (session, goal) = (self.session, &self.goals[&at]);
         let mut world = session.world().await?;
         self.facts.forget_databases(goal.group());
         self.facts.expire_for_next_plan();
-        let draft = &session.cluster.draft(goal, &self.options, &mut world, &mut self.facts).await?;
+        let draft =
+            &session.cluster.draft(goal, &self.options, &mut world, &mut self.facts).await.map_err(Failure::from)?;
         let freshness = &self.queue.freshness(at, draft, &world);
         match freshness {
             Freshness::UpToDate => {
@@ -134,7 +136,7 @@ impl<'a> RefreshRun<'a> {
         Ok(())
     }
 
-    async fn carry_out(&mut self, at: usize, admitted: Admitted, rerun: Option<Rerun>) -> Result<(), Failure> {
+    async fn carry_out(&mut self, at: usize, admitted: Admitted, rerun: Option<Rerun>) -> Result<(), StartFailure> {
         let (session, output, plan) = (self.session, self.asked.output, admitted.plan().clone());
         let is_silent = output != Output::Text;
         if !is_silent && self.signals.is_none() {
@@ -146,8 +148,8 @@ impl<'a> RefreshRun<'a> {
             match Box::pin(apply::carry_out(session, admitted, &self.asked.how, rerun, is_silent)).await {
                 Ok(ended) => ended,
                 // Another change of the same group started first.
-                Err(refusal) if refusal.exit == Exit::Choice => {
-                    self.queue.refuse(at, refusal.cause().to_owned());
+                Err(refusal) if refusal.failure.exit == Exit::Choice => {
+                    self.queue.refuse(at, refusal.cause);
                     return Ok(());
                 }
                 Err(failure) => return Err(failure),
