@@ -85,7 +85,7 @@ impl<'a> InspectionInput<'a> {
     }
 
     /// Returns the image for each inspected platform, in the order of the index.
-    pub fn platform_details(&self) -> Result<Vec<PlatformDetails<'a>>, MissingInfo> {
+    pub(crate) fn platform_details(&self) -> Result<Vec<PlatformDetails<'a>>, MissingInfo> {
         let about = self.image_info()?;
         if about.entries.is_empty() {
             let platform = about.platform.as_ref();

@@ -94,7 +94,7 @@ impl ImageState {
     }
 
     /// Rebuilds the displayed sections from the current facts, including any error about the contract.
-    pub fn rebuild_sections(&mut self, model: &Model) {
+    pub(crate) fn rebuild_sections(&mut self, model: &Model) {
         let mut sections = self.view(&model.clusters[self.cluster]).sections(model.now, model.offset);
         if let Some(ContractLookup::Missing { name, why, hint }) = &self.contract {
             let line = |tone, key: &str, text: &str| LabelledLine { key: key.to_owned(), text: text.into(), tone };
