@@ -176,7 +176,7 @@ impl Wait {
     /// waiting.
     pub fn standalone(&self) -> String {
         match self {
-            Self::Ending { .. } | Self::Gate(GateWait::OldServer { .. }) => self.to_string(),
+            Self::Ending { .. } | Self::Gate(GateWait::OldServer { .. } | GateWait::Turn) => self.to_string(),
             _ => format!("waiting: {self}"),
         }
     }
