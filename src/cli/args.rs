@@ -856,7 +856,7 @@ pub struct DemoArgs {
     /// `--context data` chooses the swarm with databases.
     #[arg(long, conflicts_with = "record")]
     pub shell: bool,
-    /// Only read to say how commands are tried.
+    /// Collects a command after `demo`, so that the error can suggest `--shell` instead.
     #[arg(hide = true, trailing_var_arg = true)]
     pub command: Vec<String>,
     #[command(flatten)]
@@ -901,7 +901,7 @@ pub struct LogsArgs {
     /// Start with at most this many lines of each task; `all` is 50,000
     #[arg(long, short = 'n', value_name = "N|all", value_parser = line_count)]
     pub tail: Option<u32>,
-    /// Accepted as `docker service logs` does: lines always have their times
+    /// Accepted for compatibility with `docker service logs`. Lines always have timestamps.
     #[arg(long, short, hide = true)]
     pub timestamps: bool,
     /// Follow the log until ctrl-c

@@ -54,10 +54,10 @@ pub struct DeployArgs {
     /// When Docker asks the registry for an image's digest and platforms
     #[arg(long, value_name = "WHEN", default_value = "always", value_parser = ["always", "changed", "never"], hide_short_help = true)]
     pub resolve_image: String,
-    /// Taken for Docker's sake: a deploy always waits
+    /// Accepted for compatibility with `docker stack deploy`. A deploy always waits.
     #[arg(long, short, hide = true, num_args = 0..=1, require_equals = true, default_missing_value = "true")]
     pub detach: Option<bool>,
-    /// Taken for Docker's sake: there are no progress bars to suppress
+    /// Accepted for compatibility with `docker stack deploy`, and ignored. There are no progress bars to suppress.
     #[arg(long, short, hide = true, num_args = 0..=1, require_equals = true, default_missing_value = "true")]
     pub quiet: Option<bool>,
     #[command(flatten)]
@@ -124,7 +124,7 @@ impl std::fmt::Debug for VerifyArgs {
 pub struct SetArgs {
     /// A service; also STACK/SERVICE
     pub service: String,
-    /// Taken only to be refused without an echo: it is likely a value
+    /// Collects extra arguments, so that they can be rejected without being printed. They may be secret values.
     #[arg(hide = true)]
     pub stray: Vec<String>,
     /// Add or change an environment variable
