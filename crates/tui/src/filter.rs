@@ -150,8 +150,8 @@ impl FleetFilter {
         (wants, answers.contains(&None))
     }
 
-    /// True if a service passes the filter. A term about image contents that are still unknown counts as a match.
-    /// `has_drifted` is called only if a term has to be compared with the service's badges.
+    /// True if a service passes the filter. A term that searches an image's contents counts as a match until those
+    /// contents are known. `has_drifted` is called only if a term could match a badge in the service's row.
     pub(crate) fn passes(
         &self,
         (world, facts): (&World, &Facts),

@@ -174,8 +174,8 @@ pub async fn run(cli: &CliContext, target: &str, all_nodes: bool, json: bool) ->
     Ok(if is_wrong { Exit::Trouble } else { Exit::Done })
 }
 
-/// True if a service that belongs to no incident has information that the chart lacks: a health check that has not
-/// passed yet, a next step, or the cause of past failures.
+/// True if a service that is not failing still deserves text below the stack's chart. That is the case if it has a
+/// health check that has not passed yet, a recommended next step, or a known cause of past failures.
 fn adds_to_chart(report: &ServiceReport<'_>, check: &[(&str, String)]) -> bool {
     let has_cause =
         report.diagnosis.iter().flat_map(|found| &found.suspects).any(|suspect| suspect.kind != SuspectKind::Unknown);

@@ -16,10 +16,12 @@ use crate::cli::connect::cluster_guard::{admit_journal_write, stores_releases};
 use crate::cli::connect::session::{CliContext, Session};
 use crate::cli::{Exit, Failure, releases};
 
-/// The maximum number of query rounds per group. Images that have not been found by then count as unrecorded.
+/// The maximum number of rounds of lookups to search a group's history. An image that has not been found by then is
+/// treated as missing from the history.
 const ROUNDS: usize = 20;
 
-/// Records each stable service whose image is not in the history yet, for one group or for all groups.
+/// Runs `pinnace record`, for one group or for all groups. Adds each stable service's image to the history, unless it
+/// is already there.
 pub async fn run(cli: &CliContext, group: Option<&str>, named: Option<&str>, json: bool) -> Result<Exit, Failure> {
     let session = Session::open(cli)?;
     session.warn_of_the_journal();
@@ -100,8 +102,8 @@ pub async fn run(cli: &CliContext, group: Option<&str>, named: Option<&str>, jso
     Ok(Exit::Done)
 }
 
-/// Returns the group's unrecorded deploys that have been stable for `settled`, and the names of the unrecorded services
-/// that are not stable yet.
+/// Finds the group's deploys that are missing from the history. Returns those that have been stable for `settled`, and
+/// the names of the services that are not stable yet.
 pub async fn unrecorded(
     session: &Session,
     world: &mut World,

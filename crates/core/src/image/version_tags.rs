@@ -15,7 +15,8 @@ use crate::text::clean;
 /// which does not count as a pull.
 const USUAL: usize = 24;
 const AT_ONCE: usize = 8;
-/// How many version tags a refresh compares before it replaces a build whose version is unknown.
+/// The maximum number of version tags to compare with a moving tag. `pinnace refresh` goes this far before it replaces
+/// a build whose version is unknown.
 const MOST: usize = 200;
 const LONGEST_VERSION: usize = 64;
 

@@ -14,7 +14,7 @@ use crate::swarm::{ChangeId, GroupKey};
 use crate::text::command::Command;
 use crate::time::Time;
 
-/// A log above this size in bytes counts as faulty, because pinnace never writes one that large.
+/// The size in bytes above which a log config in the journal counts as faulty. pinnace never writes one that large.
 const LARGE_LOG: usize = 128 * 1024;
 
 /// A Docker config of the journal, parsed as far as possible for the audit.
@@ -204,8 +204,8 @@ pub fn audit(
 struct Audit<'a, F> {
     tickets: BTreeMap<&'a str, BTreeMap<u64, (&'a AuditedConfig, &'a ChangeTicket)>>,
     records: BTreeMap<&'a str, &'a AuditedConfig>,
-    /// The ids of all changes that have a ticket. Tickets of a newer pinnace count too, because their records may be in
-    /// this version's format.
+    /// The ids of all changes that have a ticket, the config that holds a change's progress. Tickets in a newer format
+    /// are included, because the record (the plan) of such a change may still be in this version's format.
     changes: BTreeSet<&'a str>,
     /// The highest change number of each group, by group hash.
     numbers: BTreeMap<&'a str, u64>,
@@ -354,7 +354,8 @@ const NO_HARM: &str = "none, except for the space used: pinnace ignores the entr
 
 const UPDATE: &str = "upgrade pinnace: this version does not modify entries of a newer one";
 
-/// Describes the consequences if a change has no readable record.
+/// Describes the consequences if a change's record, the config that holds its plan, is missing or unreadable.
+/// `is_in_force` is true if the change set the group's current pins.
 fn harm_of(ticket: &ChangeTicket, is_in_force: bool) -> String {
     let group = &ticket.labels.group;
     if !ticket.labels.state.is_terminal() {

@@ -32,8 +32,8 @@ pub(crate) fn covered_by<'a>(key: &PinScope, group: &GroupKey, world: &'a World)
     services
 }
 
-/// Returns the scope that `--pin MEMBER=REF` and the console use for a member, which is a db node or a service. Returns
-/// `None` if the group has no such member.
+/// Returns the key under which `--pin MEMBER=REF` and the console store a member's pin. A member is a service or a
+/// pgEdge db node. Returns `None` if the group has no such member.
 pub fn key_for(world: &World, group: &GroupKey, member: &str) -> Option<PinScope> {
     let found = world.members_named(group, member).next()?;
     Some(key_by(group, found, member))

@@ -27,14 +27,14 @@ pub(crate) struct Inputs<'a> {
     /// The current time, for displayed ages only.
     pub now: Time,
     pub kind: PlanKind,
-    /// True if the plan is one update of a refresh. `goal` is then the equivalent edit of the pins.
+    /// True if `pinnace refresh` planned this update. `goal` is then the equivalent edit of the pins.
     pub is_refresh: bool,
-    /// The text of the group's current pins. `pins` is the parsed form, plus any pins in a pgEdge spec that the goal
-    /// clears.
+    /// The text of the group's current pin document. The field `pins` is the parsed document, plus any pins in a pgEdge
+    /// database spec that the goal clears.
     pub pins_before: Option<String>,
     pub pins: PinDoc,
-    /// The held change, such as a waiting canary, that this plan ends first. Only set for a rollback, or if the hold is
-    /// no longer in the service's spec.
+    /// An unfinished change that is holding a rollout, for example at a canary, and that has to end before this plan
+    /// starts. Only set if this plan is a rollback, or if the service's spec no longer holds the rollout.
     pub ends_hold: Option<EndedHold>,
     pub proposal: Option<&'a Proposal>,
     pub image_places: OnceCell<ImagePlaces>,
@@ -112,13 +112,14 @@ impl<'a> Inputs<'a> {
         if self.restores_release() { "the release" } else { "the file" }
     }
 
-    /// True if the plan deploys a stack file or restores a release. False for a hotfix.
+    /// True if the plan deploys a stack file or restores a release (a stored snapshot of specs). False for a hotfix,
+    /// which edits a service without a file.
     pub(super) fn deploys_file(&self) -> bool {
         self.proposal.is_some_and(|proposal| !proposal.files.is_empty())
     }
 
-    /// Returns a pin key that covers `service` and no other service. Reuses the effective key in `doc` if that key is
-    /// narrow enough.
+    /// Returns a pin key that covers `service` and no other service. If the service's current pin in `doc` covers only
+    /// that service, its key is reused.
     pub(super) fn own_key(&self, doc: &PinDoc, service: &Service) -> PinScope {
         let in_force = doc.effective(self.group, service).map(|(key, _)| key);
         let own = in_force.filter(|key| pinning::covered_by(key, self.group, self.world).len() == 1);
@@ -141,14 +142,14 @@ impl<'a> Inputs<'a> {
             && forbids_start_first(service).is_none()
     }
 
-    /// True if the plan switches the service to stop-first: the operator asked for that order, and the service needs
-    /// it.
+    /// True if the plan changes the service's update order to `stop-first`: the operator asked for that order, and the
+    /// service's old and new tasks could clash if they ran side by side.
     pub(super) fn switches_to_stop_first(&self, service: &Service) -> bool {
         self.options.replacing == UpdateOrderOption::StopFirst && self.can_switch_to_stop_first(service)
     }
 
-    /// True if the service needs stop-first and the plan may set that order. A deploy never sets the order, because a
-    /// proposed spec is written with its own update policy.
+    /// True if the plan may change the service's update order from `start-first` to `stop-first`, because old and new
+    /// tasks could clash. A deploy never does so, because it writes the new spec with that spec's own update policy.
     pub(super) fn can_switch_to_stop_first(&self, service: &Service) -> bool {
         self.proposal.is_none() && needs_stop_first(service)
     }

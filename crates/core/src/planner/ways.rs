@@ -13,8 +13,8 @@ use crate::text::command::Flag;
 use crate::time::Time;
 use crate::world::World;
 
-/// Plans a pin edit both directly and through the control plane, and returns the chosen plan. `None` if the goal offers
-/// no such choice.
+/// Plans a pin edit in two ways, as direct service updates and through pgEdge's control plane, and returns the plan
+/// that the options and settings select. Returns `None` if the goal offers no such choice.
 pub(super) fn plan(goal: &Goal, options: &PlanOptions, world: &World, facts: &Facts, now: Time) -> Option<PlanDraft> {
     let Goal::Pins { group, .. } = goal else { return None };
     world.control_plane_query(group, Effort::Plan, facts).filter(|_| options.spec_file.is_none())?;
@@ -58,7 +58,8 @@ fn first_error(draft: &PlanDraft) -> Option<&Finding> {
     draft.plan.findings.iter().find(|finding| finding.severity == Severity::Error)
 }
 
-/// Adds an info finding that states who applies the change, ahead of all other info findings.
+/// Adds a finding that says whether pinnace or pgEdge's control plane applies the change. It is listed before all other
+/// info findings.
 fn say_way(draft: &mut PlanDraft, message: &str, hint: Hint) {
     let findings = &mut draft.plan.findings;
     let at = findings.iter().position(|finding| finding.severity == Severity::Info).unwrap_or(findings.len());

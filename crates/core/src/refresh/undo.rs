@@ -14,19 +14,20 @@ use crate::world::World;
 
 #[derive(Clone, Debug)]
 pub struct RefreshUndo {
-    /// One rollback for each group, in the reverse order of the refresh.
+    /// One rollback for each group, in the opposite order to that in which `pinnace refresh` updated the groups.
     pub goals: Vec<Goal>,
     /// Remarks about services that are not rolled back, because their image has changed again since the refresh.
     pub remarks: Vec<Remark>,
 }
 
-/// Returns the start time that identifies the refresh to which `plan` belongs. Plans from older versions of pinnace
-/// lack this time, so each of them counts as a separate refresh.
+/// Returns the start time of the `pinnace refresh` run that made `plan`, which identifies that run. Plans from older
+/// versions of pinnace lack this time, so each of them counts as a separate run.
 pub fn began(plan: &Plan) -> Time {
     plan.refresh_began.unwrap_or(plan.created)
 }
 
-/// Lists the refresh updates in all loaded change records, newest first.
+/// Lists the changes that `pinnace refresh` made, newest first. Changes whose plan has not been read from the journal
+/// are left out.
 fn updates(world: &World) -> Vec<(&ChangeEntry, &Plan)> {
     let entries = world.histories().flat_map(GroupHistory::newest_first);
     let plans = entries.filter_map(|entry| Some((entry, &entry.record.as_ref()?.plan)));

@@ -11,8 +11,8 @@ use crate::text::hint::Hint;
 use crate::time::Time;
 use crate::world::World;
 
-/// True if the finding calls for a backup before the update. A refresh never takes this risk, whichever options are
-/// given.
+/// True if the finding shows that the update puts data at risk, as a new major version of a database does.
+/// `pinnace refresh` skips such an update, whichever options are given.
 pub fn risks_data(finding: &Finding) -> bool {
     [Code::MajorJump, Code::FamilyChange, Code::OneWayUpdate].into_iter().any(|code| finding.is(code))
 }
@@ -39,8 +39,8 @@ impl Refresh {
     }
 }
 
-/// Returns a remark that explains why a refresh must skip this plan, or `None` if the plan may be applied with the
-/// given `consent`.
+/// Returns a remark that explains why `pinnace refresh` must skip this plan, or `None` if the plan may be applied with
+/// the given `consent`.
 pub fn objection(draft: &PlanDraft, consent: &Consent) -> Option<Remark> {
     let plan = &draft.plan;
     let services = plan.steps.iter().filter(|step| step.action != StepAction::None && step.image().is_some());

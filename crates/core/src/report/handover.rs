@@ -37,7 +37,7 @@ use crate::world::{ConnectionState, World};
 
 /// The default period of a report, which is one work shift.
 const SHIFT: Duration = Duration::from_secs(12 * 3600);
-/// The maximum number of items in a Markdown section. `LENGTH` is the maximum number of characters in an item.
+/// The maximum number of items in a Markdown section.
 const ITEMS: usize = 20;
 const LENGTH: usize = 640;
 /// The maximum number of stacks that get a chart in a report.
@@ -79,7 +79,8 @@ pub struct Handover {
     pub wrong: Vec<String>,
     /// The changes and events of the period, oldest first.
     pub changed: Vec<String>,
-    /// The weight of each item in `changed`. `None` marks an item that is also listed in `rolled_back`.
+    /// The importance of each item in `changed`, in the same order. `None` marks an item that is also listed in
+    /// `rolled_back`.
     #[serde(skip)]
     weights: Vec<Option<Importance>>,
     pub rolled_back: Vec<String>,
@@ -126,8 +127,7 @@ pub fn services_needing_attention<'a>(world: &'a World, only: Only<'a>) -> Vec<&
     all
 }
 
-/// Lists the services that have a concern, such as logged errors, although their state needs no attention. Sorted by
-/// name.
+/// Lists the services whose state looks fine, but that have another problem, such as logged errors. Sorted by name.
 pub fn services_with_concerns<'a>(world: &'a World, only: Only<'a>) -> Vec<&'a Service> {
     let running = services(world, only).filter(|service| !world.state(&service.id).is_trouble());
     let mut all: Vec<_> = running.filter(|service| !concerns::of(world, service).is_empty()).collect();
@@ -254,8 +254,8 @@ impl Handover {
         all
     }
 
-    /// Selects at most `ITEMS` items of `changed`, in chronological order. Higher weights are preferred, and then newer
-    /// items.
+    /// Selects the `ITEMS` most important items of `changed`, and returns them in chronological order. Among equally
+    /// important items, the newer ones are kept.
     fn weightiest(&self) -> Vec<String> {
         let mut ranked: Vec<(Importance, usize)> =
             self.weights.iter().zip(0..).filter_map(|(weight, at)| Some(((*weight)?, at))).collect();

@@ -30,10 +30,11 @@ pub fn edited_by_others(plan: Option<&Plan>, progress: &Progress, world: &World)
     plan.active().filter(|(at, planned)| is_edited(*at, planned)).map(|(at, _)| at).collect()
 }
 
-/// Returns the indexes of the steps whose service or node contradicts the journal, in a change that no process is
-/// applying.
+/// Returns the indexes of the steps whose progress in the journal does not match the actual service or node. Use this
+/// for a change that no process is applying.
 ///
-/// For example, an update was never carried out or was reverted, or another tool made the update.
+/// For example, a step is marked as done but the service has its old image, or another tool has made an update that the
+/// step had not begun.
 pub fn contradicted(plan: Option<&Plan>, progress: &Progress, world: &World) -> BTreeSet<usize> {
     let Some(plan) = plan else { return BTreeSet::new() };
     let claimed = claimed(plan, progress, world);
@@ -55,7 +56,8 @@ fn is_after_claim(written: Option<SwarmTime>, claimed: Option<SwarmTime>) -> boo
 }
 
 /// True if a service or node contradicts the step's `state`: it has the old value although the step was applied, or the
-/// new value although the step was not. `held` shows which values it has.
+/// new value although the step was not. `held` says whether it currently has the old value, the new value, both or
+/// neither.
 fn contradicts(state: StepState, held: HeldValues, written: Option<SwarmTime>, claimed: Option<SwarmTime>) -> bool {
     let is_other = match state {
         StepState::Untouched | StepState::RolledBack => held.after && !held.before,
@@ -72,10 +74,11 @@ pub fn has_target(plan: &Plan, progress: &Progress, step: usize, object: EditedO
     compare(plan, progress, step, object).after
 }
 
-/// Checks whether `object` has a value from before the step at `at`, and whether it has the new value.
+/// Checks whether the service or node `object` has its old value, and whether it has the new value of the step at index
+/// `at`.
 ///
-/// All steps on the same object are considered. For example, a node that is drained together with others is paused
-/// first.
+/// Several steps can edit one object: a node that is drained together with others is paused first. The old value of an
+/// earlier step therefore counts as old, and the new value of a later step that has begun counts as new.
 fn compare(plan: &Plan, progress: &Progress, at: usize, object: EditedObject<'_>) -> HeldValues {
     let Some(planned) = plan.steps.get(at) else { return HeldValues::default() };
     let held = || {
@@ -89,8 +92,9 @@ fn compare(plan: &Plan, progress: &Progress, at: usize, object: EditedObject<'_>
     }
 }
 
-/// True if another tool changed a step's service or node. A step that has not begun is compared with the plan, and a
-/// step that has ended with its result. `object` may have been read slightly before the step's progress in `unit`.
+/// True if another tool changed a step's service or node. Before the step begins, `object` should match the plan's old
+/// values; after the step ends, it should match the step's result. Allows for `object` having been read slightly
+/// earlier than the step's progress, `unit`.
 fn is_edited_by_others(
     (planned, unit): (&Step, &StepProgress),
     object: EditedObject<'_>,

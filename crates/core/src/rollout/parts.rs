@@ -11,18 +11,18 @@ use crate::reference::ImageRef;
 use crate::time::Time;
 use crate::timeline::Workload;
 
-/// Maps the index of each step whose crashes are being waited out to the index of the step that it is waiting for, if
-/// any.
+/// The steps whose crashes are tolerated for now, because their tasks may only lack a dependency. Maps each step's
+/// index to the index of the step that it waits for, if any.
 pub type CrashedSteps = BTreeMap<usize, Option<usize>>;
 
-/// How ready another step's service was when a task was created. The later the variant, the more certain it is that the
-/// task had to wait.
+/// How ready a possible dependency, the service of another step, was when a crashed task was created. The variants are
+/// ordered by how likely it is that the task crashed only because it started too early.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Readiness {
-    /// The other service was ready, or waiting for it would not help.
+    /// The other service cannot explain the crash: it was ready, or waiting for it would not help.
     Ready,
-    /// The other service uses the same image repository and its step has not begun, so its start may still run a
-    /// migration.
+    /// The other service uses the same image repository and has not been updated yet. It may run a migration that the
+    /// task needs when it starts.
     MayMigrate,
     /// The other service may have been starting, and has no health check that shows when it is ready.
     MayBeStarting,
@@ -30,7 +30,7 @@ pub(super) enum Readiness {
     Starting,
 }
 
-/// The state of a running deploy, from which the readiness of each step is determined.
+/// The state of a running deploy, used to determine whether a crashed task's dependencies were ready.
 #[derive(Clone, Copy)]
 pub struct DeployState<'a> {
     pub plan: &'a Plan,
@@ -40,7 +40,8 @@ pub struct DeployState<'a> {
 }
 
 impl DeployState<'_> {
-    /// Returns how ready the step at `at` was at the time `created`, from the viewpoint of a task of the step `own`.
+    /// Returns how ready the service of the step at index `at` was when a task of the step `own` was created, at the
+    /// time `created`.
     pub(super) fn readiness(&self, at: usize, own: &Step, created: Time) -> Readiness {
         let other = &self.plan.steps[at];
         if other.name == own.name || !other.disturbs() || other.removes_service() {
@@ -76,8 +77,8 @@ impl DeployState<'_> {
 
     /// Returns the readiness of the step `other`, which comes after `own` in the plan.
     ///
-    /// If the service of `own` may depend on a later step, the later step is allowed to begin early. A job may begin
-    /// early only for a new service, because the job may test the other services.
+    /// A result other than `Ready` means that `own` may depend on `other`, which is then allowed to begin early. A job
+    /// may begin early only if `own` creates a new service, because the job may be a test of the other services.
     fn of_later(&self, other: &Step, own: &Step) -> Readiness {
         let is_job_left =
             self.plan.active().any(|(at, step)| step.is_job() && self.progress.state(at) == StepState::Untouched);

@@ -20,7 +20,8 @@ use crate::time::{Time, span};
 use crate::timeline::limits::SLACK;
 use crate::timeline::{Run, RunState, Timeline, TimelineContext, Workload};
 
-/// Which values the fields that a step edits currently have. During a rollback, target and origin are swapped.
+/// Whether the spec fields that a step edits currently have the step's new values, its old values, or neither. During a
+/// rollback, new and old are swapped.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum EditedFieldsState {
     /// The fields have the values that are being applied.
@@ -58,7 +59,7 @@ pub struct ServiceObservation<'a> {
     pub direction: Direction,
     /// The image reference that is being applied. For a scale step, this is the current image.
     pub target: &'a str,
-    /// The change of replicas; `None` for an image step.
+    /// The old and new replica counts if the step scales the service, or `None` if the step updates the image.
     pub scaling: Option<ReplicaChange<'a>>,
     /// The service's task template, if the step edits it. The template then also distinguishes new tasks from old ones.
     pub template: Option<&'a TemplateParts>,
@@ -66,8 +67,8 @@ pub struct ServiceObservation<'a> {
     pub renews_ports: bool,
     /// The ids of the tasks from before the update. Their failures do not count.
     pub known: &'a BTreeSet<String>,
-    /// When an update that another process posted began, by Docker's clock. Failures of older tasks do not count.
-    /// `None` if this process posted the update.
+    /// The start of the update by Docker's clock, if another process sent the update; `None` if this process did.
+    /// Failures of tasks from before this time do not count.
     pub since: Option<Time>,
     /// How long the step has been watched.
     pub waited: Duration,
@@ -80,7 +81,8 @@ impl<'a> ServiceObservation<'a> {
         Timeline::new(self.service, self.tasks, self.setting)
     }
 
-    /// Iterates over the tasks that were created since the update, and whose run satisfies `is_chosen`.
+    /// Iterates over the tasks that were created since the update. `is_chosen` filters them by their entry in the
+    /// service's timeline, which shows for example whether a task crashed.
     fn new_tasks(&self, is_chosen: impl Fn(&Run<'a>) -> bool) -> impl Iterator<Item = &'a Task> {
         self.timeline().runs.into_iter().filter(move |run| is_chosen(run) && self.is_new(run.task)).map(|run| run.task)
     }
@@ -158,7 +160,7 @@ impl<'a> ServiceObservation<'a> {
         self.new_tasks(Run::is_displaced)
     }
 
-    /// Explains a paused rollout whose cause is that the swarm itself removed a new task from its node; `None` for any
+    /// Explains a rollout that paused because Docker itself removed a new task from its node. Returns `None` for any
     /// other cause.
     pub(crate) fn stop_behind_pause(&self) -> Option<Problem> {
         let message = self.message();

@@ -15,7 +15,7 @@ use crate::text::toml_entry::TomlEntry;
 
 const KEYS: [&str; 3] = ["cluster", "read_only", "protected"];
 
-/// The keys that forbid changes.
+/// The configuration keys that forbid or restrict changes to a cluster.
 const OPTIONS: [&str; 2] = ["read_only", "protected"];
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -100,8 +100,8 @@ pub(super) fn read(entry: &TomlEntry<'_>) -> Result<ClusterGuard, ConfigWarning>
     Ok(ClusterGuard { cluster, at, read_only: read_only == Some(true), protected: protected == Some(true) })
 }
 
-/// Returns a warning if a top-level entry looks like a guard but has no effect: a misspelled key or section, or a
-/// guard's key in the wrong table.
+/// Returns a warning if a top-level entry of the configuration seems meant to protect a cluster but has no effect.
+/// Examples are a misspelled `[[guard]]` section, or `read_only` in the wrong table.
 pub(super) fn stray(entry: &TomlEntry<'_>) -> Option<ConfigWarning> {
     let is_misspelled = match nearest(entry.key, super::KEYS) {
         Some(meant) => ["read_only", "cluster", "guard"].contains(&meant),

@@ -21,8 +21,8 @@ pub enum HealthState {
     Degraded,
     /// Some desired tasks are not running yet.
     Pending,
-    /// A held rollout that needs attention: it has lasted for an hour, has updated more tasks than planned, or belongs
-    /// to no change.
+    /// The rollout is held at its canary tasks, and needs attention: it has waited for an hour, has updated more tasks
+    /// than planned, or belongs to no pinnace change.
     #[strum(serialize = "held")]
     HeldLong,
     /// The rollout is held: the canary tasks are updated, and the other tasks wait for an operator's decision.

@@ -6,7 +6,7 @@ use crate::text::size::size;
 /// A kind of input file. The kind determines the file's size limit.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum InputFileKind {
-    /// The configuration file, a keymap, a theme or a contract.
+    /// The configuration file, a keymap, a theme, or a contract (a file of rules for images).
     Configuration,
     /// A pin document, or the spec of a database that is converted to one.
     Pins,

@@ -6,7 +6,8 @@
 use super::{Run, RunState, Timeline, Workload};
 use crate::swarm::{RestartCondition, ServiceMode, Task, TaskState, share_slot};
 
-/// Returns the newest run in a slot that has started or is due to start.
+/// Returns the newest task in a slot, as a `Run`, that has started or is due to start. A task that only waits for the
+/// next scheduled time is skipped.
 pub(super) fn last_run<'s, 't>(slot: &'s [Run<'t>]) -> Option<&'s Run<'t>> {
     // Skip the task that waits for the next period, which may also have been evicted or replaced.
     slot.iter().find(|run| match run.state {
@@ -16,7 +17,7 @@ pub(super) fn last_run<'s, 't>(slot: &'s [Run<'t>]) -> Option<&'s Run<'t>> {
     })
 }
 
-/// True if the last run in a slot has completed, and no further run is due.
+/// True if the slot's last task has completed, and no further task is due to start yet.
 pub(super) fn rests(slot: &[Run<'_>]) -> bool {
     last_run(slot).is_some_and(|run| run.state == RunState::Completed)
 }
@@ -91,8 +92,8 @@ impl<'a> Timeline<'a> {
         self.slots().filter_map(last_run).filter(|run| run.task.desired != TaskState::Remove)
     }
 
-    /// Returns a failed task that Docker will not retry, or that belongs to a periodic service and is not retried
-    /// before the next scheduled run.
+    /// Returns a failed task whose failure is final, because the restart condition is `none`, or because the service is
+    /// periodic and only runs again at its next scheduled time.
     pub(crate) fn final_failure(&self) -> Option<&Task> {
         let is_final = self.workload == Workload::Periodic || self.service.restart == RestartCondition::None;
         self.last_runs().find(|run| is_final && run.is_current && run.has_failed()).map(|run| run.task)
@@ -102,13 +103,14 @@ impl<'a> Timeline<'a> {
         !self.service.mode.is_job() && self.last_runs().any(|run| run.state == RunState::Completed)
     }
 
-    /// True if the service has no job mode, one of its tasks has completed, and no task is still active.
+    /// True if a one-off service has finished: it does not use Docker's job modes, one of its tasks has completed, and
+    /// no task is still active.
     pub(crate) fn has_finished(&self) -> bool {
         self.has_completed_outside_job_mode() && self.last_runs().all(|run| run.task.state.is_over())
     }
 
-    /// True if the engine paused the update only because a task completed normally. Every slot has then run the current
-    /// spec, or is still running it.
+    /// True if Docker paused the update only because a task completed normally, which Docker counts as a failure. Every
+    /// slot must have completed with the current spec, or still be running it.
     pub fn is_paused_by_its_end(&self) -> bool {
         let is_done = |run: &Run<'_>| {
             matches!(run.state, RunState::Running | RunState::Completed) && self.service.is_up_to_date(run.task)

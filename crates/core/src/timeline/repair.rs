@@ -14,13 +14,15 @@ pub struct RepairWatch {
 }
 
 impl Timeline<'_> {
-    /// Returns the watch that is needed to confirm a repair. It is based on the earlier crashes, of any revision, that
-    /// the running tasks have not outlived yet.
+    /// Works out how long the running tasks must stay up to show that the crashes are fixed. The time depends on how
+    /// long earlier tasks, of any revision, ran before they crashed. Crashes that the running tasks have already
+    /// outlived are ignored.
     pub fn repair_watch(&self) -> RepairWatch {
         self.repair_watch_of_change(None)
     }
 
-    /// Returns the watch that is needed to confirm a repair by the change that started at `began`.
+    /// Works out how long the running tasks must stay up to show that the change that started at `began` has fixed the
+    /// crashes.
     ///
     /// Older tasks that crashed during the change are ignored, because the change may have restarted a service that
     /// those tasks used.
@@ -35,8 +37,8 @@ impl Timeline<'_> {
         RepairWatch { crash_time: crash_times.max().unwrap_or_default() }
     }
 
-    /// True if a task ran for a while, exited with 0 and was not restarted, as happens in a reboot. The task's
-    /// replacement then has no crash to outlive.
+    /// True if a task ran for a while, exited with 0 and was not restarted, as happens in a reboot. Such an exit is not
+    /// a crash, so the next task need not stay up longer to prove a fix.
     pub(super) fn was_stopped_cleanly(&self, run: &Run<'_>) -> bool {
         run.task.state == TaskState::Complete
             && self.service.restart != RestartCondition::Any
@@ -60,7 +62,8 @@ impl Timeline<'_> {
         uptime.is_some_and(|uptime| self.repair_watch().doubt(uptime.max(SLACK)).is_some())
     }
 
-    /// Predicts how much longer than the default settle time a change would have to watch this service's new tasks.
+    /// Predicts how much longer than usual this service's new tasks would have to stay up after a change, to show that
+    /// the current crashes are fixed. The usual time is the default settle time.
     pub(crate) fn extra_watch(&self) -> Duration {
         let open =
             self.incidents().into_iter().filter(|incident| self.workload == Workload::Server && !incident.is_over());
@@ -83,11 +86,11 @@ impl RepairWatch {
         format!("earlier tasks crashed; watching the new ones for {}", span(length))
     }
 
-    /// Returns a message if staying up for `watched` proves nothing yet, because earlier tasks ran for about as long or
-    /// longer before they crashed.
+    /// Returns a "too early to tell" message if the new tasks' uptime, `watched`, proves nothing yet, because earlier
+    /// tasks ran for about as long or longer before they crashed.
     ///
-    /// Crashes within the default settle time are ignored, since an operator who shortens that time accepts missing
-    /// them.
+    /// Tasks that crashed sooner than the default settle time are ignored. An operator who shortens that time accepts
+    /// missing such crashes.
     pub fn doubt(self, watched: Duration) -> Option<String> {
         (self.crash_time >= SETTLED && !watched.is_zero() && watched < self.crash_time + SLACK)
             .then(|| format!("too early to tell: earlier tasks ran for {} before they crashed", span(self.crash_time)))

@@ -116,7 +116,8 @@ pub struct StatusService {
     pub name: String,
     /// The group: `database/ID`, `stack/NAME` or `service/NAME`.
     pub group: String,
-    /// The name of the group member that the service belongs to.
+    /// The service's name within its group, such as `api` for `shop_api`. For a pgEdge PostgreSQL instance, the name of
+    /// its db node.
     pub member: String,
     /// The image reference in the service's spec.
     pub image: String,
@@ -159,8 +160,8 @@ pub struct StatusService {
     /// Problems that the service has even though its tasks are running.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub concerns: Vec<Concern>,
-    /// The recommended next step, based on the diagnosis and on the concerns about the service and the services that it
-    /// depends on.
+    /// The recommended next step. It takes into account the diagnosis, and other problems of this service and its
+    /// dependencies.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub next: Option<NextStep>,
 }
@@ -395,7 +396,8 @@ pub struct HistoryChange {
 pub struct HistoryUnit {
     /// The service's full name, including any stack prefix.
     pub service: String,
-    /// The name of the group member that the service belongs to.
+    /// The service's name within its group, such as `api` for `shop_api`. For a pgEdge PostgreSQL instance, the name of
+    /// its db node.
     pub member: String,
     /// The action that was planned: `none`, `rollback`, `update` or `blocked`.
     pub action: String,
@@ -412,7 +414,7 @@ pub struct HistoryUnit {
     /// The value that the change was meant to set, for a step that does not change an image.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub value_after: Option<String>,
-    /// The parts of the spec, other than the image, that a rollback was meant to restore: `environment DB_URL`.
+    /// The settings, other than the image, that a rollback was meant to restore, such as `environment DB_URL`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub restored: Option<String>,
     /// Descriptions of what a deploy or hotfix was meant to change: `environment DB_URL changed`.
@@ -431,7 +433,8 @@ pub struct ExternalDeployEntry {
     pub group: String,
     /// The service's full name, including any stack prefix.
     pub service: String,
-    /// The name of the group member that the service belongs to.
+    /// The service's name within its group, such as `api` for `shop_api`. For a pgEdge PostgreSQL instance, the name of
+    /// its db node.
     pub member: String,
     /// The host names of the nodes that ran the image, separated by commas.
     pub node: String,
@@ -448,7 +451,7 @@ pub struct ExternalDeployEntry {
 /// The output of `pinnace record --json`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ExternalDeployReport {
-    /// The services that this command recorded, because their images had not been recorded before.
+    /// The services whose current images this command added to the history.
     pub recorded: Vec<ExternalDeployEntry>,
     /// The services that have a new image but were not recorded, because they have not been healthy for long enough or
     /// failed their probe.

@@ -39,7 +39,8 @@ use crate::http::HttpResponse;
 use crate::lock;
 use crate::process::Process;
 
-/// The time and size limits for a read. The engine itself gives up after 20 s if the managers cannot reach consensus.
+/// The time and size limits for a read. The timeout is shorter than the 20 s after which the engine itself gives up if
+/// the managers cannot reach consensus.
 pub(crate) const READ: EngineCallLimits = EngineCallLimits::seconds(10);
 /// The time and size limits for a write. The timeout is longer than the engine's own 20 s, so that the engine's error
 /// still arrives.
@@ -220,8 +221,8 @@ impl Docker {
         self.inner.calls.accepted();
     }
 
-    /// True if the last list of services included the service that holds the release key. If false, requests for
-    /// releases can be skipped.
+    /// True if the swarm stores releases (encrypted snapshots of specs): the last list of services included the service
+    /// that holds their encryption key. If false, requests for releases can be skipped.
     pub fn keeps_releases(&self) -> bool {
         self.inner.keeps_releases.load(Ordering::Relaxed)
     }

@@ -22,7 +22,8 @@ use super::service_update::{ServiceRevision, SpecEditState};
 use super::{json_decoder, spec_fields, spec_parts, splice};
 use crate::credentials::Redacted;
 
-/// The full spec from which a step copies the values that its plan knows only by hash. `Debug` hides the content.
+/// The full service spec from which a step copies values, such as earlier environment variables. A plan holds only
+/// hashes of those values. `Debug` hides the content.
 #[derive(Clone)]
 pub struct SourceSpec(pub(super) Value);
 
@@ -90,8 +91,8 @@ impl ServiceRevision {
         self.service.compared.as_ref().is_some_and(|specs| has_parts(&specs.previous, copy))
     }
 
-    /// Returns the JSON of the spec that results from applying or reverting a step. `source` supplies the values if the
-    /// step restores parts or rewrites the spec.
+    /// Returns the service's spec as JSON, as it would be after applying or reverting `step`. If the step restores
+    /// earlier settings or rewrites the whole spec, the values come from `source`.
     pub(super) fn planned(
         &self,
         step: &ImageStep,
@@ -134,8 +135,8 @@ impl ServiceRevision {
     }
 }
 
-/// Returns `spec` with the step's parts copied from `source`. Fails if the result differs from the revision that the
-/// plan showed.
+/// Returns `spec` with the settings that the step restores, `parts`, copied from `source`. Fails if the result differs
+/// from the revision that the plan showed.
 fn restored(spec: &Value, source: &Value, parts: &StepParts, end: &RestoreEnd, image: &str) -> Result<Value, String> {
     let mut result = spec.clone();
     for part in parts.others(true) {
@@ -157,8 +158,8 @@ fn restored(spec: &Value, source: &Value, parts: &StepParts, end: &RestoreEnd, i
 }
 
 impl Docker {
-    /// Returns the templates of a service's tasks, including templates that only the client still remembers. Each is
-    /// wrapped in a spec with only a `TaskTemplate`.
+    /// Returns the templates of a service's tasks, including templates that this process has kept in memory in case
+    /// Docker drops them. Each is wrapped in a service spec with only a `TaskTemplate`.
     pub(super) async fn task_specs(&self, service: &ServiceId) -> Result<Vec<Value>, DockerError> {
         #[derive(Deserialize)]
         struct TaskJson {
@@ -171,10 +172,11 @@ impl Docker {
         Ok(listed.chain(self.held().rescued(service)).map(spec_fields::with_template).collect())
     }
 
-    /// Searches the service's specs, its tasks and the releases for a spec that matches the hashes in `copy`. Returns
-    /// `None` if there is no such spec any more.
+    /// Finds the full spec that a plan identifies by the hashes in `copy`. Searches the service's current and previous
+    /// specs, its tasks, and then the stored releases. Returns `None` if there is no such spec any more.
     ///
-    /// An exactly equal template is preferred, and then a spec with `image`.
+    /// If several specs match, one with exactly the same task template is preferred, and then one whose image is
+    /// `image`.
     pub(crate) async fn find_copy(
         &self,
         now: &ServiceRevision,
@@ -204,10 +206,11 @@ impl Docker {
         Ok(ranked.into_iter().max_by_key(|(rank, _)| *rank).map(|(_, spec)| SourceSpec(spec)))
     }
 
-    /// Reads the current and earlier values of the parts that a step restores or could restore. Returns `None` if no
-    /// copy of the earlier revision is left.
+    /// Reads the current and earlier values of the settings, such as environment variables, that a rollback step
+    /// restores or could restore. Returns `None` if the earlier revision's spec is no longer available.
     ///
     /// # Errors
+    ///
     /// Fails if the service or its tasks cannot be read.
     pub async fn part_values(&self, step: &ImageStep) -> Result<Option<Vec<PartValues>>, DockerError> {
         let Some(parts) = &step.parts else { return Ok(Some(Vec::new())) };

@@ -105,12 +105,12 @@ impl ExecuteOptions {
     }
 }
 
-/// A change that has passed admission and is ready for [`execute`].
+/// A change that has passed the checks of `admit`, such as read-only mode, and is ready for [`execute`].
 #[derive(Clone, Debug)]
 pub struct ExecutionStart {
     admitted: Admitted,
     change: ChangeId,
-    /// For a takeover, the ticket and record of the unfinished change. `None` for a new change.
+    /// For a takeover, the unfinished change's plan and progress from the journal. `None` for a new change.
     unfinished: Option<Box<resume::Unfinished>>,
 }
 
@@ -170,7 +170,8 @@ pub enum StartRefusal {
     /// The next change number is taken by a config that is not a readable change.
     #[error("config {config} occupies the next change number, but is not a readable change")]
     NumberBlocked { config: String },
-    /// The ticket of the unfinished change points to a record that belongs to a different change.
+    /// The journal is inconsistent: the unfinished change's ticket (its progress) points to the record (the plan) of a
+    /// different change.
     #[error("change {change} cannot be resumed: its journal record belongs to another change")]
     Misplaced { change: String },
     /// The write that claims the change got no clear answer, so it may or may not have succeeded.

@@ -40,7 +40,8 @@ const SSH_STREAMS: usize = 1;
 const SILENCE: Duration = Duration::from_secs(5);
 /// The interval between checks for unresponsive nodes while following logs.
 const LOOK: Duration = Duration::from_secs(10);
-/// The delay before a broken log stream is reopened, and between polls of a service that has no stream of its own.
+/// The delay before a broken log stream is reopened. Also the interval at which services are polled if there are too
+/// many to give each its own stream.
 const AGAIN: Duration = Duration::from_secs(3);
 /// When following a log, a pause of this length marks the end of the lines that already existed.
 const SETTLED: Duration = Duration::from_millis(500);
@@ -145,7 +146,7 @@ struct LogReader<'a, F> {
     polls: Semaphore,
     /// The number of services whose existing log lines have not all been read yet.
     unread: AtomicUsize,
-    /// Signals that a silent node answers again, which makes every log stream reopen.
+    /// Signals that an unresponsive node answers again, which makes every log stream reopen.
     recovered: watch::Sender<()>,
     began: Time,
 }

@@ -9,7 +9,8 @@ use pinnace_core::reference::{Digest, ImageRef};
 
 use super::disk_cache::DiskCache;
 
-/// The cache key for the commit tags that a repository had when this machine first listed it.
+/// The cache key for a repository's commit tags (tags named after a Git commit), as this machine first saw them. Tags
+/// that are not in that list were pushed later.
 const FIRST_LIST: &str = "first list";
 
 fn key(name: &str) -> String {

@@ -42,7 +42,7 @@ const HOPS: usize = 5;
 /// the account.
 const REFUSED: Duration = Duration::from_secs(30);
 
-/// What the registry has already confirmed about a manifest, which decides whether another request is needed.
+/// What the registry has already said about a manifest. An earlier answer can save a request.
 pub(super) enum ManifestAnswer {
     NotAsked,
     Exists,

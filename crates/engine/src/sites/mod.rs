@@ -41,9 +41,9 @@ impl NamedSites {
         (worst.unwrap_or_else(|| SiteAnswer::Silent("no address".to_owned())), pages)
     }
 
-    /// Requests the sites before a deploy, and keeps their URLs in memory for the checks afterwards. The timeout is a
-    /// tenth of the time until `deadline`, within fixed bounds, so that a hanging site leaves most of the time to the
-    /// deploy.
+    /// Requests the `--verify` URLs before a deploy to find out whether they already work, and keeps them in memory for
+    /// the checks afterwards. The timeout is a tenth of the time until `deadline`, within fixed bounds, so that a
+    /// hanging site leaves most of the time to the deploy.
     pub async fn propose(all: &[Self], docker: &Docker, deadline: Option<Duration>) -> Vec<ProposedSite> {
         let limit = request_limit(deadline.map(|deadline| deadline.saturating_sub(docker.clock().boottime()) / 10));
         let propose = async |sites: &Self| {
@@ -68,8 +68,8 @@ impl NamedSites {
 }
 
 pub enum SiteCheckState {
-    /// The check is waiting for a good answer to repeat, or for a proxy to read new labels. That takes only seconds, so
-    /// the deploy's timeout does not apply. Holds a progress message.
+    /// The check is waiting for the site to answer successfully several times, or for a proxy to read new labels. That
+    /// takes only seconds, so the deploy's timeout does not apply. Holds a progress message.
     Confirms(String),
     /// The check is waiting for old tasks to stop, or for the site to answer successfully. Holds a progress message.
     Waits(String),

@@ -225,8 +225,8 @@ fn put_banner(pen: &mut LineBuilder<'_>, state: &State, banner: &Banner) {
     pen.put(StyleRole::Dim, " · ").put(StyleRole::Hint, &more);
 }
 
-/// Describes this console's running changes for the header. Returns `None` if there are none, or if the top screen
-/// shows a change.
+/// Describes the changes that this console is running, such as `2 changes running`. Returns `None` if there are none,
+/// or if the change screen is being shown.
 fn at_work(state: &State) -> Option<(String, StyleRole)> {
     if matches!(state.screens.last(), Some(OpenScreen::Change(_))) {
         return None;

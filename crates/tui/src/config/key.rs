@@ -277,7 +277,8 @@ impl KeySequence {
         self.0.len() > keys.len() && self.0.starts_with(keys)
     }
 
-    /// True if the sequence triggers global bindings even while the operator is typing. The first key decides.
+    /// True if the sequence triggers global bindings even while the operator is typing, which depends only on its first
+    /// key.
     pub(crate) fn leaves_text(&self) -> bool {
         self.0.first().is_some_and(|key| key.leaves_text())
     }

@@ -129,12 +129,12 @@ pub struct ClusterState {
     pub endpoint: String,
     /// The swarm as last observed.
     pub world: World,
-    /// The answers to this cluster's queries, such as registry lookups.
+    /// The results of lookups for this cluster, such as image digests from registries.
     pub facts: Facts,
     /// The effective write protection, including any protection shared by other clusters that are the same swarm.
     pub guard: WriteProtection,
-    /// The cluster's write protection before `Clusters::share_guards` first ran, or `None` if it has not run for this
-    /// cluster yet.
+    /// The cluster's own write protection, without any protection shared by other clusters that are the same swarm.
+    /// `None` until `Clusters::share_guards` has run for this cluster.
     pub own_guard: Option<WriteProtection>,
     /// True if the journal is stored on this machine rather than in the swarm.
     pub has_local_journal: bool,
@@ -150,7 +150,8 @@ pub struct ClusterState {
     pub unchecked: std::collections::BTreeSet<ServiceId>,
     /// The root causes as of the last row update, used to detect changes.
     pub causes: std::sync::Arc<pinnace_core::world::Causes>,
-    /// Decides what to record about the cluster, and tracks whether its registries are reachable.
+    /// Decides when to add events, such as other tools' deploys, to the cluster's history. Also tracks whether the
+    /// cluster's registries are reachable.
     pub recorder: Recorder,
     /// True once the operator has selected this cluster in the cluster list. The console then connects to the cluster.
     pub is_wanted: bool,
@@ -174,8 +175,8 @@ impl ClusterState {
         [self.title(), &self.name]
     }
 
-    /// Adds a new change, and removes the ended changes of the same group. Changes that belong to a refresh are kept,
-    /// because they are shown together.
+    /// Adds a new change, and removes the ended changes of the same group. A change from `pinnace refresh` keeps the
+    /// earlier changes of that kind, because they are shown together.
     pub(crate) fn begin(&mut self, mut change: LocalChange) {
         if change.stage == ChangeStage::Claiming {
             let unhealthy = self.world.services.keys().filter(|id| self.world.state(id).is_trouble());

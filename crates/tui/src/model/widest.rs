@@ -31,8 +31,7 @@ pub struct WidestTexts {
     pub group: usize,
     /// The width of the longest group heading, which is the group's name and kind.
     heading: usize,
-    /// The width of the longest database member name, not counting the node name shown after it. `flat_instance` is the
-    /// same width with the database's name included.
+    /// The width of the longest database member name, without the host name that a row shows after it.
     instance: usize,
     flat_instance: usize,
     flat_name: usize,
@@ -42,7 +41,7 @@ pub struct WidestTexts {
     pub ports: usize,
     /// The largest desired task count of any group.
     tasks: u64,
-    /// The width of the longest full host name. `node` is the width of the longest [label](Self::node_label).
+    /// The width of the longest full host name.
     pub host: usize,
     pub node: usize,
     hosts: SharedEnds,
@@ -57,8 +56,8 @@ pub(crate) fn image_label(image: &str, service: &str, is_named: bool) -> String 
 }
 
 impl WidestTexts {
-    /// Updates the widths from an observation. Call this before applying the observation, because service versions that
-    /// `world` already knows are skipped.
+    /// Updates the widths from newly read services or nodes. Call this before applying `seen` to `world`, because
+    /// services that `world` already has in the same version are skipped.
     pub(crate) fn see(&mut self, world: &World, seen: &Observation) {
         match seen {
             Observation::Services(services) | Observation::SomeServices(services) => {
@@ -124,7 +123,8 @@ impl WidestTexts {
         self.flat_name
     }
 
-    /// Returns the extra cells needed to show the node after a database member's label, or 0 if there are no databases.
+    /// Returns how many cells wider the name column must be to show a host name after each database member. Returns 0
+    /// if there are no databases.
     pub(crate) fn host_of_instance(&self) -> usize {
         if self.instance > 0 { (self.flat_instance + 1 + self.node).saturating_sub(self.flat_name) } else { 0 }
     }

@@ -111,7 +111,8 @@ pub(crate) fn has_nothing_to_undo(plans: &[&Plan]) -> bool {
     active_steps(plans).iter().all(|step| step.inverse() == Inverse::Needless)
 }
 
-/// Describes what rolling back the plans would do. `how` is the start of the sentence, and names the key to press.
+/// Describes what rolling back the plans would do, or why a rollback is impossible. `how` is the start of the sentence,
+/// which names the key that starts the rollback.
 pub(crate) fn undo(plans: &[&Plan], how: StyledText) -> StyledText {
     let steps = active_steps(plans);
     let lost = names(steps.iter().filter(|step| step.has_no_rollback() || step.inverse() == Inverse::Impossible));

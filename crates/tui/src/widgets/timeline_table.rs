@@ -28,8 +28,8 @@ pub(crate) fn columns(model: &Model, oldest: Option<&HistoryEntry<'_>>, group: u
     ]
 }
 
-/// Builds the row of a history entry. `sign` marks an entry that can be unfolded or that is part of such an entry, and
-/// `summary` is appended to the description.
+/// Builds the row of a history entry. `sign` is a symbol in front of the description, for an entry that can be unfolded
+/// or that is part of such an entry. `summary` is appended to the description.
 pub(crate) fn row(model: &Model, entry: &HistoryEntry<'_>, has_group: bool, sign: &str, summary: &str) -> Row {
     let (outcome, role) = symbols::timeline(entry);
     let text = if has_group { entry.describe_beside_group(model.offset) } else { entry.describe_at(model.offset) };

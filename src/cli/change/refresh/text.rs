@@ -124,8 +124,8 @@ fn updates(session: &Session, plans: &[&Plan]) -> TextTable {
     table
 }
 
-/// Adds the risks of all plans, without duplicates, and the order in which database members are updated. Other notes
-/// need `--verbose`.
+/// Adds notes to `document`: the risks of all plans, without duplicates, and the order in which database members are
+/// updated. The plans' other notes are only shown with `--verbose`.
 fn add_notes(session: &Session, plans: &[&Plan], document: &mut Document) {
     let mut notes = Vec::new();
     for plan in plans {
@@ -204,8 +204,8 @@ pub(super) fn success(entry: &QueueEntry, progress: &Progress) -> Document {
     describe_result(entry, observed_effects(progress))
 }
 
-/// Returns a line for each effect that the update had on a service. Request counts are omitted, because answered
-/// requests are not worth reporting after an unattended run.
+/// Returns a line for each effect that the update had on a service, such as new errors. Request counts are omitted,
+/// because they are not worth reporting after an unattended `pinnace refresh`.
 fn observed_effects(progress: &Progress) -> Vec<(&'static str, String)> {
     let mut effects = progress.effects.clone();
     for effect in effects.values_mut() {
@@ -244,8 +244,8 @@ pub(super) async fn ending(session: &Session, entry: &QueueEntry, result: &Chang
     describe_result(entry, lines)
 }
 
-/// True if one of the plan's new images now counts as rolled back, so that future refreshes will skip that image.
-/// `None` if the swarm cannot be read.
+/// True if one of the plan's new images counts as rolled back, so that `pinnace refresh` will skip that image in
+/// future. `None` if the swarm cannot be read.
 async fn is_barred(session: &Session, plan: &Plan) -> Option<bool> {
     let mut world = session.world().await.ok()?;
     let services = plan.image_updates().filter_map(|placed| world.services.get(&placed.image.service));

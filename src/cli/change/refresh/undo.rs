@@ -49,7 +49,8 @@ pub async fn run(cli: &CliContext, asked: &RefreshOptions) -> Result<Exit, Failu
     }
 }
 
-/// Applies the rollbacks. No rollback starts unless all of them are admitted.
+/// Applies the rollbacks. All of them are checked first, for example for unacknowledged warnings, and none starts if
+/// any is refused.
 async fn apply(
     session: &Session,
     asked: &RefreshOptions,

@@ -18,8 +18,8 @@ use crate::world::World;
 /// The maximum number of a suspected service's running clients whose logs are read for one diagnosis.
 const BYSTANDERS: usize = 3;
 
-/// Returns the unanswered queries about the first few of these services that have failures, and about the services that
-/// they use.
+/// Returns the lookups that are still needed to diagnose `services` and the services that they use. Only the first
+/// `BUDGET` services with failures are covered.
 pub fn queries<'a>(
     world: &'a World,
     facts: &Facts,
@@ -28,8 +28,8 @@ pub fn queries<'a>(
     open(world, facts, services, None)
 }
 
-/// Returns the queries that the console needs to diagnose these services. Old answers are renewed, and log reads stay
-/// within a budget while the user scrolls.
+/// Returns the lookups that the console needs to diagnose `services`. Outdated answers are requested again. Log reads
+/// are left out if many were requested in the last few seconds, as happens while the user scrolls.
 pub fn watch_queries<'a>(
     world: &'a World,
     facts: &Facts,

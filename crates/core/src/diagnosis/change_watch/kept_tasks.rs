@@ -34,7 +34,8 @@ pub(super) fn judge(look: &Look<'_>, sighted: &mut Option<LoggedError>) -> Watch
     ServiceEffect { has_gone_quiet: is_over, ..ServiceEffect::default() }.into()
 }
 
-/// Judges an ongoing error that began during the change. Returns `None` if the error is too rare to report.
+/// Decides whether the change caused an error that the service began to log during the change, or whether to keep
+/// watching. Returns `None` if the error is too rare to report.
 fn new_trouble(look: &Look<'_>, error: &LoggedError, sighted: &mut Option<LoggedError>) -> Option<WatchVerdict> {
     let marking = Attribution::of_errors(look.world, look.service);
     let marking = marking.filter(|marking| marking.error.is_some_and(|marked| marked.is_like(error)));
@@ -61,8 +62,8 @@ fn new_trouble(look: &Look<'_>, error: &LoggedError, sighted: &mut Option<Logged
     Some(ServiceEffect { harm, culprits, new_error, ..ServiceEffect::default() }.into())
 }
 
-/// Judges a service that has refused requests since the change, as a proxy does with 404 while it has no route to a
-/// backend.
+/// Decides whether the change harmed a service that has answered requests with a 4xx status since then. For example, a
+/// proxy answers 404 while it has no route to a backend.
 fn refusals(look: &Look<'_>, sum: &Activity) -> Option<WatchVerdict> {
     let harm = look.refusals(sum).filter(|_| has_proxy_image(look.service) || look.is_close())?;
     if look.now < look.end_of_repair() {
@@ -72,7 +73,7 @@ fn refusals(look: &Look<'_>, sum: &Activity) -> Option<WatchVerdict> {
     Some(ServiceEffect { harm: Some(harm), culprits, ..ServiceEffect::default() }.into())
 }
 
-/// Judges whether the error that a service was logging before the change has stopped.
+/// Decides whether the change fixed `former`, an error that the service was already logging before the change.
 fn earlier_trouble(look: &Look<'_>, former: &LoggedError, sum: &Activity) -> WatchVerdict {
     let stopped = look.end_of_error(former, sum);
     if stopped.end == RepairEnd::Helped {

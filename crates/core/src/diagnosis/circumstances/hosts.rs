@@ -13,7 +13,8 @@ use crate::text::clean;
 use crate::timeline::limits::TELLING_COUNT;
 use crate::world::{UnknownHost, World};
 
-/// Lists the facts about the services that an error names. `tasks` are the client's tasks that logged the error.
+/// Describes up to two services that the error of `client` mentions, including any error that those services log
+/// themselves. `tasks` are the client's tasks that logged the error.
 pub(super) fn servers(world: &World, client: &Service, words: &LastWords, tasks: &[&Task]) -> Vec<String> {
     let call = FailingCall::of(world, client, words, tasks);
     let mut facts = Vec::new();

@@ -24,8 +24,8 @@ pub struct Drift {
     pub key: PinScope,
     /// The image that the pin requires. It includes the digest if the change that applied the pin resolved one.
     pub due: String,
-    /// The editable spec fields as they were right after the pin was applied. `None` if no pinnace change applied the
-    /// pin.
+    /// The image and related spec fields, such as the platforms, right after the pin was applied. `None` if no pinnace
+    /// change applied the pin.
     pub editable_fields: Option<EditableFields>,
     /// The image currently in the service's spec.
     pub has: String,

@@ -91,7 +91,8 @@ fn entries<'a>(world: &'a World, only: Option<(&GroupKey, &Scope)>, with_inciden
     all
 }
 
-/// True if a change edited something within `scope`, or if its record has not been read.
+/// True if a change edited something within `scope`. Also true if the change's plan has not been read from the journal,
+/// because the edits are then unknown.
 fn concerns(entry: &ChangeEntry, scope: &Scope) -> bool {
     let steps = entry.record.as_ref().map(|record| &record.plan.steps);
     steps.is_none_or(|steps| {
@@ -172,7 +173,8 @@ impl<'a> HistoryEntry<'a> {
         })
     }
 
-    /// Returns the entry's author for JSON output, where scripts expect `another client` for an unknown tool.
+    /// Returns the entry's author for JSON output. An unknown tool is called `another client` there, because scripts
+    /// rely on that wording.
     pub(crate) fn by_in_json(&self) -> String {
         if self.is_by_unknown_tool() { "another client".to_owned() } else { self.by() }
     }

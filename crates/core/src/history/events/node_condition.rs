@@ -35,7 +35,8 @@ pub enum ConditionOrigin {
     },
     /// No known change explains the condition. The node had the condition at this time, and possibly earlier.
     Found(Time),
-    /// The origin may be in a part of the journal that has not been read yet.
+    /// The origin is not known yet, because a change that may explain the condition still has to be read from the
+    /// journal.
     Reading,
     /// Neither the journal nor the local log explains the condition.
     Unknown,
@@ -103,7 +104,7 @@ pub fn node_conditions(world: &World, node: &Node) -> Vec<NodeCondition> {
     connection.into_iter().chain(setting).collect()
 }
 
-/// Returns the queries for the records that show who drained or paused each node.
+/// Returns the queries for the unread journal records that may show who drained or paused each node.
 pub fn condition_queries(world: &World) -> BTreeSet<FactQuery> {
     let set = world.nodes.values().filter(|node| node.availability != Availability::Active);
     set.filter_map(|node| newest_edit(world, node).err()).collect()
@@ -155,8 +156,8 @@ fn availability_origin(world: &World, node: &Node, label: &str) -> ConditionOrig
     since.find(|at| took_task.is_none_or(|task| *at >= task)).map_or(ConditionOrigin::Unknown, ConditionOrigin::Found)
 }
 
-/// Returns the newest change that edited a node's availability, provided that it set the current value. The error is
-/// the query for a record that must be read first.
+/// Returns the newest change that edited a node's availability, provided that the change set the current value. If a
+/// change's journal record must be read first, returns the query for that record as `Err`.
 fn newest_edit<'a>(world: &'a World, node: &Node) -> Result<Option<&'a ChangeEntry>, FactQuery> {
     let history = world.history(&GroupKey::nodes());
     for entry in history.newest_first().filter(|entry| !entry.ticket.is_unbegun()) {

@@ -29,9 +29,10 @@ pub(super) struct ServiceUpdate<'a> {
     edit: UpdateEdit<'a>,
     /// A number that identifies the spec after the update, if known.
     revision: Option<u64>,
-    /// True if the update comes from a stored event, and so was already compared with the journal when it was found.
+    /// True if the update comes from a stored event. Such an update was already compared with the journal when it was
+    /// first noticed.
     is_stored: bool,
-    /// True unless later updates are known to have followed before the service was read.
+    /// False if the service is known to have been updated again before pinnace read its spec.
     is_last: bool,
 }
 
@@ -144,9 +145,10 @@ impl<'a> ServiceUpdate<'a> {
         ExternalEvent { at, engine_at, is_seen_time, by: by.to_owned(), what }
     }
 
-    /// True if a pinnace change made this update: the change was running at that time, and its record lists the image
-    /// or the edited fields. A change whose record is unread also counts. The update may precede the change by up to
-    /// `early`.
+    /// True if a pinnace change accounts for this update: the change was running at that time, and its plan has the
+    /// same image or edits the same fields. A change whose plan has not been read from the journal is assumed to match.
+    ///
+    /// `early` is a tolerance: the update's time may be this much before the change's start.
     pub(super) fn is_explained(&self, world: &World, early: Duration) -> bool {
         let (UpdateEdit::Image { to, .. } | UpdateEdit::EngineRollback { to }) = self.edit else {
             return self.author(world, early) != UpdateAuthor::AnotherClient;
@@ -162,7 +164,7 @@ impl<'a> ServiceUpdate<'a> {
         })
     }
 
-    /// Returns the query for the record that must be read to find out who made the update.
+    /// Returns the query for a change's journal record, if the update's author is unknown until that record is read.
     pub(in crate::history) fn query(&self, world: &World) -> Option<FactQuery> {
         match self.author(world, WRITE_TOLERANCE) {
             UpdateAuthor::Unread(change) => Some(FactQuery::Record(change.to_owned())),
@@ -170,10 +172,11 @@ impl<'a> ServiceUpdate<'a> {
         }
     }
 
-    /// True if applying `step` may have made this update, which deployed the step's new image.
+    /// True if this update, which deployed the new image of `step`, may have been made by that step.
     ///
-    /// The image alone is no proof, because another tool can deploy the same image. The update is ruled out if the
-    /// change ended without reaching the step, or if the step was superseded and the update replaced a different image.
+    /// A matching image is no proof, because another tool can deploy the same image. The step is ruled out if its
+    /// change ended without reaching it. A superseded step is ruled out if the update replaced a different image than
+    /// the step planned to replace.
     fn may_be_forward(&self, entry: &ChangeEntry, at: usize, step: &ImageStep) -> bool {
         match (entry.step_state(at), self.edit) {
             (StepState::Untouched, _) => !entry.ticket.labels.state.is_terminal(),
@@ -182,8 +185,8 @@ impl<'a> ServiceUpdate<'a> {
         }
     }
 
-    /// Returns when a change ended. Returns `None` if the change is unfinished, or this update has no exact time to
-    /// compare with.
+    /// Returns when the change `entry` ended, for comparison with this update's time. Returns `None` if the change is
+    /// unfinished, or if the update's exact time is unknown.
     fn ended(&self, entry: &ChangeEntry) -> Option<Time> {
         if self.when.is_seen_time { None } else { entry.ticket.ended() }
     }
@@ -196,8 +199,8 @@ impl<'a> ServiceUpdate<'a> {
         !is_before && !is_after && !entry.ticket.is_unbegun()
     }
 
-    /// Determines who made an update that kept the image. If Docker gives no time for the update, the service's newest
-    /// change decides, because older changes cannot have made the last update.
+    /// Determines who made an update that did not change the image. If Docker gives no time for the service's last
+    /// update, only the newest change to that service is considered as the author.
     fn author<'w>(&self, world: &'w World, early: Duration) -> UpdateAuthor<'w> {
         let UpdateEdit::Others { parts, is_forced } = self.edit else { return UpdateAuthor::Pinnace };
         let history = world.history(self.group);
@@ -257,7 +260,7 @@ enum UpdateAuthor<'a> {
     /// A pinnace change made the update, or may have made it.
     Pinnace,
     AnotherClient,
-    /// The author is unknown until this change's record is read.
+    /// The author is unknown until the journal record of the change with this id is read.
     Unread(&'a ChangeId),
 }
 
@@ -265,8 +268,8 @@ fn edits_path(step: &Step, path: &str) -> bool {
     step.edits().iter().any(|edit| edit.path.starts_with(path) || path.starts_with(&edit.path))
 }
 
-/// True if a change may have rolled a step back. If the step ended as done, superseded or untouched, another tool must
-/// have restored the old values.
+/// True if the change may have rolled back the step at index `step`. False if the step was superseded, or if the change
+/// has ended with the step done or untouched. Any return to the old values is then another tool's work.
 fn may_go_back(entry: &ChangeEntry, step: usize) -> bool {
     match entry.step_state(step) {
         StepState::Superseded => false,
@@ -300,8 +303,8 @@ pub(crate) fn likely_client(service: &Service) -> &'static str {
     }
 }
 
-/// Returns a short name for the client that probably made an edit that kept the image, or an empty string if unknown.
-/// Stack labels are no evidence for such an edit.
+/// Guesses which client made a service's last update, if that update did not change the image. Returns a short name, or
+/// an empty string if unknown. The stack's labels do not show whether `docker stack deploy` made such an update.
 pub(super) fn likely_editor(service: &Service) -> &'static str {
     match service.rollback() {
         Some(RollbackOrigin::Client) => "docker service rollback",

@@ -46,8 +46,9 @@ pub(super) fn got_other_build(world: &World, service: &Service, change: &Service
 }
 
 impl Clues<'_> {
-    /// Weakens the clues for a database member, whose task can be up while PostgreSQL is down. A task's uptime counts
-    /// as proof only if it reaches `UNATTENDED`, unless the member has this image and shows no problem.
+    /// Requires stronger evidence that an image worked for a database member, whose task can be up while PostgreSQL is
+    /// down. A task must have stayed up for an hour (`UNATTENDED`), unless the member currently has this image and
+    /// shows no problem.
     pub(super) fn doubt_health_check(&mut self) {
         let Past { world, service, .. } = *self.past;
         let is_current = same(self.image, service.image());

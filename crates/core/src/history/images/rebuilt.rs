@@ -31,8 +31,8 @@ fn has_tag(service: &Service, name: &ImageRef) -> bool {
 }
 
 impl Rebuilt {
-    /// Returns the task whose container shows which local build a service runs: the oldest running task, or else the
-    /// last task that ran.
+    /// Returns the task to inspect to find out which locally built image a service runs: the oldest running task, or
+    /// else the last task that ran.
     pub fn witness<'a>(service: &Service, name: &ImageRef, tasks: &'a [Task]) -> Option<&'a Task> {
         let own = || {
             tasks.iter().filter(|task| {
@@ -44,10 +44,11 @@ impl Rebuilt {
     }
 
     /// Compares the image that a node has built under `name` with the build that the service runs. `running` is the
-    /// image of the task that `witness` returns.
+    /// image of the task that `witness` returns. Images with the same layers and configuration count as the same build,
+    /// even if their ids differ.
     ///
-    /// Returns `None` if no different build is found, unless the service already refers to its image by id. An image
-    /// with the same layers and configuration counts as the same build, even if its id differs.
+    /// Returns `None` if no different build is found and the service refers to its image by tag. A service that refers
+    /// to its image by id always gives a result.
     pub fn between(service: &Service, name: &ImageRef, local: &LocalImage, running: &RunningBuild) -> Option<Self> {
         let is_same = local.contents.iter().any(|content| running.contents.contains(content));
         let running_id = Digest::parse(service.image()).or_else(|| running.id.clone());
@@ -56,8 +57,8 @@ impl Rebuilt {
         (has_id(service) || replaced_id.is_some()).then(|| Self { name: name.with_tag(), id, replaced_id })
     }
 
-    /// Compares the node's local build with the build that the service runs, using the facts known so far.
-    /// [`Self::queries`] returns the query for a missing fact.
+    /// Compares the image that was built on the connected node with the build that the service runs, using only the
+    /// lookups that have been answered. [`Self::queries`] returns the lookup that is still missing.
     pub(crate) fn of(service: &Service, world: &World, facts: &Facts) -> Option<Self> {
         let name = local_name(service, world)?;
         let witnessed =
@@ -87,8 +88,8 @@ impl Rebuilt {
     }
 }
 
-/// Returns the tag under which the connected node may rebuild a service's image. Returns `None` if the image has a
-/// digest, or the service can run on other nodes.
+/// Returns the tag that a new build of the service's image would have on the connected node, such as `app:latest`.
+/// Returns `None` if the image has a digest, or the service can run on other nodes.
 pub fn local_name(service: &Service, world: &World) -> Option<ImageRef> {
     if service.image().contains('@') || !is_bound_here(world, service) {
         return None;
@@ -101,25 +102,26 @@ pub fn local_name(service: &Service, world: &World) -> Option<ImageRef> {
     ImageRef::parse(named.or(service.label(STACK_IMAGE))?).ok().filter(|image| image.digest.is_none() && !image.is_id())
 }
 
-/// True if the image id in the service's spec was put there by this change.
+/// True if the service's spec refers to its image by id, and `change` or its rollback wrote that id.
 pub(in crate::history) fn gave_id(change: &ServiceChange<'_>, service: &Service) -> bool {
     has_id(service) && (change.image.to.image == service.image() || change.image.replaced_id() == Some(service.image()))
 }
 
-/// Returns the id of the build that a service ran under `tag`, before a change switched the service to the id of a
-/// newer build.
+/// Returns the id of the build that `tag` used to stand for in a service. The id is known if a pinnace change switched
+/// the service from that tag to the id of a newer build.
 pub(crate) fn id_behind<'a>(world: &'a World, group: &GroupKey, service: &Service, tag: &str) -> Option<&'a str> {
     let mut steps = world.history(group).updates_of(&service.id).map(|change| change.image);
     steps.find(|step| step.from.image == tag || step.to.image == tag)?.replaced_id()
 }
 
-/// Returns the queries for the unread records that [`ran_by_tag`] needs.
+/// Returns the queries for the journal records that must be read before [`ran_by_tag`] can give a reliable answer.
 pub(crate) fn unread_builds(world: &World, service: &Service) -> BTreeSet<FactQuery> {
     let history = world.history(&GroupKey::of(service));
     if has_id(service) { unread(history, history.unread_changes()) } else { BTreeSet::new() }
 }
 
-/// True if a task ran the service's current build and template, but referred to the build by its tag instead of its id.
+/// True if a task ran the service's current build and task template, although the task names the image by tag and the
+/// service names it by id.
 pub(crate) fn ran_by_tag(world: &World, service: &Service, task: &Task) -> bool {
     has_id(service)
         && task.rest.as_deref().is_none_or(|rest| *rest == service.template)

@@ -13,14 +13,14 @@ use crate::swarm::{GroupKey, PORTS, PartDifference, Service, Task, TemplateParts
 use crate::world::World;
 
 pub(in crate::history) struct RevisionCopy<'a> {
-    /// The revision without a verdict: its `verdict` is always `NotKnown`.
+    /// The revision. Whether it worked has not been judged yet, so its `verdict` is always `NotKnown`.
     pub revision: Revision,
     /// The tasks that have this revision, newest first.
     pub tasks: Vec<&'a Task>,
 }
 
-/// Lists a service's restorable revisions: the current spec, then the previous spec if it differs, then the revisions
-/// of tasks and releases. Empty until the tasks have been read.
+/// Lists the revisions that a service can be restored to: the current spec, then the previous spec if it differs, then
+/// the revisions found in tasks and in releases (stored snapshots of specs). Empty until the tasks have been read.
 pub(super) fn copies<'a>(world: &'a World, group: &GroupKey, service: &Service) -> Vec<RevisionCopy<'a>> {
     let Some(template) = world.template(service).filter(|_| world.knows_history(&service.id)) else {
         return Vec::new();
@@ -79,8 +79,8 @@ fn add_tasks<'a>(world: &'a World, service: &Service, all: &mut Vec<RevisionCopy
     }
 }
 
-/// Adds the revisions that exist only in releases. Revisions that are known from tasks get their ports and labels from
-/// a matching release.
+/// Adds the revisions that exist only in releases (stored snapshots of specs). Tasks do not store a service's ports and
+/// labels, so a revision that was found in tasks gets those from a matching release.
 fn add_released(world: &World, group: &GroupKey, service: &Service, all: &mut Vec<RevisionCopy<'_>>) {
     let releases = world.releases(group);
     let Some(present) = releases.present(&service.name) else { return };
@@ -105,7 +105,8 @@ fn add_released(world: &World, group: &GroupKey, service: &Service, all: &mut Ve
     }
 }
 
-/// Counts a revision's running tasks, and selects the copy whose restore would leave the most of them running.
+/// Counts a revision's running tasks. Their templates may differ slightly, so an earlier revision takes the most common
+/// one: restoring that template leaves the most tasks running.
 fn choose_copy(revision: &mut Revision, tasks: &[&Task]) {
     let runs = |task: &&&Task| task.is_up();
     let running: Vec<&&Task> = tasks.iter().filter(runs).collect();

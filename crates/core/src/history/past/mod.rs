@@ -75,14 +75,16 @@ impl<'a> Past<'a> {
         if let Template::Copy(at) = deploy.template { Some(&self.copies[at].revision) } else { None }
     }
 
-    /// Returns the revision that the service had before it last got `revision`. Deploys without a copy are skipped.
+    /// Returns the revision that the service had just before the most recent deploy of `revision`. Deploys whose spec
+    /// is no longer available are skipped.
     pub(super) fn revision_before(&self, revision: &Revision) -> Option<&Revision> {
         let id = revision.id();
         let copies = self.deploys.iter().filter_map(|deploy| self.copy_of(deploy));
         copies.skip_while(|copy| copy.id() != id).find(|copy| copy.id() != id)
     }
 
-    /// True if the deploy changed this spec part, or if that cannot be ruled out because the copies are gone.
+    /// True if the deploy changed this part of the spec. Also true if the specs from before and after the deploy are no
+    /// longer available to compare.
     pub(crate) fn may_have_changed(&self, deploy: &Deploy<'_>, part: &PartKey) -> bool {
         let copies = self.copy_of(deploy).and_then(|after| Some((self.revision_before(after)?, after)));
         copies.is_none_or(|(before, after)| before.differences(after).iter().any(|changed| changed.key == part))
@@ -98,8 +100,8 @@ impl<'a> Past<'a> {
             .find(|deploy| deploy.replaces_tasks() && deploy.rollback.is_none() && self.rollback_of(deploy).is_none())
     }
 
-    /// Returns the last deploy that replaced the tasks. Returns `None` if no source shows what that deploy replaced, or
-    /// if Docker's own rollback came after the deploy.
+    /// Returns the last deploy that replaced the tasks. Returns `None` if it is unknown what the service ran before
+    /// that deploy, or if Docker has since rolled the service back.
     pub fn last_deploy(&self) -> Option<&Deploy<'a>> {
         if self.service.rollback().is_some() && !self.service.has_new_revision() {
             return None;
@@ -147,8 +149,8 @@ impl<'a> Past<'a> {
         replaced.is_some_and(|before| same(before.image, present.image) && before.template == present.template)
     }
 
-    /// Returns what a deploy changed besides the image. If the deploy lists no edits, the copies from before and after
-    /// it are compared.
+    /// Returns what a deploy changed besides the image. If no edits are listed for the deploy, they are derived from
+    /// the task templates before and after it, where those are still available.
     pub(crate) fn edits_of(&self, deploy: &Deploy<'_>) -> Vec<SpecDifference> {
         let replaced =
             self.pairs().find(|(own, _)| std::ptr::eq(*own, deploy)).and_then(|(_, before)| self.copy_of(before));
@@ -164,7 +166,7 @@ impl<'a> Past<'a> {
         (next.rollback.is_some() && next.replaced.is_some()).then_some(next)
     }
 
-    /// True if a rollback that is still in effect replaced `image`, so deploying the image would undo that rollback.
+    /// True if the service was rolled back from `image`, and that rollback is still in effect.
     pub(crate) fn would_undo_rollback(&self, image: &str) -> bool {
         for (deploy, before) in self.pairs() {
             if deploy.is_of_undone_change() || same(deploy.image, before.image) {

@@ -15,14 +15,14 @@ pub(super) struct LastWorked<'p, 'a> {
     pub deploy: &'p Deploy<'a>,
     /// True if the deploy's image has worked, with any task template.
     pub by_image: bool,
-    /// The deploy's revision, if a copy exists and the whole revision worked or may have worked.
+    /// The deploy's revision, if its spec is still available and it worked, or may have worked, as a whole.
     pub revision: Option<&'p Revision>,
 }
 
 /// Finds the newest earlier deploy that worked.
 ///
-/// For a failing service, pass the result of `revisions_by_copy` as `copies`, so that whole revisions are judged. If
-/// `copies` is empty, only images are judged.
+/// `copies` are the service's restorable revisions, from `revisions_by_copy`. Pass them for a failing service, so that
+/// each image is judged together with the rest of its spec. If `copies` is empty, only images are judged.
 pub(super) fn last_that_worked<'p, 'a>(
     past: &'p Past<'a>,
     copies: &'p [Revision],
@@ -74,22 +74,22 @@ pub(super) fn is_unproven_previous(revision: &Revision) -> bool {
         && !revision.is_rolled_back
 }
 
-/// Returns an earlier revision in which `image` failed with the service's current spec parts. The same image may have
-/// worked with other parts.
+/// Returns an earlier revision that failed with `image`, and otherwise equals the current revision. Restoring only that
+/// image would probably fail again, even if the image once worked with other settings.
 pub(super) fn failure_with_present_parts<'p>(copies: &'p [Revision], image: &str) -> Option<&'p Revision> {
     let (present, earlier) = copies.split_first()?;
     let mut with_image = earlier.iter().filter(|revision| same(&revision.editable_fields.image, image));
     with_image.find(|revision| !present.has_other_parts(revision) && revision.verdict == RunVerdict::FailedHere)
 }
 
-/// Returns the current revision and the last revision that worked, or `None` if the latter has no copy.
+/// Returns the current revision and the last revision that worked, or `None` if no working revision can be restored.
 fn present_and_worked(past: &Past<'_>) -> Option<[Revision; 2]> {
     let copies = revisions_by_copy(past);
     let worked = last_that_worked(past, &copies, |image| is_named(image, past.service.image()))?.revision?;
     Some([copies[0].clone(), worked.clone()])
 }
 
-/// True if the service's last working revision has a copy, and differs from the current revision in more than the
+/// True if the service's last working revision can be restored, and differs from the current revision in more than the
 /// image.
 pub(crate) fn worked_with_other_parts(world: &World, service: &Service) -> bool {
     present_and_worked(&Past::of(world, service)).is_some_and(|[present, worked]| present.has_other_parts(&worked))

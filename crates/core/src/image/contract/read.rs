@@ -26,10 +26,11 @@ pub struct ContractError {
     pub hint: String,
 }
 
-/// Parses a contract; `name` is its file name without `.toml`.
+/// Parses a contract, a TOML file of rules that an image must satisfy. `name` is the file name without `.toml`.
 ///
 /// # Errors
-/// All mistakes, ordered by position.
+///
+/// Returns all mistakes in the text, ordered by position.
 pub fn read(name: &str, text: &str) -> Result<Contract, Vec<ContractError>> {
     let source = SourceText::new(name, text);
     let empty = Contract { name: clean(name), ..Contract::default() };

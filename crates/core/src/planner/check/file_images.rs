@@ -126,8 +126,8 @@ pub(super) fn check(input: &Inputs<'_>, draft: &Draft<'_>) -> CheckResult {
     checked
 }
 
-/// Raises the finding about a locally built image to a warning, if the deploy lets the service run on other nodes. The
-/// pin checks consider only the service's current placement.
+/// Turns the info finding about a locally built image into a warning, if the deploy lets the service run on other
+/// nodes. The check that made the finding saw only the service's placement before the deploy.
 fn as_placed_after(input: &Inputs<'_>, draft: &Draft<'_>, finding: Finding) -> Finding {
     let is_local = finding.is(Code::NotVerified) && finding.severity == Severity::Info;
     let mut results = draft.proposed(input).map(|proposed| &proposed.after);

@@ -15,7 +15,8 @@ use crate::text::command::Command;
 use crate::text::hint::Hint;
 use crate::world::World;
 
-/// The image that one pin gives to a set of services, or the reason why the pin gives no image.
+/// A set of services that share a pin, with the image that the pin resolves to, or the reason why it cannot be
+/// resolved.
 pub(super) struct PinnedImage<'a> {
     /// The pin that sets the image, or `None` if the services' pin was cleared.
     pub key: Option<PinScope>,
@@ -120,8 +121,8 @@ impl PinnedImage<'_> {
         found
     }
 
-    /// Reports which image the services use after their pin is cleared. `age` is the hint to show if the version
-    /// manifest is too old.
+    /// Reports which image the services use after their pin is cleared. `age` is the hint to show if pgEdge's version
+    /// manifest, which lists the default images, is too old.
     fn falls_back(&self, subject: String, age: Option<&str>) -> Option<Finding> {
         let (image, version) = (self.effective.image.as_deref()?, self.effective.version.as_deref());
         let message = match (version, &self.effective.problem) {

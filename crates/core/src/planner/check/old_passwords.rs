@@ -71,8 +71,8 @@ fn is_secret(part: &SpecPart) -> bool {
     part.referred_name().is_some() && part.password().is_some()
 }
 
-/// Returns the passwords and secrets in `earlier` that `later` has replaced. A removed secret counts as replaced if
-/// `later` adds a secret of any name.
+/// Returns the passwords and secrets in `earlier` that have a different value in `later`. A Docker secret is usually
+/// rotated under a new name, so a removed secret counts too if `later` adds any secret.
 fn replaced<'a>(later: &'a [SpecPart], earlier: &'a [SpecPart]) -> Vec<&'a SpecPart> {
     let differences = part_differences(earlier, later);
     let has_new_secret = differences.iter().any(|part| part.from.is_none() && part.to.is_some_and(is_secret));

@@ -61,8 +61,8 @@ fn pinned_twice(group: &GroupKey, doc: &PinDoc, before: &PinDoc, world: &World) 
     found
 }
 
-/// Reports pins for db nodes or services that are not in the group. Also reports a group-wide pin in a stack, because a
-/// stack's services must be pinned individually.
+/// Reports pins for services or pgEdge db nodes that are not in the group. Also reports a single pin for a whole stack,
+/// because a stack's services must be pinned individually.
 fn unknown_names(group: &GroupKey, doc: &PinDoc, world: &World) -> Vec<SpannedFinding> {
     let mut found = Vec::new();
     let names = std::cell::LazyCell::new(|| members(group, world));

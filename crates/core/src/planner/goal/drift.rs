@@ -61,8 +61,8 @@ pub(crate) fn resolve_drift(input: &Inputs<'_>, draft: &mut Draft<'_>, scope: &S
     }
 }
 
-/// Accepts the current revision of each service in `scope` that has returned to a revision which was rolled back
-/// earlier.
+/// Finds the services in `scope` to which a rolled-back revision was deployed again, and adds the operator's acceptance
+/// of those deploys to the plan.
 fn accept_returned(input: &Inputs<'_>, draft: &mut Draft<'_>, scope: &Scope) {
     let world = input.world;
     let found = crate::history::returned::in_group(world, input.group);

@@ -10,8 +10,8 @@ use crate::text::duration;
 
 const USUAL_TIMEOUT: Duration = Duration::from_secs(600);
 
-/// Adds a backup gate to each image update of a service that has a backup command. A rollback never waits for a backup,
-/// and neither does the repair of a failing service.
+/// Makes each image update wait for the service's backup command, if the service has one. A rollback never waits for a
+/// backup. Neither does the update of a failing service, except in `pinnace refresh`.
 pub(super) fn back_up_first(input: &Inputs<'_>, draft: &mut Draft<'_>) {
     if input.is_rollback() || input.restores_release() {
         return;

@@ -48,7 +48,8 @@ pub(crate) fn survey<'a>(
     }
 }
 
-/// Adds a Patroni gate to each step that stops a cluster member, and sorts those steps by role.
+/// Makes each step that stops a Patroni member first check that the cluster can do without the member (the Patroni
+/// gate). Also sorts those steps by the members' roles.
 pub(crate) fn guard_members(input: &Inputs<'_>, draft: &mut Draft<'_>) {
     let all = interruptions(input, draft).into_iter();
     let stopped = all.filter(|interruption| {
@@ -219,8 +220,8 @@ fn stale_start(
     Some(finding.hint(hint).on(members.iter().map(|taken| draft.steps[taken.at].name.clone())))
 }
 
-/// Predicts what the Patroni gate will decide for a member, once the members in `before` have had their steps. Adds the
-/// resulting findings, and records in `rule` whether a switchover is needed.
+/// Predicts whether a member will be allowed to stop, once the steps for the members in `before` have run. Adds the
+/// resulting findings to the plan, and sets in `rule` whether a switchover is needed.
 fn predict_gate(
     input: &Inputs<'_>,
     draft: &mut Draft<'_>,
@@ -331,8 +332,8 @@ fn rule_in_words(
     Finding::new(Severity::Info, Code::MemberOrder, subject, message)
 }
 
-/// Returns the sort key for a member's step. When scaling down, the last primary stops last because it has the newest
-/// rows, even if it accepts no writes.
+/// Returns the sort key for a member's step. When scaling down, the member that was most recently the primary stops
+/// last, even if it no longer accepts writes, because it has the newest rows.
 fn place(kind: PlanKind, role: PlannedRole) -> PlannedRole {
     if kind == PlanKind::Scale && role == PlannedRole::LastPrimary { PlannedRole::Primary } else { role }
 }

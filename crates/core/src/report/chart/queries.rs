@@ -13,8 +13,8 @@ use crate::world::World;
 
 /// The maximum number of services that get a row in a chart.
 const ROWS: usize = 16;
-/// How often the console reads new log lines for a chart. A pending read for one stack also delays the read for another
-/// stack by at most this long.
+/// How often the console reads new log lines for a chart. Only one stack's logs are read at a time, so this is also how
+/// long the console waits for an unanswered read before it starts another.
 const RENEWED: Duration = Duration::from_secs(10);
 
 /// Splits a stack's services into `(charted, left out)`. Failing and recently updated services are charted first. The
@@ -84,7 +84,8 @@ pub fn is_current(world: &World, group: &GroupKey, now: Time) -> bool {
     world.chart_logs(group).is_some_and(|logs| now.since(logs.read) < RENEWED)
 }
 
-/// Lists the service's newest tasks that have run since `from`, on nodes that can be asked for logs.
+/// Lists the tasks whose logs a chart reads: the service's newest running tasks, and the newest tasks that ended since
+/// `from`. Tasks on nodes that are not ready are left out.
 fn tasks_since<'a>(world: &'a World, service: &Service, from: Time) -> Vec<&'a Task> {
     let is_readable = |task: &&Task| {
         task.container.is_some() && world.node_of(task).is_none_or(|node| node.state == NodeState::Ready)

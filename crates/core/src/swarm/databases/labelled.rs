@@ -8,7 +8,8 @@ use crate::swarm::id::ServiceId;
 use crate::swarm::safety_labels::READY_LABEL;
 use crate::text::sanitize::clean;
 
-/// A cluster member that a step stops, together with all members of its cluster.
+/// A member of a clustered service that a step is going to stop, together with the members whose readiness decides
+/// whether it may stop.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct LabelledMember {
     pub service: ServiceId,
@@ -25,7 +26,8 @@ pub struct NamedMember {
     pub member: String,
 }
 
-/// The result of running a member's label command. The output is not read, because it may hold secrets.
+/// The result of running the command from a member's label, such as `pinnace.ready`. The output is not read, because it
+/// may hold secrets.
 #[derive(Clone, Debug, PartialEq, Eq, derive_more::Display)]
 pub enum CommandAnswer {
     #[display("exits with {_0}")]

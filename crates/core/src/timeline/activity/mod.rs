@@ -58,7 +58,7 @@ const KINDS: usize = 200;
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Route {
     pub hash: u64,
-    /// True for a route that health checks and monitors request.
+    /// True if the route is one that health checks and monitoring tools request, rather than users.
     pub is_probe: bool,
 }
 
@@ -95,8 +95,8 @@ impl LogRecordClass {
         matches!(self, Self::Request(route, _) if route.is_probe)
     }
 
-    /// Returns the event's category, which is the event without its route or line kind. Each category has its own size
-    /// limit, so that one category cannot push out another.
+    /// Returns the broad category, such as "error" or "request answered with 5xx", by dropping the route or line kind.
+    /// Each category has its own size limit, so that one category cannot push out another.
     pub(crate) fn sort(self) -> Self {
         match self {
             Self::Request(_, answer) => Self::Request(Route::default(), answer),
@@ -269,8 +269,8 @@ impl Activity {
         self.covers.iter().map(|own| own.overlap(period)).sum()
     }
 
-    /// Lists the events, most frequent first. Events are ranked by the latest [`SPAN`] first, so that old events cannot
-    /// hide a new event.
+    /// Lists the classes of log records, most frequent first. The count in the last [`SPAN`] of the log takes
+    /// precedence over the total count, so that old records cannot hide a new one.
     pub(crate) fn by_frequency(&self) -> Vec<LogRecordClass> {
         let latest = Period::ending(self.last_record().unwrap_or_default(), SPAN);
         let mut events: Vec<LogRecordClass> = self.counts.keys().copied().collect();
@@ -306,8 +306,8 @@ impl Activity {
         Some(self.counts_of(LogRecordClass::is_visit).all().first()?.at)
     }
 
-    /// Returns the routes that were requested in at least `seconds` different seconds of `period`, excluding health
-    /// checks.
+    /// Returns the routes that were requested repeatedly during `period`, excluding health checks. A route's requests
+    /// must be spread over at least `seconds` distinct seconds, so a single burst counts once.
     pub(crate) fn routes(&self, period: Period, seconds: usize) -> BTreeSet<Route> {
         let frequent = self.counts.iter().filter(|(_, counts)| counts.within(period).len() >= seconds);
         let routes = frequent.filter_map(|(event, _)| match event {

@@ -40,10 +40,10 @@ impl Activity {
         Stretch { requests: error.requests.map(|_| stretch.requests.unwrap_or_default()), ..stretch }
     }
 
-    /// Lists the errors as of `now`, each compared with earlier logs. The comparison decides the weight of errors that
-    /// were `Undecided`.
+    /// Lists the errors as of `now`, each compared with earlier logs. If an error's weight is `Undecided`, the
+    /// comparison decides whether the error counts as a problem.
     ///
-    /// `self` must be the sum of `tasks`.
+    /// `tasks` has the activity of each task, and `self` must be their sum.
     pub(crate) fn compared_errors(&self, tasks: &[&Self], baseline: &Baseline, now: Time) -> Vec<LoggedError> {
         let mut errors = self.errors(now);
         for error in &mut errors {
@@ -56,14 +56,15 @@ impl Activity {
         errors
     }
 
-    /// Lists the errors that counted against the service at `at`, and had not stopped by then.
+    /// Lists the errors that were still occurring at the time `at`, and were significant enough to be a possible
+    /// problem.
     pub(crate) fn lasting_errors(&self, at: Time) -> Vec<LoggedError> {
         let mut errors = self.part(Period::before(at)).errors(at);
         errors.retain(|error| error.goes_on() && error.weight <= Weight::Undecided);
         errors
     }
 
-    /// True if an ongoing error counts against the service at the end of this activity.
+    /// True if a significant error was still occurring at the end of the logs that were read.
     pub fn has_errors(&self) -> bool {
         self.end().is_some_and(|end| !self.lasting_errors(end).is_empty())
     }
@@ -80,8 +81,9 @@ impl Activity {
         origins.min()
     }
 
-    /// Sums the activity of only the tasks that log `error`, because working tasks would hide how the failing tasks
-    /// started. Returns `None` if all tasks log the error, or if a failing task started after the rollout.
+    /// Sums the activity of only the tasks that log `error`. Including the working tasks would hide whether the error
+    /// began when the failing tasks started. Returns `None` if all tasks log the error, or if a failing task started
+    /// after the rollout.
     fn failing_since_rollout(tasks: &[&Self], error: &LoggedError, deployed: Time) -> Option<Self> {
         let has_error = |task: &&Self| task.counts.keys().any(|event| error.sign.is(*event));
         let failing: Vec<&Self> = tasks.iter().copied().filter(has_error).collect();
@@ -116,8 +118,8 @@ impl Activity {
         }
     }
 
-    /// Summarizes the [`SPAN`] before `end`. If that window is too quiet to prove anything, everything that was read
-    /// before `end` is used.
+    /// Measures how often `error` occurred in the [`SPAN`] before `end`, as a baseline for comparison. If that window
+    /// is too quiet to prove anything, all logs that were read before `end` are used.
     fn baseline_of(&self, error: &LoggedError, end: Time) -> Stretch {
         let sum_up = |period: Period| {
             let mut stretch = self.stretch(error, period);
@@ -146,8 +148,9 @@ impl Activity {
         self.has_start && last.at.since(begin) < SETTLED && period.to.since(last.at) > 2 * USUAL_START
     }
 
-    /// True if normal work has dropped since the error began: some line was logged regularly during `clean`, and less
-    /// than half as often since the error. A line that keeps its rate says nothing about what is failing.
+    /// True if the service does less normal work since `error` began: some line was logged regularly during the earlier
+    /// period `clean`, and less than half as often since. One such line is enough, because other lines may come from
+    /// work that the error does not affect.
     fn has_lost_work(&self, error: &LoggedError, clean: Period) -> bool {
         let since = Period::since(error.first);
         let (then, now) = (self.covered(clean).as_millis(), self.covered(since).as_millis());
@@ -158,8 +161,9 @@ impl Activity {
         })
     }
 
-    /// Weighs an error that affects only a small share of requests or lines. The error counts against the service
-    /// unless it was about as frequent before the deploy, or at the start of the last hour.
+    /// Decides whether an error that affects only a small share of requests or lines is a problem. It is a problem if
+    /// it has become clearly more frequent than before the deploy or an hour ago, or if there is no earlier log to
+    /// compare with.
     fn weigh_small_share(&self, error: &LoggedError, now: Time) -> Weight {
         let earlier = match ErrorOnset::of(error) {
             ErrorOnset::WithDeploy if now.since(error.oldest) < NEW_REVISION => None,

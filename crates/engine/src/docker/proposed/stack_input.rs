@@ -149,7 +149,7 @@ fn read_variables(file: &Path, shell: &Variables, variables: &mut Variables) -> 
     read_env_file(&read_text(file, InputFileKind::EnvFile).map_err(|why| why.to_string())?, shell, variables)
 }
 
-/// Returns the strings and numbers that a spec has at the place where the stack file uses an unset variable.
+/// Returns the values in the spec field for which the stack file uses an unset variable. Numbers are returned as text.
 fn values(spec: &Value, unset: &UnsetUse) -> Vec<String> {
     let place = spec.pointer(unset.path).unwrap_or(&Value::Null);
     if !unset.name.is_empty() {

@@ -59,7 +59,8 @@ impl ReleaseContent {
         self.services.binary_search_by_key(&name, StoredService::name).ok().map(|at| &self.services[at].spec)
     }
 
-    /// Describes the release's services without their values, each with its changes since the release `before`.
+    /// Summarizes each service in the release, with its changes since the release `before`. Values that may be secret,
+    /// such as those of environment variables, are left out.
     pub fn outline(&self, before: Option<&Self>) -> Vec<ReleasedService> {
         let service = |stored: &StoredService| {
             let earlier = before.and_then(|before| before.spec(stored.name())).filter(|spec| **spec != stored.spec);

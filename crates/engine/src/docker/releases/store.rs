@@ -17,8 +17,8 @@ use crate::docker::client::encoded;
 use crate::docker::spec_parts::NETWORKS;
 use crate::docker::{Docker, DockerError, ServiceRevision};
 
-/// The release that holds a group's working specs. It is either newly stored, or an existing release with the same
-/// specs.
+/// The release (an encrypted snapshot) that holds a working group's specs. It is either newly stored, or an existing
+/// release with the same specs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct KeptRelease {
     pub number: u64,
@@ -34,7 +34,7 @@ pub enum NotKept {
 }
 
 impl Docker {
-    /// Stores a group's working specs as a release, and then removes surplus releases.
+    /// Stores the specs of a working group as a release (an encrypted snapshot), and then removes surplus releases.
     ///
     /// Returns `None` if releases are disabled, if nothing is known to work, or if the group has changed since
     /// `capture` was made.

@@ -76,7 +76,8 @@ impl SampleFields<'_> {
 }
 
 impl Sample {
-    /// Parses a line of the sampler's output. Returns `None` if the line is truncated or is not a sample.
+    /// Parses one line from the sampler, which reads the usage counters on a node. Returns `None` if the line is
+    /// truncated or is not a sample.
     pub fn read(line: &str) -> Option<Self> {
         let mut scopes: BTreeMap<&str, SampleFields<'_>> = BTreeMap::new();
         for word in line.strip_prefix("sample ")?.strip_suffix(" end")?.split(' ') {

@@ -62,8 +62,8 @@ impl Gate for ReadyGate {
         Ok(asking_in_rollback(run, turn, ruling))
     }
 
-    /// Runs the readiness command until the step has settled. A failing command makes the step wait, which restarts the
-    /// settle time.
+    /// Runs the readiness command repeatedly once the member's new task is up. While the command fails, the step waits,
+    /// and the time for which the task must stay up (the settle time) starts again.
     async fn after(&mut self, run: &mut ChangeRun, watch: &mut Watch<'_>, sight: &mut GateReading<'_>) -> Ruled {
         let turn = watch.turn;
         if turn.step.image().is_none()
@@ -178,8 +178,9 @@ impl ReadyGate {
         GateVerdict::Pass
     }
 
-    /// True if this member cannot become ready on its own: the cluster was already degraded before this step, no other
-    /// member is ready, and some members have not been restarted yet.
+    /// True if waiting for this member to become ready is pointless, because it needs the other members. That is the
+    /// case if the cluster was already degraded before this step, no other member is ready, and some members have yet
+    /// to be restarted.
     async fn is_cluster_down(&self, run: &mut ChangeRun, turn: Turn<'_>) -> Result<bool, LeaseLost> {
         let restarted = self.peers(run).situation(run, turn).passed;
         let others: Vec<ServiceId> = self.rule.others().map(|member| member.id.clone()).collect();

@@ -30,7 +30,7 @@ pub(super) struct ImageChoice {
 pub(super) enum ChoiceSource {
     /// The text in the input line, when no listed row matches it.
     Typed,
-    /// The keyword `manifest`, which makes the pin follow the version manifest.
+    /// The keyword `manifest`, which makes the pin follow pgEdge's version manifest, its list of default images.
     Keyword,
     /// A registry tag, given by its index in the tag list.
     Tag(usize),
@@ -223,8 +223,8 @@ impl ImageChoices {
         first.or_else(|| self.rows.iter().position(runs_well))
     }
 
-    /// Returns the index of the row for the typed text, adding a row if none matches. A merely similar row is never
-    /// selected, because the next key press would plan that image.
+    /// Returns the index of the row for the typed text, adding a row if none matches. A row that is only similar is
+    /// never selected, because the operator could then accept an image that they did not type.
     fn place_typed(&mut self, model: &Model, target: &PinTarget, typed: &str, filter: &str) -> usize {
         let ClusterState { world, facts, .. } = &model.clusters[target.cluster];
         let known = images_of(world, facts, &target.group, &target.key, model.now);

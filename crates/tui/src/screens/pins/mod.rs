@@ -144,8 +144,8 @@ impl PinsState {
         self.table.drafts.get_mut(&self.group)
     }
 
-    /// Writes an image from the chooser into the draft: into the target's table row, or into the cursor's line of the
-    /// text.
+    /// Sets a pin to the image that the operator picked in the image chooser. In the table, the row of `target`
+    /// changes; in the text editor, the cursor's line changes.
     pub(crate) fn set_pin(&mut self, model: &Model, target: &PinTarget, image: &str) {
         if self.mode == PinsMode::Table {
             return self.table.set_pin(model, target, image);

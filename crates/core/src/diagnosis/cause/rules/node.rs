@@ -20,7 +20,8 @@ pub(in crate::diagnosis::cause) struct NodeFacts<'a> {
     pub is_reached_elsewhere: bool,
 }
 
-/// True if a failure already has a cause that rules out blaming a node.
+/// True if one of `suspects`, the possible causes found so far, explains the failure so well that no node should be
+/// blamed.
 pub(in crate::diagnosis::cause) fn is_explained(suspects: &[Suspect<'_>], is_about_machine: bool) -> bool {
     suspects.iter().filter(|suspect| suspect.holds()).any(|suspect| match &suspect.cause {
         Cause::Service(used) => !used.event.is_change(),
@@ -47,7 +48,8 @@ pub(in crate::diagnosis::cause) fn shared(all: &[NodeFacts<'_>]) -> BTreeMap<Nod
     found
 }
 
-/// Returns the evidence that connects a suspect node to a service's failure, given the service's other `suspects`.
+/// Returns the kind of evidence for blaming a node for a service's failure. `suspects` are the other possible causes,
+/// and `has_survivors` is true if some of the service's tasks kept running.
 pub(in crate::diagnosis::cause) fn link(suspects: &[Suspect<'_>], has_survivors: bool) -> Link {
     if suspects.iter().any(|suspect| matches!(suspect.cause, Cause::Disk)) {
         Link::ExplainsEngineError

@@ -26,7 +26,7 @@ pub(in crate::diagnosis::cause) struct FailureFacts<'a> {
     pub lacked_image: bool,
     /// True if the disk of the task's node was measured, and is full.
     pub is_disk_full: bool,
-    /// True if a later task has stayed up on the same node, so that only the paused update remains of the failure.
+    /// True if the failure is over: a later task has stayed up on the same node, although the update is still paused.
     pub has_ended: bool,
     pub has_memory_limit: bool,
     /// Whether Docker reports an out-of-memory kill, or `None` if the container was not inspected.
@@ -62,8 +62,8 @@ impl<'a> FailureFacts<'a> {
         Some(Suspect { objection: self.has_ended.then_some(Objection::HasEnded), ..Suspect::new(cause, link) })
     }
 
-    /// True unless the task's exit rules out a kill by the kernel. An unhealthy task does not count, because Docker
-    /// also sends SIGKILL if such a task does not stop.
+    /// True if the kernel may have killed the task: the exit code is 137 (SIGKILL) or unknown. False for an unhealthy
+    /// task, because Docker itself sends SIGKILL if such a task does not stop.
     fn may_be_kernel_kill(&self) -> bool {
         self.exit_code.is_none_or(|code| code == KILLED) && Reason::of(self.error) != Reason::Unhealthy
     }

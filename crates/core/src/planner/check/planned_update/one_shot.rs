@@ -24,8 +24,8 @@ fn reaction(service: &Service) -> Option<&FailureAction> {
     (may_end(service) && policy.halts_on_failure()).then_some(&policy.on_failure)
 }
 
-/// Returns a note that predicts Docker's reaction when a one-off service's new tasks exit. Returns `None` for other
-/// services, or if Docker does not react.
+/// Returns a note that predicts Docker's reaction, such as a rollback, if a one-off service's new tasks exit within the
+/// update's monitor period. Returns `None` for other services, or if Docker lets the update continue.
 pub(crate) fn forecast(service: &Service, tasks: &[Task], restarts: u64) -> Option<Note> {
     let is_finished = Timeline::of_tasks(service, tasks).has_finished();
     // Many long-running services use `on-failure` too, so only a finished run identifies a one-off service.

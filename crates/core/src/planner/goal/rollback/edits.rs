@@ -12,7 +12,8 @@ use crate::text::command::Command;
 use crate::text::command::Flag;
 use crate::text::{Hint, quoted};
 
-/// Extends the rollback targets of healthy services to undo their whole last deploy, and not only the image.
+/// Changes the rollback target of each healthy service so that the rollback undoes everything that the last deploy
+/// changed, not only the image.
 pub(super) fn widen(input: &Inputs<'_>, draft: &mut Draft<'_>, ways: &mut RollbackTargets) {
     for (service, way) in ways.iter_mut().filter(|(service, _)| may_undo_last_deploy(input.world, service)) {
         draft.want_history(input, service);
@@ -23,7 +24,7 @@ pub(super) fn widen(input: &Inputs<'_>, draft: &mut Draft<'_>, ways: &mut Rollba
     }
 }
 
-/// Returns the target that undoes a healthy service's last deploy. Only applies to a deploy that did not change the
+/// Returns the rollback target that undoes a healthy service's last deploy. Returns `None` if that deploy changed the
 /// image.
 pub(super) fn undo(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Service) -> Option<(Service, RollbackTarget)> {
     if service.compared.is_none() || !may_undo_last_deploy(input.world, service) {
@@ -34,8 +35,8 @@ pub(super) fn undo(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Service)
     Some((service.clone(), RollbackTarget::from(&before)))
 }
 
-/// Returns targets that undo the last deploy of services which have no earlier image. Empty if the operator passed
-/// `--image-only`, or selected particular settings to restore instead.
+/// For services that have no earlier image to return to, returns rollback targets that undo the last deploy instead.
+/// Empty if the operator passed `--image-only`, or selected particular settings to restore.
 pub(super) fn instead_of_images(input: &Inputs<'_>, draft: &mut Draft<'_>, dead_end: &DeadEnd) -> RollbackTargets {
     let options = &input.options.rollback;
     let names_parts = !options.last_deploy && options.parts.iter().any(|part| part.is_taken);
@@ -48,15 +49,16 @@ pub(super) fn instead_of_images(input: &Inputs<'_>, draft: &mut Draft<'_>, dead_
     services.filter_map(|service| undo(input, draft, service)).collect()
 }
 
-/// Returns the warning that asks for consent to undo settings other than the image. By default, a rollback only changes
-/// the image of a healthy service.
+/// Warns that the rollback undoes other settings, because the last deploy did not change the image. The operator has to
+/// agree, since rolling back a healthy service normally changes only its image.
 pub(super) fn non_image_rollback_warning(service: &Service) -> Finding {
     let message = "the last deploy did not change the image, so this rollback undoes its other changes";
     about(service, Severity::Warning, Code::NoEarlierImage, message)
         .hint("if that is what you want, add `--last-deploy`")
 }
 
-/// Reports ports and labels that were edited after the last image update, and that the rollback step leaves unchanged.
+/// Reports ports and labels that were edited after the last image update, and that the rollback `step` does not
+/// restore. The rollback overwrites the previous spec, so Docker can no longer undo those edits afterwards.
 pub(super) fn left_by(input: &Inputs<'_>, service: &Service, step: &Step) -> Option<Finding> {
     before_last_edit(&input.past(service))?;
     let specs = service.compared.as_ref()?;

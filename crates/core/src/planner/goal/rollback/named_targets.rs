@@ -55,8 +55,8 @@ pub(crate) fn named_revision(input: &Inputs<'_>, draft: &mut Draft<'_>, scope: &
     ways
 }
 
-/// Returns the revision that the service had before `step`, as a rollback target. Returns `None` if the service has
-/// that revision again. If no copy of the revision is left, adds an error and returns `None`.
+/// Returns the revision that the service had before `step`, as a rollback target. Returns `None` if the service is
+/// already back on that revision. If the revision's spec is no longer available, adds an error and returns `None`.
 fn replaced_revision(
     input: &Inputs<'_>,
     draft: &mut Draft<'_>,

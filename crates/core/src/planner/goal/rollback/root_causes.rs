@@ -24,7 +24,8 @@ pub(crate) fn want_causes(input: &Inputs<'_>, draft: &mut Draft<'_>, scope: &Sco
     draft.wants.extend(cause::queries(world, input.facts, asked).into_iter().filter(FactQuery::is_for_cluster));
 }
 
-/// Returns a finding that names the likelier cause, if the service's failure is not the fault of its own revision.
+/// Returns a finding that a rollback is unlikely to help, if something other than the service's own deploy causes its
+/// failures or logged errors.
 pub(crate) fn other_cause(input: &Inputs<'_>, service: &Service, severity: Severity) -> Option<Finding> {
     if !fails_for_outside_cause(input.world, service) {
         return cause_of_errors(input, service, Severity::Info);
@@ -34,8 +35,7 @@ pub(crate) fn other_cause(input: &Inputs<'_>, service: &Service, severity: Sever
     Some(about(service, severity, Code::OtherCause, message).hint(diagnosis.next?.to_string()))
 }
 
-/// Returns a finding that names the cause of a running service's logged errors, if the service's own deploy is known
-/// not to be the cause.
+/// Returns a finding that a rollback may not help, if a running service logs errors that its own deploy did not cause.
 fn cause_of_errors(input: &Inputs<'_>, service: &Service, severity: Severity) -> Option<Finding> {
     let is_running = !input.world.state(&service.id).is_trouble() && !breaks_others(input.world, service);
     let blamed = Attribution::of_errors(input.world, service).filter(|_| is_running)?;

@@ -124,10 +124,11 @@ impl MemberEvidence {
     }
 }
 
-/// Groups the services into clusters, by db node or else by Patroni's scope.
+/// Groups the services into Patroni clusters, by their pgEdge db node or else by Patroni's scope (its name for the
+/// cluster).
 ///
-/// A member without a db node or scope joins the cluster that lists the member, or else the cluster with the most
-/// similar service names.
+/// A member that has neither joins the cluster that lists the member, or else the cluster with the most similar service
+/// names.
 pub fn survey(seen: &[MemberEvidence], source: SurveySource, silence: Option<String>, at: Time) -> Survey {
     let mut scopes = grouped(seen.iter().filter_map(|seen| Some((seen.cluster()?, seen))));
     for member in seen.iter().filter(|seen| seen.cluster().is_none()) {
@@ -147,8 +148,8 @@ pub fn survey(seen: &[MemberEvidence], source: SurveySource, silence: Option<Str
     Survey { at, source, silence, clusters: scopes.values().flat_map(|peers| groups(peers)).collect() }
 }
 
-/// Returns the cluster of one Patroni scope. A Citus cluster is split into its groups, because each group has its own
-/// data and primary.
+/// Builds the cluster from `peers`, the members that share one Patroni scope. A Citus cluster gives one cluster per
+/// Citus group, because each group has its own data and primary.
 fn groups(peers: &[&MemberEvidence]) -> Vec<PatroniCluster> {
     let replies = peers.iter().filter_map(|seen| seen.reply.as_ref());
     if replies.filter(|reply| reply.is_primary()).filter_map(PatroniReply::system).collect::<BTreeSet<_>>().len() < 2 {

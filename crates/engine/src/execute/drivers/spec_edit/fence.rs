@@ -27,8 +27,8 @@ use crate::execute::run::{ChangeRun, Turn};
 /// How many times to try advancing the version index before giving up.
 const TRIES: u32 = 100;
 
-/// Ensures that the POST announced for version `index` can no longer take effect. Returns true if the POST has already
-/// been applied.
+/// Ensures that an unconfirmed POST, made for the version index `index`, can no longer take effect. If necessary, the
+/// spec is written unchanged to advance the index. Returns true if the POST has already been applied.
 pub(super) async fn fence<K: SpecEditor>(
     kind: &K,
     run: &mut ChangeRun,
@@ -95,8 +95,9 @@ fn state_without_it(revision: &impl VersionedSpec, turn: Turn<'_>) -> Option<Ste
     }
 }
 
-/// True if a fence would destroy the last copy of the revision that the step restores: the revision is in Docker's
-/// previous spec, and no running task has it.
+/// True if writing the spec unchanged (a fence) would destroy the last copy of the revision that the step restores.
+/// That is the case if the revision is in Docker's previous spec, which any write overwrites, and no running task has
+/// it.
 async fn drops_last_copy(run: &ChangeRun, turn: Turn<'_>) -> bool {
     let Some(step) = turn.step.image() else { return false };
     let Some(copy) = step.parts.as_ref().and_then(|parts| parts.needed(turn.direction)) else { return false };

@@ -39,7 +39,8 @@ use crate::execute::lease::LeaseLost;
 use crate::execute::run::{ChangeRun, Turn};
 use crate::execute::watch::Watch;
 
-/// How long a switchover that a previous owner requested may still take effect.
+/// How long to wait after taking over a change, in case a switchover that the previous process requested still takes
+/// effect.
 const IN_FLIGHT: Duration = Duration::from_secs(15);
 /// How long a replica may take to replay the WAL that it has received. A slower replica is treated as a delayed
 /// replica.
@@ -56,7 +57,8 @@ pub(super) struct PatroniGate {
     recovery: MemberRecovery,
 }
 
-/// Returns a Patroni client for the given members, after announcing its helper jobs in the ticket.
+/// Returns a Patroni client for the given members. The client may start helper jobs, so their name is first written to
+/// the change's progress in the journal.
 pub(super) async fn client<'a>(
     run: &'a mut ChangeRun,
     at: usize,
@@ -84,7 +86,7 @@ impl Gate for PatroniGate {
         self.await_recovery(run, watch, sight).await
     }
 
-    /// If the previous owner announced a switchover, waits until it has had time to take effect.
+    /// After a takeover, waits for any switchover that the change's previous process may have requested to take effect.
     async fn take_over(&self, run: &mut ChangeRun, _: Turn<'_>, _: &ChangeTicket) -> Ruled<()> {
         if !run.keeper.stored().has_switchover() {
             return Ok(());
@@ -131,8 +133,9 @@ impl PatroniGate {
         Peers::find(run, |step: &Step| step.members().map(|rule| rule.service.clone()).filter(is_other).collect())
     }
 
-    /// Orders the restart when the shutdown of a Patroni cluster is rolled back. If another member was stopped later,
-    /// this member waits until the cluster has a primary again. A step that reactivates a node never waits.
+    /// Delays a member's start when a Patroni cluster's scale-down is rolled back. Members start in the reverse order
+    /// of stopping, and all but the first wait until the cluster has a primary again. A step that reactivates a node
+    /// never waits.
     async fn start_again(
         &self,
         run: &mut ChangeRun,
@@ -152,7 +155,8 @@ impl PatroniGate {
         })
     }
 
-    /// Requests a switchover. The ticket announces the switchover for as long as the request runs.
+    /// Requests a switchover. The change's progress in the journal mentions the switchover while the request runs, so
+    /// that a process that takes over can wait for it.
     async fn switch_over(
         &self,
         run: &mut ChangeRun,
