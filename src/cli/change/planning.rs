@@ -24,7 +24,8 @@ use crate::out::Stream;
 use pinnace_core::change::ChangeState;
 use pinnace_core::plan::Plan;
 
-/// How many recent changes are checked for notes that a routine plan need not repeat.
+/// The number of recent changes whose plans are compared with a new plan, so that a routine plan can omit the notes
+/// that they already showed.
 const EARLIER: usize = 5;
 
 /// A plan, together with the goal and the options that it was created from.

@@ -188,8 +188,8 @@ impl ProgressPrinter<'_> {
         format!("{}: {text}", self.name(step))
     }
 
-    /// Returns the log lines for a routine event. A terminal does not need these lines, because the progress bar and
-    /// the outcome cover them.
+    /// Returns the lines for a routine event, for when progress is printed line by line. A terminal does not need these
+    /// lines, because the progress bar and the final outcome give the same information.
     fn describe_course(&self, event: &ChangeEventKind, progress: &Progress) -> Vec<Text> {
         let text = match event {
             ChangeEventKind::Begun { by, .. } => format!("change {} started by {by}", self.plan.change_name()),

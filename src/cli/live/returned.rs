@@ -11,8 +11,8 @@ use pinnace_core::world::World;
 use crate::cli::Failure;
 use crate::cli::connect::session::Session;
 
-/// The journal is read in two rounds: first the rollbacks, then the later changes that may have accepted a rolled-back
-/// revision.
+/// The number of rounds in which the journal is read. The first round finds the rollbacks, and the second finds later
+/// changes in which the operator accepted a rolled-back version.
 const ROUNDS: usize = 2;
 
 /// Returns the services that again have an image or a setting that was rolled back earlier. `only` limits the search to

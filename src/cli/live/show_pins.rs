@@ -41,8 +41,8 @@ struct ShownService {
     member: String,
     image: String,
     from: String,
-    /// The level at which the control plane's spec pins the service's image. `None` if that spec has no pin for the
-    /// service.
+    /// The part of the pgEdge database spec that sets the service's image, such as the whole database or one db node.
+    /// `None` if that spec sets no image for the service.
     #[serde(skip_serializing_if = "Option::is_none")]
     in_spec: Option<String>,
     /// The `postgres_version` of the service's database node, if it is older than the version of the database as a

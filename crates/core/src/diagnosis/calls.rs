@@ -15,13 +15,13 @@ pub(crate) struct FailingCall<'a> {
     /// The host names of the nodes that the failing calls go to. If the errors contain only a service name or a virtual
     /// IP, these are all nodes on which the server runs.
     pub to: BTreeSet<&'a str>,
-    /// The nodes that run a task of the server, but that no failing call goes to.
+    /// The host names of the nodes that run a task of the called service, but receive none of the failing calls.
     pub spared: BTreeSet<&'a str>,
 }
 
 impl<'a> FailingCall<'a> {
-    /// Locates the call behind an error, given the `tasks` that logged the error. Returns `None` unless the error names
-    /// exactly one service.
+    /// Finds the service that `client` fails to call, and the nodes at both ends of the call. `words` is the error, and
+    /// `tasks` are the tasks that logged it. Returns `None` unless the error points to exactly one service.
     pub fn of(world: &'a World, client: &'a Service, words: &LastWords, tasks: &[&Task]) -> Option<Self> {
         let [server] = callees(world, client, words)[..] else { return None };
         let running = host_names(world, world.running_tasks(&server.id).filter_map(|task| task.node.as_ref()));
@@ -39,8 +39,8 @@ impl<'a> FailingCall<'a> {
     }
 }
 
-/// Lists the services that an error names. If the error names none, lists the services whose addresses appeared in
-/// earlier errors of the same kind.
+/// Lists the services that a logged error mentions. If the error mentions none, lists the services whose IP addresses
+/// appeared in earlier occurrences of the error.
 pub(super) fn callees<'a>(world: &'a World, client: &'a Service, words: &LastWords) -> Vec<&'a Service> {
     let named = world.named_in(client, words);
     if !named.is_empty() {

@@ -49,12 +49,13 @@ pub struct Finding {
     /// plan if the list is empty.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub services: Vec<String>,
-    /// Set if this is a plan's error that is only a guess from names, which the operator may override with `--allow`.
+    /// Set if the finding is an error that pinnace only inferred from names. Such an error may be wrong, so the
+    /// operator can override it with `--allow`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub guess: Option<Guess>,
 }
 
-/// The state of an error that is only a guess, and that the operator may therefore override.
+/// Whether the operator has overridden an error that is only a guess.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Guess {
@@ -200,7 +201,7 @@ impl Merged {
 /// The result of a check, before the services that it applies to are filled in.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct FindingWithoutSubject {
-    /// An error blocks the step of the checked service.
+    /// A finding with the severity `Error` blocks the plan's step for the checked service.
     pub severity: Severity,
     pub code: Code,
     pub message: String,

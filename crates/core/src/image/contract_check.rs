@@ -25,8 +25,7 @@ pub struct ContractViolation {
     pub hint: String,
 }
 
-/// The input of a contract check for one platform: the image's metadata and, if the layers were read, the image's
-/// files.
+/// One platform's variant of an image, as the input for checking a contract (a set of rules that images must satisfy).
 #[derive(Clone, Copy, Debug)]
 pub struct PlatformImage<'a> {
     /// The image's metadata. For a multi-platform image, `entries` comes from the index and lists all platforms.
@@ -35,10 +34,11 @@ pub struct PlatformImage<'a> {
     pub files: Option<&'a [FileEntry]>,
 }
 
-/// Checks an image against a contract and returns the broken rules, sorted; empty if the image complies.
+/// Checks an image against a contract (a set of rules that images must satisfy). Returns the broken rules, sorted;
+/// empty if the image complies.
 ///
-/// The image of each platform is checked. If only some platforms break a rule, the message names them.
-/// Rules about files are skipped for a platform whose files were not read: see [`Contract::wants_files`].
+/// The image of each platform is checked. If only some platforms break a rule, the message names them. Rules about
+/// files are skipped for a platform whose files were not read: see [`Contract::wants_files`].
 pub(crate) fn violations(contract: &Contract, image: &ImageRef, sides: &[PlatformImage<'_>]) -> Vec<ContractViolation> {
     let mut found = Vec::new();
     let tag = image.tag.as_deref().or_else(|| image.digest.is_none().then_some("latest"));

@@ -47,20 +47,21 @@ pub enum AnyLoggedEventKind {
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(tag = "kind", rename_all = "kebab-case")]
 pub enum LoggedEventKind {
-    /// The change is about to be claimed. This is logged before anything is written to the swarm.
+    /// pinnace is about to add the change to the swarm's journal. This is logged before anything is written to the
+    /// swarm.
     Prepare {
         record: Box<ChangeRecord>,
     },
-    /// The change's ticket was created, so the change has begun.
+    /// The change has begun: its ticket, which holds its progress, was created in the swarm's journal.
     Claimed {
         /// The change's number within its group.
         seq: u64,
         /// The id of the Docker config that stores the ticket.
         config: String,
     },
-    /// The claim failed, so no update was posted.
+    /// The change could not be added to the swarm's journal, so none of its steps ran.
     Refused {
-        /// Why the claim failed, for display.
+        /// The error message, for display.
         why: String,
     },
     /// A step of the plan moved to a new state.
@@ -78,7 +79,7 @@ pub enum LoggedEventKind {
     },
     /// A console observed an external deploy. This event belongs to no change.
     Seen {
-        /// A record of kind `seen`, with one step per observed service.
+        /// The deploy, stored in the form of a change: a plan of kind `seen`, with one step per observed service.
         record: Box<ChangeRecord>,
     },
     /// Something happened in the cluster that pinnace did not cause.
@@ -152,9 +153,11 @@ pub fn known_images(events: &[LocalEvent], group: &GroupKey) -> BTreeSet<(Servic
 #[derive(Clone, Debug, PartialEq)]
 pub struct LoggedChange {
     pub group: GroupKey,
-    /// The change's record. `None` if its log line is lost, or if this machine only wrote later events.
+    /// The change's journal record, which holds its plan. `None` if that log line is lost, or if the change began on
+    /// another machine.
     pub prepared: Option<Box<ChangeRecord>>,
-    /// The change's number and the config id of its ticket. `None` if the change was not claimed from this machine.
+    /// The change's number, and the id of the Docker config that stores its progress. `None` unless the change began on
+    /// this machine.
     pub claimed: Option<(u64, String)>,
     pub refused: Option<String>,
     /// The last known state of each step, by its index in the plan.
@@ -165,24 +168,25 @@ pub struct LoggedChange {
     pub events: Vec<LocalEvent>,
 }
 
-/// How a change in the local log relates to the tickets in the swarm.
+/// Whether a change in the local log also has a ticket (its progress) in the swarm's journal, and if not, why.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum TicketPresence {
-    /// The swarm has a ticket for the change, and that ticket is authoritative.
+    /// The swarm's journal has the change, and takes precedence over the local log.
     InSwarm,
-    /// The claim failed, and the swarm has no ticket for the change.
+    /// The attempt to add the change to the swarm's journal failed.
     Refused,
-    /// The change was prepared but never claimed, so nothing was done.
+    /// The change was logged locally, but never reached the swarm's journal, so none of its steps ran.
     NeverStarted,
-    /// The change was claimed from this machine, but the swarm has no ticket for it. It is displayed, but never
+    /// The change began on this machine, but is missing from the swarm's journal. The change is displayed, but never
     /// resumed.
     HereOnly,
 }
 
 impl LoggedChange {
-    /// Classifies the change by comparing the log with the swarm's ticket, if there is one.
+    /// Classifies the change by comparing the local log with `ticket`, the change's entry in the swarm's journal.
     ///
-    /// A ticket outweighs a logged refusal, because Docker may still have applied a claim that pinnace gave up on.
+    /// An existing ticket counts even if the log says that creating it failed, because Docker may have applied the
+    /// write after pinnace gave up.
     pub fn standing(&self, ticket: Option<&ChangeTicket>) -> TicketPresence {
         match (ticket, &self.claimed, &self.refused) {
             (Some(_), ..) => TicketPresence::InSwarm,

@@ -33,7 +33,8 @@ impl<'a> ServiceChange<'a> {
         Self { entry, plan, at, step, image, state: entry.spec_state(at) }
     }
 
-    /// Returns when the change began, by the owner's clock. Falls back to the time at which the ticket was created.
+    /// Returns when the change began, by the clock of the machine that ran it. Falls back to the time at which the
+    /// change was added to the journal.
     pub fn began(&self) -> Option<Time> {
         self.entry.ticket.labels.at.or(self.entry.ticket.created)
     }
@@ -50,16 +51,16 @@ impl<'a> ServiceChange<'a> {
 }
 
 impl ChangeEntry {
-    /// Returns this change's update of a service. Returns `None` if there is none, the change was abandoned, or its
-    /// record is unread.
+    /// Returns the step with which this change updated a service. Returns `None` if there is no such step, if the
+    /// change was abandoned, or if its plan has not been read from the journal.
     pub(crate) fn update_of(&self, service: &ServiceId) -> Option<ServiceChange<'_>> {
         let plan = &self.record.as_ref().filter(|_| self.ticket.labels.state != ChangeState::Abandoned)?.plan;
         Some(ServiceChange::new(self, plan, plan.image_update(service)?))
     }
 }
 
-/// The iterators below go from the newest change to the oldest. The iterators over steps skip changes whose records are
-/// unread.
+/// The iterators below go from the newest change to the oldest. The iterators over steps skip changes whose plans have
+/// not been read from the journal.
 impl GroupHistory {
     pub(crate) fn steps(&self) -> impl Iterator<Item = JournaledStep<'_>> {
         let plans = self.newest_first().filter_map(|entry| Some((entry, &entry.record.as_ref()?.plan)));
@@ -87,8 +88,8 @@ impl GroupHistory {
         self.sightings().filter(move |seen| seen.service_id == *service)
     }
 
-    /// Iterates over the changes whose records have not been read yet. Abandoned changes and records known to be
-    /// missing are skipped.
+    /// Iterates over the changes whose plans have not been read from the journal yet. Skips abandoned changes, and
+    /// changes whose plans are known to be missing.
     pub(crate) fn unread_changes(&self) -> impl Iterator<Item = &ChangeEntry> {
         self.newest_first().filter(|entry| {
             entry.record.is_none() && !self.is_gone(entry) && entry.ticket.labels.state != ChangeState::Abandoned

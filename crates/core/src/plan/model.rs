@@ -24,16 +24,17 @@ use crate::time::Time;
 #[serde(rename_all = "lowercase")]
 #[strum(serialize_all = "kebab-case")]
 pub enum PlanKind {
-    /// An edit of the pins, or a deploy or hotfix (see `Plan::deploy`).
+    /// An edit of the pins, which list the images that a group should run. Deploys and hotfixes have this kind too (see
+    /// `Plan::deploy`).
     Pin,
-    /// A rollback. If the rollback fails, it is undone only for services that were serving before.
+    /// A rollback. If the rollback fails, it is undone only for services whose tasks were staying up before it.
     #[serde(rename = "back")]
     Rollback,
     /// A restart of tasks, with the same image or with the image that the tag currently points to.
     Redeploy,
-    /// A change of the number of replicas; since format version 2.
+    /// A change of the number of replicas. Requires plan format 2.
     Scale,
-    /// An edit of the availability, role or labels of nodes; since format version 2.
+    /// An edit of the availability, role or labels of nodes. Requires plan format 2.
     #[serde(rename = "node")]
     #[strum(serialize = "node")]
     Nodes,
@@ -78,10 +79,11 @@ pub struct Plan {
     /// The Docker API version with which the specs were read.
     #[serde(default)]
     pub api: String,
-    /// The group's pin document at the time of planning; `None` if the group never had one.
+    /// The group's pins (a TOML document that lists the images to run) at the time of planning. `None` if the group
+    /// never had pins.
     #[serde(default)]
     pub pins_before: Option<String>,
-    /// The pin document after the change.
+    /// The group's pins, as TOML text, after the change.
     #[serde(default)]
     pub pins_after: Option<String>,
     /// The steps, in the order in which they are applied.
@@ -90,25 +92,25 @@ pub struct Plan {
     /// Images and revisions that were redeployed after a rollback, and that the plan accepts as intended.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub accepts: Vec<Acceptance>,
-    /// An earlier change of the group that is held after its canary, and that this plan ends first.
+    /// An earlier change of the group whose rollout is paused after its canary tasks. This plan ends that change first.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub ends_hold: Option<super::EndedHold>,
-    /// The unfinished changes that the plan warns about, because they touch the same tasks.
+    /// Other unfinished changes that affect the same tasks as this plan. The plan has a warning about them.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub concurrent: Vec<ChangeId>,
     /// The source of a deploy or hotfix; `None` for other plans. A deploy has the kind `Pin`, which older pinnace
     /// versions can read.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub deploy: Option<super::DeploySource>,
-    /// True if the plan is one update of a refresh. Such an update is also rolled back for errors in its logs, or when
-    /// it is stuck and nobody can be asked.
+    /// True if the plan is one of the updates that `pinnace refresh` applies. Such an update is also rolled back if the
+    /// service logs errors, or if the update is stuck and nobody can be asked.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub refresh: bool,
-    /// When the refresh that this plan belongs to was planned. The time identifies the updates of one refresh, and is
-    /// not part of the id.
+    /// When the run of `pinnace refresh` that includes this plan was planned. All plans of one run share this time,
+    /// which is not part of the plan's id.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub refresh_began: Option<Time>,
-    /// Which services were failing or serving when the plan was made; not part of the id.
+    /// Which services were failing, and which were staying up, when the plan was made. Not part of the plan's id.
     #[serde(default, skip_serializing_if = "ServicesBefore::is_empty")]
     pub before: ServicesBefore,
     pub findings: Vec<Finding>,
@@ -117,15 +119,15 @@ pub struct Plan {
     pub extra: UnknownKeys,
 }
 
-/// The health of services before a change, which the final watch uses as its baseline. The plan stores this baseline
-/// because Docker soon removes the old tasks.
+/// The health of services before a change. After the last step, pinnace compares with this baseline to see whether any
+/// service is worse off. The plan stores the baseline because Docker soon removes the old tasks.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct ServicesBefore {
     /// The names of the watched services whose tasks were failing.
     #[serde(skip_serializing_if = "BTreeSet::is_empty")]
     pub failing: BTreeSet<String>,
-    /// The names of the services whose tasks were staying up before this rollback.
+    /// For a rollback, the names of the services whose tasks were staying up beforehand.
     #[serde(skip_serializing_if = "BTreeSet::is_empty")]
     pub serving: BTreeSet<String>,
 }
@@ -136,8 +138,8 @@ impl ServicesBefore {
     }
 }
 
-/// Records that the operator accepts an image or revision which was rolled back, and which another tool then deployed
-/// again.
+/// The operator's decision to keep a version (an image or revision) that another tool deployed again after pinnace had
+/// rolled it back.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Acceptance {
     pub service: ServiceId,
@@ -186,7 +188,8 @@ impl Plan {
         }
     }
 
-    /// True if the plan changes neither a service nor the pins, accepts nothing, and ends no hold.
+    /// True if applying the plan would have no effect. The plan edits neither a service nor the pins, accepts no
+    /// redeployed version, and ends no paused canary rollout.
     pub fn has_nothing_to_do(&self) -> bool {
         self.steps.iter().all(|step| step.action == StepAction::None)
             && !self.changes_pins()
@@ -206,7 +209,7 @@ impl Plan {
         self.use_format(self.steps.iter().map(stored::oldest_format).fold(least, u32::max));
     }
 
-    /// True if the ticket must record which steps failed, because several steps may run at once.
+    /// True if the journal must record which steps caused a failure, because several steps may run at once.
     pub fn names_culprits(&self) -> bool {
         self.deploy.is_some() || self.steps.iter().any(|step| step.wave.is_some())
     }
@@ -227,7 +230,7 @@ impl Plan {
         self.steps.iter().enumerate().filter(|(_, step)| step.action.is_active())
     }
 
-    /// Describes the preparations and gates of the step at `at`, one per line.
+    /// Describes what happens before the step with index `at`, such as preparations and checks, with one line for each.
     pub fn prelude(&self, at: usize) -> Vec<String> {
         let own = self.steps.get(at).map(|step| step.prelude(self.steps[..at].last())).unwrap_or_default();
         [if at == 0 && !self.steps.is_empty() { self.opening() } else { Vec::new() }, own].concat()
@@ -241,8 +244,11 @@ impl Plan {
         self.findings.iter().any(|finding| finding.is(code) && finding.services.iter().any(|name| name == service))
     }
 
-    /// True if the service that `step` updates was already failing. Only applies to pin edits, deploys and hotfixes.
-    /// Always false for a database member, whose rollback only counts as complete once the member works.
+    /// True if the service that `step` updates was already failing before a pin edit, deploy or hotfix. Always false
+    /// for other kinds of plan.
+    ///
+    /// Also false for a member of a database cluster, because a member has to work before its rollback counts as
+    /// complete.
     pub fn was_failing(&self, step: &Step) -> bool {
         let failed = step.image().is_some_and(|image| image.track_record.failed)
             || step.rewrite().is_some_and(|rewrite| rewrite.origin_worked == Some(false))
@@ -259,7 +265,7 @@ impl Plan {
         is_for_others || self.finds(Code::SameDeploy, &service.name)
     }
 
-    /// True if the plan is a rollback that found no good target for a service that is down.
+    /// True if the plan is a rollback, but found no good version to restore for a service that is down.
     pub fn has_dead_end(&self) -> bool {
         self.dead_ends().next().is_some()
     }
@@ -294,7 +300,8 @@ impl Plan {
         self.kind == PlanKind::Rollback || (self.kind == PlanKind::Scale && goes_back())
     }
 
-    /// True if the plan is a rollback, or restores a release. A release is restored as a deploy.
+    /// True if the plan is a rollback, or restores a release (a snapshot of a group's specs). The latter is planned as
+    /// a deploy, so `is_rollback` does not cover it.
     pub fn goes_back(&self) -> bool {
         self.is_rollback() || self.restored_release().is_some()
     }
@@ -342,8 +349,8 @@ impl Plan {
         step.special_label().filter(|_| self.label_by_kind(step).is_none())
     }
 
-    /// Returns the word that this kind of plan uses instead of the step's own. A redeploy says `restart`, and an edit of
-    /// the pins never says `rollback`.
+    /// Returns a label that replaces the step's usual action label in this kind of plan, or `None` to keep the usual
+    /// label. A redeploy shows `restart`, and an edit of the pins shows `update` instead of `rollback`.
     fn label_by_kind(&self, step: &Step) -> Option<&'static str> {
         match (self.kind, step.action) {
             (PlanKind::Redeploy, StepAction::Rollback | StepAction::Update) if step.image().is_some() => {
@@ -387,8 +394,8 @@ impl Plan {
         values
     }
 
-    /// True if the plan only restores what ran before. A protected cluster then requires neither the cluster's name nor
-    /// a reason.
+    /// True if the plan is a rollback without warnings or errors. On a protected cluster, the operator can apply such a
+    /// plan without typing the cluster's name or giving a reason.
     ///
     /// Undoing a rollback does not count, because that would bring back a version that an operator removed.
     pub(crate) fn returns_to_what_ran(&self) -> bool {
@@ -402,8 +409,8 @@ impl Plan {
         self.image_updates().map(|placed| placed.image).filter(|image| image.unchecked.is_some())
     }
 
-    /// Counts the warnings that the operator must acknowledge. Unverified images and allowed errors are not counted,
-    /// because they are acknowledged separately.
+    /// Counts the warnings that the operator must acknowledge. Warnings about images that no registry could verify, and
+    /// errors overridden with `--allow`, are not counted, because they are acknowledged separately.
     pub fn warnings(&self) -> usize {
         self.to_acknowledge().count()
     }

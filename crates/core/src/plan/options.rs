@@ -48,7 +48,8 @@ pub struct PlanOptions {
     /// True for the dry run of a deploy that would first wait for an unfinished deploy, or take it over.
     #[serde(skip)]
     pub follows_unfinished: bool,
-    /// True in the console, where pins are applied through pgEdge's control plane whenever possible.
+    /// True if the plan is made in the console. Unless configured otherwise, the console updates a pgEdge database
+    /// through its control plane whenever possible.
     #[serde(skip)]
     pub is_interactive: bool,
 }
@@ -94,8 +95,8 @@ pub struct RollbackOptions {
     pub last_deploy: bool,
     /// The parts of the spec that the operator included or excluded, overriding the default. Later entries win.
     pub parts: Vec<PartChoice>,
-    /// The names of the services that were seen to fail. If the list is not empty, other services are only rolled back
-    /// together with a listed service.
+    /// For an automatic rollback, the names of the services that failed. Any other service is only rolled back along
+    /// with one of these. Empty for a rollback that the operator requested.
     #[serde(skip)]
     pub failed: Vec<String>,
 }
@@ -139,7 +140,7 @@ pub enum UpdateOrderOption {
     AsItIs,
     /// Starts new tasks before the old tasks stop, in each service that can run both side by side.
     StartFirst,
-    /// Stops old tasks before the new tasks start, in each service whose old and new tasks could clash.
+    /// Stops the old tasks before the new tasks start, in each service that cannot safely run both side by side.
     StopFirst,
 }
 

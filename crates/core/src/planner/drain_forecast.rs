@@ -108,8 +108,8 @@ impl<'a> DrainForecast<'a> {
         }
     }
 
-    /// Predicts a task's fate from its service's mode and restart policy alone, assuming that another node has room.
-    /// Also returns the reason.
+    /// Predicts what happens to a task, and why, from its service's mode and restart policy alone. Does not check
+    /// whether another node has room for a replacement.
     fn without_room(&self, service: &Service, task: &Task) -> (TaskFate, String) {
         if self.labelled.is_some() && !matches!(service.mode, ServiceMode::Replicated(_)) {
             return (

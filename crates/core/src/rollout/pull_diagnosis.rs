@@ -13,7 +13,8 @@ use crate::text::{Hint, Problem};
 /// The results of looking up an image with and without registry credentials.
 #[derive(Clone, Debug)]
 pub struct ImageLookups {
-    /// The result with the operator's credentials, from the registry or else from the Docker daemon.
+    /// The result of looking up the image with the operator's credentials, either directly at the registry or through
+    /// the Docker daemon.
     pub ours: Fact<ResolvedImage>,
     /// The Docker daemon's result without credentials; unknown if the daemon was not asked.
     pub bare: Fact<ResolvedImage>,

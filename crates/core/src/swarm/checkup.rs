@@ -39,7 +39,8 @@ impl CheckFault {
 }
 
 impl Checkup {
-    /// Builds a checkup from Docker's `Test` array and the last exit code and output.
+    /// Describes a task's health check, given Docker's `Healthcheck.Test` array and the exit code and output of the
+    /// last run.
     ///
     /// Masks the secrets found in `test`, in the environment `variables` (`NAME=value`) and in the task's own
     /// `command`.

@@ -66,10 +66,11 @@ const UPDATE_VALUES: &str = "`hold`, `digest`, `patch` or `minor`";
 
 pub struct LabelMistake {
     pub problem: Problem,
-    /// True if the label may have been meant to limit updates, so that a refresh skips the service.
+    /// True if the mistaken label may have been meant to limit updates. To be safe, `pinnace refresh` then skips the
+    /// service.
     pub holds_updates: bool,
-    /// True if plans should warn about the label. This is the case if the label was meant to guard every change, as a
-    /// probe does, and no other finding reports the mistake.
+    /// True if plans should warn about the mistaken label. That is the case if the label was meant to protect every
+    /// change, as `pinnace.probe` does, and no other finding reports the mistake.
     pub warns_in_plans: bool,
 }
 
@@ -162,8 +163,8 @@ fn unreadable_limits(service: &Service) -> Vec<Problem> {
     found
 }
 
-/// Reports invalid values of `pinnace.probe` and `pinnace.patroni`. A plan that needs either label has its own finding
-/// for the mistake.
+/// Reports invalid values of the labels `pinnace.probe` and `pinnace.patroni`. A plan that needs either label reports
+/// the mistake separately.
 fn unreadable_addresses(service: &Service) -> Vec<Problem> {
     let probe = service.safety_label(PROBE_LABEL).and_then(|value| Probe::read(value).err());
     let patroni = service.safety_label(PATRONI_LABEL).and_then(|value| PatroniAccess::read(value).err());

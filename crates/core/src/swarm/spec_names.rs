@@ -59,12 +59,13 @@ pub struct SpecNames {
     pub hosts: HostNames,
     /// The labels of the container that are meant for pinnace or another updater, with their values.
     pub safety_labels: BTreeMap<String, String>,
-    /// The services that this service updates, if its environment variables configure Shepherd or Gantry.
+    /// If this service is an automatic image updater (Shepherd or Gantry), the services that its environment variables
+    /// tell it to update.
     pub updater_scope: Option<Box<super::service_filter::UpdaterScope>>,
 }
 
-/// What a spec's command and health check reveal about the program. The arguments themselves are not kept, because they
-/// may hold secrets.
+/// Clues to the kind of program that a service runs, taken from its command and health check. The arguments themselves
+/// are not kept, because they may hold secrets.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 #[expect(clippy::struct_excessive_bools, reason = "independent signs")]
 pub struct CommandSigns {
@@ -86,7 +87,7 @@ pub struct CommandSigns {
 /// The role in a cluster that a service's command gives its database server.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Clustering {
-    /// A Redis that replicates another Redis, or is a node of a Redis Cluster.
+    /// A Redis replica, or a node of a Redis Cluster.
     Replicates,
     /// Redis Sentinel, which votes and keeps no data.
     Sentinel,

@@ -14,7 +14,7 @@ use super::command::{Command, Flag};
 pub enum HintPiece {
     Text(String),
     Command(Command),
-    /// The verb of a clause whose subject is the preceding command.
+    /// The verb that follows a command, such as "lists" in "COMMAND lists the images".
     Verb(CommandVerb),
 }
 
@@ -102,8 +102,8 @@ impl Hint {
             + ")"
     }
 
-    /// Returns the start of a hint about making a change permanent: "afterwards, COMMAND gives". The caller appends the
-    /// rest. The hint says "afterwards" because `pinnace pins --permanent` knows the lines to edit only once the change
+    /// Starts a hint about how to make a change permanent, with the words "afterwards, COMMAND gives". The caller
+    /// completes the sentence. The command, `pinnace pins --permanent`, only knows which lines to edit after the change
     /// is made.
     pub(crate) fn permanent_fix(target: &str) -> Self {
         "afterwards, " + Command::PermanentFix(target.to_owned()) + " gives"

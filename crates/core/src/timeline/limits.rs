@@ -9,7 +9,8 @@ use std::time::Duration;
 pub const SLACK: Duration = Duration::from_secs(3);
 /// The difference between a node's clock and the leader's clock at which `status` mentions the node.
 pub const LARGE_CLOCK_DIFFERENCE: Duration = Duration::from_secs(30);
-/// How far the timestamp of a service update may lie outside the change that made the update.
+/// The tolerance for matching a service update to a change by time. The update's timestamp may be this much before the
+/// change began or after it ended.
 pub(crate) const WRITE_TOLERANCE: Duration = Duration::from_secs(5);
 /// How long a task must stay up to count as started. A program that cannot work at all usually exits sooner. This is
 /// also the default settle time of a change.
@@ -23,10 +24,10 @@ pub(crate) const LONGEST_PULL: Duration = Duration::from_secs(300);
 /// Events that are further apart than this are treated as unrelated. A task that stays up for this long therefore
 /// counts as working, however the task ends.
 pub const RECENT: Duration = Duration::from_secs(600);
-/// The longest time that an operator plausibly watches an operation. An outage, a held rollout or a job that lasts
-/// longer is assumed to be unattended.
+/// The longest time that an operator plausibly watches an operation. If an outage, a rollout paused after its canary,
+/// or a job lasts longer, pinnace assumes that nobody is watching.
 pub const UNATTENDED: Duration = Duration::from_secs(3600);
-/// For this long after a deploy, subtle problems that came with the deploy are still reported, such as a small share of
+/// How long after a deploy pinnace still reports minor problems that began with the deploy, such as a small share of
 /// errors or refused requests.
 pub(crate) const NEW_REVISION: Duration = Duration::from_secs(24 * 3600);
 /// The longest plausible run of a periodic job: a whole night. A task that exits with code 0 after a longer time is not
@@ -37,10 +38,11 @@ pub(super) const LONGEST_JOB: Duration = Duration::from_secs(12 * 3600);
 pub(super) const SHORTEST_PERIOD: Duration = Duration::from_secs(60);
 /// How long an operator waits by default, both for a rollout that makes no progress and for proof that a repair worked.
 pub(crate) const DEFAULT_WAIT: Duration = Duration::from_secs(120);
-/// Two service updates within this time certainly belong to one deploy, because only a program is that fast.
+/// Two service updates that are at most this far apart certainly belong to the same deploy, because a person could not
+/// make them that quickly.
 pub(crate) const CERTAIN_DEPLOY: Duration = Duration::from_secs(10);
-/// Two service updates within this time may belong to one deploy. A deploy queries a registry before each update, which
-/// can take this long.
+/// Two service updates that are at most this far apart may belong to the same deploy. A deploy queries a registry
+/// before each update, which can take this long.
 pub(crate) const POSSIBLE_DEPLOY: Duration = Duration::from_secs(120);
 /// The number of tasks that Docker keeps per slot by default.
 pub(super) const KEPT_TASKS: usize = 5;
@@ -56,12 +58,13 @@ pub(crate) const RESTART: Duration = Duration::from_secs(25);
 pub(crate) const STILL_FAILING: Duration = Duration::from_secs(25);
 /// A client is expected to start failing within this time after a problem in a service that the client uses.
 pub(crate) const CLIENT_FOLLOWS: Duration = Duration::from_secs(120);
-/// If a dependency's tasks started this long after its client began to fail, the dependency is assumed to have been
-/// down until then.
+/// If a service begins to fail, and the tasks of one of its dependencies start this much later, the dependency is
+/// assumed to have been down in between.
 pub(crate) const LATE_START: Duration = Duration::from_secs(10);
 /// The minimum number of writes to the managers' store that one crash and the next start cause.
 pub(crate) const WRITES_OF_CRASH: u64 = 4;
-/// A spec edit this soon after the deploy of a new image may be an attempt to fix that image.
+/// If a service's spec is edited this soon after a new image was deployed, the edit may be an attempt to get that image
+/// working.
 pub(crate) const EDIT_FOLLOWS: Duration = Duration::from_secs(1800);
 /// Tasks that were created within this time of a deploy belong to its rollout.
 pub(crate) const ROLLOUT: Duration = Duration::from_secs(120);
@@ -80,45 +83,46 @@ pub(super) const RECURRING: usize = 3;
 pub(super) const LONGEST_INTERVAL: Duration = Duration::from_secs(60);
 /// The shortest pause after which an error can count as stopped.
 pub(super) const SHORTEST_PAUSE: Duration = Duration::from_secs(5);
-/// An error counts as stopped after this time without it, even if nothing else was logged. A node's clock is assumed to
-/// be off by less than this.
+/// An error that has not been logged for this long counts as stopped, even if nothing else was logged either. A shorter
+/// silence could be explained by an error in the node's clock.
 pub(super) const CLOCK_ERROR: Duration = Duration::from_secs(60);
 /// A pause ends a series of errors if the pause exceeds both this time and ten times the usual interval between the
 /// errors.
 pub(super) const END_OF_SERIES: Duration = Duration::from_secs(60);
 /// An error counts as a small share if it affects fewer than one in this many requests or lines.
 pub(super) const SMALL_SHARE: usize = 20;
-/// If error lines are this many times as frequent as requests, the errors are not about those requests.
+/// If a log has this many times more error lines than requests, the errors are assumed to be unrelated to the requests.
 pub(super) const OUTNUMBERED: usize = 10;
-/// The number of occurrences that part of a log should contain, at an error's current rate, before the error's absence
-/// from that part counts as evidence.
+/// The number of occurrences below which a pattern in a log may be chance. For example, an error's absence from part of
+/// a log is evidence only if, at its current rate, the error would have occurred this often there.
 pub(super) const EXPECTED: usize = 5;
-/// An error counts as steady unless its rate has grown by this factor.
+/// The factor by which an error's rate must grow before the error counts as having become worse.
 pub(super) const GROWTH: usize = 10;
 /// A worker that used to log regularly has to be silent for at least this long to count as stopped.
 pub(super) const SHORTEST_SILENCE: Duration = Duration::from_secs(60);
 
 // Thresholds for the watch at the end of a change.
 
-/// The longest that the watch after a change lasts, in addition to the time allowed for a service to start. Most
-/// watches end at their first check.
+/// The longest time for which pinnace checks services for harm after a change, not counting the time allowed for a
+/// service to start. Usually, the first check is conclusive.
 pub(crate) const LONGEST_WATCH: Duration = Duration::from_secs(90);
-/// How long the watch after a change waits for an error to recur, or for proof that the error has stopped.
+/// After a change, how long pinnace waits for a logged error to recur, or for proof that the error has stopped.
 pub(crate) const ERROR_PATIENCE: Duration = Duration::from_secs(30);
-/// Limits the wait to confirm an error. An error is confirmed if it recurs after at least half of the pause that would
-/// make it count as stopped. That pause is capped at this time.
+/// Limits how long pinnace waits to confirm that a logged error persists. The error must occur again after at least
+/// half of the silence that would count as stopped, or half of this time if that is shorter.
 pub(crate) const LONGEST_CONFIRMATION: Duration = Duration::from_secs(20);
-/// An error that was logged at most this long before the change watch began is not dismissed as part of the task's
-/// startup.
+/// When pinnace begins to check services after a change, it dismisses older errors as noise from a task's startup. An
+/// error that was logged at most this long before still counts.
 pub(crate) const JUST_NOW: Duration = Duration::from_secs(8);
-/// The longest wait for new tasks to receive the requests that the old tasks used to get. A proxy may send a new task
-/// no requests for 18 s.
+/// The longest wait for new tasks to receive the requests that the old tasks used to get. A proxy can take 18 s to send
+/// a new task its first request.
 pub(crate) const FIRST_REQUESTS: Duration = Duration::from_secs(20);
-/// A path that used to be requested at least this often is expected to be requested during the watch after a change.
+/// If a URL path was requested at least once in this interval before a change, pinnace expects to see requests for the
+/// path while it checks the service afterwards.
 pub(crate) const REGULAR_REQUESTS: Duration = Duration::from_secs(15);
 
-/// Returns how long a task must stay up to prove itself when earlier tasks crashed after `crash_time`. The time is
-/// doubled, because the time until a crash varies.
+/// Returns how long a task must stay up to count as working, given that earlier tasks crashed after running for
+/// `crash_time`. The time is doubled, because the time until a crash varies.
 pub(crate) fn time_to_outlive(crash_time: Duration) -> Duration {
     (crash_time * 2).clamp(SETTLED, RECENT)
 }

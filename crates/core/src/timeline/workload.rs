@@ -89,8 +89,8 @@ impl Service {
     }
 }
 
-/// True if other tasks show that the service is long-running despite the `completed` task: an earlier task had to be
-/// stopped, or a running task has been up for far longer.
+/// True if the service is long-running although one of its tasks has `completed`. The evidence is either that an
+/// earlier task had to be stopped, or that a running task has been up for far longer.
 fn has_served_beside(service: &Service, completed: &Task, tasks: &[Task], now: Time) -> bool {
     tasks.iter().any(|task| match task.state {
         TaskState::Shutdown if service.restart != RestartCondition::Any => {
@@ -101,8 +101,8 @@ fn has_served_beside(service: &Service, completed: &Task, tasks: &[Task], now: T
     })
 }
 
-/// True if a task that exited with code 0 ran for too long to be a job. The limit is higher if other signs point to a
-/// job.
+/// True if a task that exited with code 0 ran for too long to be a job. The limit is higher if anything else suggests a
+/// job, such as a name that ends in `migrate`.
 fn ran_too_long(service: &Service, ended: &Task, life: Duration, setting: TimelineContext<'_>) -> bool {
     let has_job_name = service.name.rsplit(['_', '-', '.']).next().is_some_and(|word| JOB_NAMES.contains(&word));
     match service.restart {

@@ -74,10 +74,10 @@ use crate::timeline::{Health, NodeReturn, TaskLog};
 #[expect(clippy::struct_excessive_bools, reason = "the lists are read independently")]
 pub struct World {
     pub link: ConnectionState,
-    /// Whether recent API calls were slow, or failed to write.
+    /// Whether recent calls to the Docker API were slow, and whether a write failed.
     calls: CallHealth,
     pub engine: EngineInfo,
-    /// The ids of unexpected swarms that were found at the cluster's configured addresses.
+    /// The ids of other swarms that answered at this cluster's configured addresses, in place of the expected swarm.
     pub refused_swarms: BTreeSet<String>,
     /// The time of the newest observation of nodes, services or tasks; `None` before the first.
     pub heard: Option<Time>,
@@ -110,7 +110,8 @@ pub struct World {
     /// The periods in which this machine did not watch the cluster, oldest first. Events from these periods may be
     /// missing.
     unwatched: Vec<UnwatchedTime>,
-    /// The hashes that name the groups in the journal, cached because they are needed for every lookup.
+    /// The hash of each group's key, by which the journal identifies the group. Cached because every journal lookup
+    /// needs it.
     hashes: BTreeMap<GroupKey, String>,
     tickets_read: bool,
     /// For each of the engine's lists, the number of entries that could not be parsed.
@@ -335,7 +336,7 @@ impl World {
         !self.nodes.is_empty() && self.services_read
     }
 
-    /// True once the journal's tickets have been read.
+    /// True once the journal's list of changes has been read. The plans of those changes may still be unread.
     pub fn knows_journal(&self) -> bool {
         self.tickets_read
     }
@@ -423,7 +424,7 @@ impl World {
         open.filter(|entry| !entry.ticket.group().is_some_and(|group| self.has_vanished(&group)))
     }
 
-    /// Iterates over the changes whose journal records have not been read yet, but are needed to display an existing
+    /// Iterates over the changes whose plans still have to be read from the journal in order to display an existing
     /// group.
     pub fn unread_records(&self) -> impl Iterator<Item = &ChangeId> {
         let exists =
@@ -480,8 +481,8 @@ impl World {
         &self.unwatched
     }
 
-    /// Finds the services that were removed from a group. Returns the steps of the group's newest readable change whose
-    /// services no longer exist. Empty if the group has no services at all.
+    /// Finds the services that were removed from a group, by comparing with the group's newest change whose plan has
+    /// been read. Returns that plan's step for each removed service. Empty if the group has no services at all.
     pub fn missing(&self, group: &GroupKey) -> Vec<(&ChangeEntry, &Step)> {
         let newest = self.history(group).newest_first().find_map(|entry| Some((entry, entry.record.as_ref()?)));
         let Some((entry, record)) = newest else { return Vec::new() };
@@ -491,8 +492,8 @@ impl World {
         gone.map(|step| (entry, step)).collect()
     }
 
-    /// Returns the pin document that is in force for a group. `Err` holds the id of a change whose record must be read
-    /// first.
+    /// Returns a group's current pins, a TOML document that lists the images to run. `Err` holds the id of a change
+    /// that must first be read from the journal.
     ///
     /// A stack's pins expire once all of its services are newer than the pins. A stack that is removed and deployed
     /// again therefore keeps its journal, but loses its pins.
@@ -574,7 +575,8 @@ impl World {
         self.services.keys().all(|id| self.tasks.contains_key(id))
     }
 
-    /// Returns all tasks that the swarm keeps for a node; `None` unless they were read at `from` or later.
+    /// Returns all tasks that the swarm keeps for a node. Returns `None` if the node's tasks have not been read since
+    /// `from`.
     pub fn tasks_on_node(&self, node: &NodeId, from: Time) -> Option<&[Task]> {
         let (_, tasks, _) = self.on_node.as_ref().filter(|(id, _, at)| id == node && *at >= from)?;
         Some(tasks)

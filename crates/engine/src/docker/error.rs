@@ -54,7 +54,7 @@ pub enum DockerError {
     /// A journal entry is stored, but its content cannot be understood.
     #[error("{what} cannot be read: {why}")]
     JournalEntry {
-        /// A description of the journal entry, including the name of its config.
+        /// A description of the journal entry, including the name of the Docker config that stores the entry.
         what: String,
         why: String,
     },

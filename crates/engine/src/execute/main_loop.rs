@@ -21,14 +21,15 @@ pub enum RunOutcome {
     Ended(ChangeState),
     /// The change was detached before it finished. Any operator can take it over.
     Detached,
-    /// Another owner took over the change, or its ticket was removed. The string explains which.
+    /// Another process took over the change, or the change was removed from the journal. The string explains which.
     Lost(String),
     /// The swarm accepts no writes, so the change remains unfinished. The string is the last error.
     Unfinished(String),
 }
 
 impl ChangeRun {
-    /// Waits until the change's record can be read from the journal, and writes the record again if it is missing.
+    /// Waits until the change's record, which holds its plan, can be read from the journal. Writes the record again if
+    /// it is missing.
     ///
     /// The first step must wait for this, because nobody could take over a change that has no record.
     pub(super) async fn record_is_there(&mut self) -> Result<(), LeaseLost> {
@@ -97,8 +98,8 @@ impl ChangeRun {
         }
     }
 
-    /// Asks the operator a question, stores the question in the ticket, and waits for an order. Detaches the change if
-    /// nobody is left to answer.
+    /// Asks the operator a question, stores the question in the journal, and waits for the answer. If nobody is left to
+    /// answer, detaches the change so that another process can take it over.
     async fn ask(&mut self, question: Question) -> Result<(), LeaseLost> {
         self.emit(ChangeEventKind::Asked { question });
         self.write_question().await?;
@@ -116,8 +117,8 @@ impl ChangeRun {
         Ok(())
     }
 
-    /// Ends the change with one ticket write, which stores the outcome and releases the lease. Writing the logs and
-    /// pruning are best effort.
+    /// Ends the change with a single journal write, which stores the outcome and releases this process's lease on the
+    /// change. Writing the logs and pruning the journal are best effort.
     ///
     /// `kept` lists the steps that an automatic rollback did not undo.
     async fn end(&mut self, state: ChangeState, kept: &[usize]) -> Result<RunOutcome, LeaseLost> {

@@ -170,7 +170,8 @@ pub struct World {
     pub dependencies: BTreeMap<String, Dependency>,
     /// The services whose tasks are forced to crash, keyed by name, with the message that the tasks log.
     spoiled: BTreeMap<String, String>,
-    /// The highest `SIM_DATA_FORMAT` that any task of a service has written, keyed by service name.
+    /// The format version of each service's data, keyed by service name. A task raises the version to the value of its
+    /// environment variable `SIM_DATA_FORMAT`, and tasks with a lower value then fail to start.
     data_formats: BTreeMap<String, u64>,
     /// Host paths that exist on no node. Paths that begin with `/nosuch` are always missing too.
     pub missing_paths: BTreeSet<String>,
@@ -178,7 +179,8 @@ pub struct World {
     /// The state of each Patroni cluster, keyed by the cluster's scope (its name in Patroni).
     patroni: BTreeMap<String, Patroni>,
     execs: BTreeMap<String, commands::Exec>,
-    /// The names of the services for which the `sim-step-down` command has run, oldest first.
+    /// The names of the cluster members (services) in which the simulated command `sim-step-down` has run, oldest
+    /// first.
     pub stepped_down: Vec<String>,
     /// The managers that have lost the leadership at some point. If such a manager is elected again, job tasks are
     /// created twice.
@@ -251,7 +253,8 @@ impl World {
         std::mem::take(&mut self.due)
     }
 
-    /// Schedules an opaque item, which [`World::take_due`] returns once the delay `after` has passed.
+    /// Schedules `what` for the caller, without interpreting it. [`World::take_due`] returns the string once the delay
+    /// `after` has passed.
     pub fn later(&mut self, after: Nanos, what: String) {
         self.set_timer(after, Timer::Later(what));
     }

@@ -108,7 +108,8 @@ impl GroupQueue {
         Some(admitted(model, screen))
     }
 
-    /// Starts a plan as a change, unmarks the plan's services and nodes, and returns the change's screen.
+    /// Starts to apply the queued plan at index `at`, and returns the screen that shows its progress. Also clears the
+    /// operator's marks from the rows of the plan's services and nodes.
     fn apply(
         &mut self,
         at: usize,
@@ -145,8 +146,8 @@ impl GroupQueue {
         ChangeScreenState { batch: Arc::from(self.batch.clone()), place, ..screen }
     }
 
-    /// Shows a notice about how the queue ended. The next key press clears the notice, so any lines that must stay
-    /// visible are also stored in the queue's last change.
+    /// Shows a notice about how the queue of plans ended. The next key press clears the notice, so any lines that must
+    /// stay visible are also stored with the queue's last change.
     fn report(&self, model: &mut Model) {
         let entries = self.queue.entries();
         let (severity, text, hint, lines) = if entries[0].plan.refresh || self.screens[0].goal.undoes_refresh() {
@@ -281,8 +282,8 @@ pub(super) fn lines_before_quitting(state: &State, change: String) -> Vec<String
     [change, resume].into_iter().chain(left).collect()
 }
 
-/// True if a running change is in the middle of a step. A change that waits for an answer counts only if its step is
-/// stuck.
+/// True if a running change is in the middle of a step. A change that is waiting for the operator's answer counts only
+/// if the question is about a stuck step.
 fn is_step_in_progress(model: &Model) -> bool {
     at_work(model).any(|(_, local)| matches!(local.progress.asking, None | Some(Question::Stuck { .. })))
 }

@@ -83,7 +83,8 @@ pub(super) fn follow_causes(state: &mut State) {
     }
 }
 
-/// True if an observation affects only the rows of the groups that [`World::apply`] returns.
+/// True if an observation concerns only particular groups of services. In that case, only the rows of the groups that
+/// [`World::apply`] returns need to be rebuilt.
 ///
 /// [`World::apply`]: pinnace_core::world::World::apply
 fn is_about_services(seen: &Observation) -> bool {

@@ -40,7 +40,8 @@ impl ReadingTime {
     }
 }
 
-/// Starts the reading time when a different plan or question appears on the screen.
+/// Restarts the reading time if a different plan or question has appeared on the screen. The operator cannot confirm
+/// either until that time has passed.
 pub(super) fn after_message(state: &mut State) {
     let question = match &state.modal {
         Some(Dialog::Ask(question)) => Some(format!("{} {}", question.title, question.lines.join(" "))),

@@ -272,8 +272,9 @@ impl Keymap {
     }
 }
 
-/// Builds the warning for two conflicting bindings. The longer binding is the unreachable one, unless it belongs to a
-/// screen and the shorter binding is global.
+/// Builds the warning for two bindings of which one is a prefix of the other. The warning normally calls the longer
+/// binding unreachable. If the longer binding belongs to a screen and the shorter is global, the global binding is the
+/// unreachable one.
 fn collision(short: &KeymapEntry, long: &KeymapEntry, newest: &str) -> ConfigWarning {
     let own_is_longer = short.context == KeyContext::Global && long.context != KeyContext::Global;
     let (lost, kept) = if own_is_longer { (short, long) } else { (long, short) };

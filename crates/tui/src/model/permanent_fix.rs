@@ -24,8 +24,8 @@ fn can_keep(plan: &Plan) -> bool {
     plan.pins_after.is_some() || plan.active().next().is_some()
 }
 
-/// Checks whether the selection has a permanent fix. The check is approximate, because it must be cheap enough for the
-/// footer to run on every frame.
+/// Checks whether the selection has a permanent fix to show: text that makes the next deploy keep pinnace's changes.
+/// The check is approximate, because it must be cheap enough for the footer to run on every frame.
 pub(crate) fn check(model: &Model, selection: &Selection<'_>) -> Result<(), Unavailable> {
     let is_there = match selection.fix.clone()? {
         FixSource::InForce => {

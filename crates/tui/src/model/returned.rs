@@ -18,10 +18,10 @@ use pinnace_core::world::World;
 pub struct ReturnedServices(BTreeMap<GroupKey, GroupReturns>);
 
 impl ReturnedServices {
-    /// Checks the `affected` groups again.
+    /// Checks again whether a rolled-back version was redeployed in the `affected` groups.
     ///
-    /// If `is_only_services` is false, all tracked groups are checked too. A tracked group may be waiting for a journal
-    /// record, and the news that the record does not exist marks no group as affected.
+    /// If `is_only_services` is false, the groups that are already in this map are checked too. Such a group may be
+    /// waiting for a journal record, and is not reported as affected if the record turns out to be missing.
     pub(crate) fn update(&mut self, world: &World, affected: &BTreeSet<GroupKey>, is_only_services: bool) {
         let known = self.0.keys().filter(|group| !is_only_services && !affected.contains(group));
         let known: Vec<GroupKey> = known.cloned().collect();

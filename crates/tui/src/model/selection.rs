@@ -28,7 +28,7 @@ pub struct Selection<'a> {
     pub change: Option<ChangeId>,
     /// The reason to report when an action needs something that the selection does not have.
     pub(crate) missing: Unavailable,
-    /// True if the rollback key undoes a change to nodes, even though a service is selected.
+    /// True if the rollback key applies to a change to nodes, such as a drain, rather than to the selected service.
     pub(crate) rolls_back_nodes: bool,
     /// The node that must be activated before the service's pending tasks can be scheduled.
     pub(crate) lacking_node: Option<NodeId>,
@@ -54,11 +54,13 @@ pub struct SelectedImage<'a> {
     pub text: String,
     /// The service that the image is meant for, if known.
     pub service: Option<ServiceId>,
-    /// The pins in which to look up the image's base image and contract.
+    /// The version of the group's pins that specifies this image's base image and contract (the rules that it must
+    /// satisfy).
     pub pins: PinDocRevision<'a>,
 }
 
-/// Which version of the pins applies to a selected image. The pins are parsed only when the image's rules are needed.
+/// The version of a group's pin document that applies to a selected image. The document is parsed only when the image's
+/// rules are needed.
 #[derive(Clone, Copy, Debug)]
 pub enum PinDocRevision<'a> {
     None,
@@ -175,7 +177,8 @@ impl<'a> Selection<'a> {
             .map_err(|error| Unavailable::Obstacle(format!("`{text}` is not an image reference: {error}")))
     }
 
-    /// Returns the base image and the contract that the pins specify for the selected image.
+    /// Returns the base image and the contract (a set of rules for images) that the group's pins specify for the
+    /// selected image.
     pub fn rules(&self, world: &World) -> PinOptions {
         let Some(image) = &self.image else { return PinOptions::default() };
         let Some(service) = image.service.as_ref().and_then(|id| world.services.get(id)) else {
@@ -202,13 +205,14 @@ impl<'a> Selection<'a> {
 pub(crate) enum SelectedReplicas {
     /// The count in the service's spec.
     Present,
-    /// The count in the displayed plan, if the plan has a count for the service.
+    /// The replica count in the displayed scaling plan, or `None` if the plan has no count for the service.
     Planned(Option<u64>),
     /// Scaling is unavailable, because the displayed plan is not a scaling plan.
     Fixed,
 }
 
-/// The pins or the plan from which a permanent fix is generated.
+/// The source of a permanent fix: text that the operator copies into a stack file or another tool, so that the next
+/// deploy keeps a change.
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum FixSource<'a> {
     /// The selected group's current pins.

@@ -19,8 +19,8 @@ use crate::wrap::width;
 const GAP: usize = 2;
 /// The total width of a table's left and right borders and their padding.
 const MARGINS: usize = 4;
-/// A soft minimum for column widths. Tag columns shrink to this width first, then text columns, then names. Columns get
-/// narrower only if the table still does not fit.
+/// The width to which columns shrink at first if a table is too wide: tag columns, then text columns, then name
+/// columns. Columns get narrower than this only if the table still does not fit.
 const SHORT: usize = 16;
 
 /// The minimum width at which the last column is still useful.
@@ -145,8 +145,8 @@ impl Table {
 
     /// Returns each column's width in a line of `room` cells, or 0 for a hidden column.
     ///
-    /// Which columns are shown, and how wide the names are, depends on `assured` rather than on `room`. See
-    /// `Model::assured_width`.
+    /// `assured` decides which columns are shown and how wide the names are. Unlike `room`, that width never shrinks as
+    /// the terminal grows (see `Model::assured_width`).
     fn widths(&self, room: usize, assured: usize) -> Vec<usize> {
         let wanted: Vec<usize> = (0..self.columns.len()).map(|at| self.wanted(at)).collect();
         let mut widths = wanted.clone();
@@ -232,8 +232,9 @@ impl Table {
         at_line(widths, usize::from(column - panes.table.x))
     }
 
-    /// Shortens the names or tags in a column to `cells` cells. Only the longest piece of each cell is shortened.
-    /// Returns `None` if everything fits, or if the column holds other text.
+    /// Shortens the names or tags in column `at` to a width of `cells`. If an entry consists of several styled spans,
+    /// only the longest span is shortened. Returns `None` if everything fits, or if the column holds neither names nor
+    /// tags.
     fn shortened(&self, at: usize, cells: usize) -> Option<std::vec::IntoIter<StyledText>> {
         let is_cut = self.cells_in(at).any(|text| text_width(text) > cells);
         if !is_cut || !matches!(self.columns[at].fit, Fit::Name | Fit::Tag) {

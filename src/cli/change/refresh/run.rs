@@ -61,8 +61,9 @@ impl<'a> RefreshRun<'a> {
         self.queue.entries().iter().any(|entry| matches!(entry.fate, Fate::Runs | Fate::Ended(..)))
     }
 
-    /// Waits for the updates that another refresh is applying, and finishes the updates that it abandoned, unless they
-    /// need a decision. A dry run only lists these updates.
+    /// Deals with the unfinished updates of another run of `pinnace refresh`. Waits for those that are still being
+    /// applied, and finishes those that were abandoned, unless they need an operator's decision. A dry run only lists
+    /// these updates.
     pub async fn finish_interrupted(&mut self, world: &mut World, groups: &BTreeSet<GroupKey>) -> Result<(), Failure> {
         let session = self.session;
         for group in groups {
@@ -190,7 +191,8 @@ impl<'a> RefreshRun<'a> {
         self.offer_undo();
     }
 
-    /// Prints the complete output of `--quiet`. `news` contains the remarks that need attention.
+    /// Prints the report that is the command's only output with `--quiet`. `news` contains the remarks that need
+    /// attention.
     pub fn print_report(&self, news: &[Remark]) {
         if self.queue.entries().is_empty() && news.is_empty() {
             return;

@@ -96,7 +96,8 @@ pub(super) enum Probed {
     },
 }
 
-/// Applies `--on-errors` to the row of each service whose new revision is blamed for logged errors.
+/// Marks the rows of the services whose new revision is blamed for logged errors. `chosen` is the value of
+/// `--on-errors`, which decides the outcome of those rows.
 pub(super) fn blame_errors(
     rows: &mut BTreeMap<ServiceId, WaitRow>,
     effects: &BTreeMap<String, ServiceEffect>,

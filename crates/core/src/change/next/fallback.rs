@@ -7,17 +7,17 @@ use super::Decision;
 use crate::change::{ExecutionPolicy, OnFailure, Progress, StepMark};
 use crate::plan::{Plan, Step, StepState};
 
-/// True if the step may return to the newer version after a failed rollback.
+/// True if the step's service may be updated to the newer version again when its rollback fails.
 ///
-/// Database cluster members have their own rules, and a restart has no other version to return to. An operator who
-/// undoes a rollback has explicitly asked for the version that failed.
+/// This excludes members of a database cluster, which have their own rules, and restarts, which have only one version.
+/// It also excludes a step that undoes a rollback, because the operator explicitly asked for the version that failed.
 fn may_fall_back(step: &Step) -> bool {
     let has_two_versions = step.image().is_some_and(|image| !image.only_restarts() && !image.undoes_rollback);
     has_two_versions && step.may_relapse() && step.via().is_none()
 }
 
-/// Decides whether a step returns to the version that it had before its rollback, because the rollback failed. Returns
-/// `None` if no step has to return.
+/// Looks for a step whose rollback has failed, and decides to restore the version that its service had before the
+/// rollback. Returns `None` if no step needs that.
 pub(super) fn next(plan: &Plan, progress: &Progress, mode: ExecutionPolicy) -> Option<Decision> {
     let mut steps = plan.active().filter(|(_, step)| may_fall_back(step) && progress.halt.is_none());
     steps.find_map(|(at, step)| {

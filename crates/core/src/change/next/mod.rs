@@ -14,7 +14,7 @@ pub enum Decision {
     /// Applies the step with this index.
     Forward(usize),
     RollBack(usize),
-    /// Applies a step again, because its rollback has failed.
+    /// Applies the step with this index again, because the service also failed after the step was rolled back.
     Return(usize),
     Ask(Question),
     /// Stores the outcome and ends the change.
@@ -105,9 +105,10 @@ pub(crate) fn failed_members(plan: &Plan, progress: &Progress) -> Vec<usize> {
     worked.map(|(at, _)| at).filter(|at| is_member(plan, *at) && has_failed(*at)).collect()
 }
 
-/// Applies the failure policy to the first failed step that the operator has not chosen to continue past.
+/// Decides how to react to a failed step, following the failure policy in `mode`. Failures that the operator has chosen
+/// to ignore are skipped.
 ///
-/// Returns `None` if there is no such step, or if the policy is to continue.
+/// Returns `None` if no other step has failed, or if the policy is to continue.
 fn failed(plan: &Plan, steps: &[usize], progress: &Progress, mode: ExecutionPolicy) -> Option<Decision> {
     let open = |at: &usize| !progress.passed.contains(at) && !progress.fails_as_before(plan, *at);
     let overtaken = steps.iter().copied().filter(open).find(|at| progress.state(*at) == StepState::Superseded);
@@ -215,7 +216,7 @@ pub fn taken_with(
     all
 }
 
-/// When a step gets its turn in a rollback. A service that is still starting may be migrating data, so neither that
+/// The order in which steps are rolled back. A service that is still starting may be migrating data, so neither that
 /// service nor its dependencies are rolled back until the start has finished.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 enum RollbackTurn {
@@ -238,8 +239,9 @@ fn turn_back(plan: &Plan, progress: &Progress, at: usize) -> RollbackTurn {
     }
 }
 
-/// Returns the next untouched step if the services that are starting may be waiting for a later step, such as a job or
-/// a new service. The returned step should then begin early, although those services do not work yet.
+/// Returns the index of a step to begin early, without waiting for the services that are still starting. Those services
+/// may be unable to start until a later step has run, such as a job or a new service. If the plan has such a step left,
+/// the result is the first step that has not begun.
 pub fn next_to_provide(plan: &Plan, progress: &Progress, is_awaited: impl Fn(usize) -> bool) -> Option<usize> {
     let untouched = || plan.active().filter(|(at, _)| progress.state(*at) == StepState::Untouched);
     untouched()

@@ -24,7 +24,7 @@ impl<'a> Attribution<'a> {
         Self { remedy, ..Self::default() }
     }
 
-    /// Creates an attribution for failed tasks from suspects that are already ranked.
+    /// Creates an attribution for failed tasks. `suspects` are the possible causes, and must already be ranked.
     pub(super) fn blaming(suspects: Vec<Suspect<'a>>) -> Self {
         Self { suspects, ..Self::default() }
     }
@@ -49,7 +49,8 @@ impl<'a> Attribution<'a> {
         if let Cause::Service(used) = self.cause()? { Some(used.name) } else { None }
     }
 
-    /// True if a service with this name is among the causes, even if no such service exists.
+    /// True if the failure is blamed, at least in part, on a dependency called `name`. The dependency may be a service
+    /// that does not exist.
     pub(crate) fn suspects_server(&self, name: &str) -> bool {
         let is_it = |suspect: &Suspect<'_>| matches!(&suspect.cause, Cause::Service(used) if used.name == name);
         self.suspects.iter().any(|suspect| suspect.holds() && is_it(suspect))

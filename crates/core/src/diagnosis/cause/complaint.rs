@@ -59,8 +59,8 @@ impl<'t, 'a> Complaint<'t, 'a> {
         self.words.map(|words| self.world.named_in(self.service, words)).unwrap_or_default()
     }
 
-    /// True if the error mentions the host `name`, with or without a stack prefix, and no service that the client can
-    /// reach has that name.
+    /// True if the failing service's error mentions the host `name`, with or without a stack prefix, but no service in
+    /// its networks has that name.
     pub(super) fn misses(&self, name: &str) -> bool {
         let forms = [name, name.split_once('_').map_or(name, |(_, alias)| alias)].map(HostName::of);
         let mut hosts = self.words.into_iter().flat_map(|words| &words.addresses);

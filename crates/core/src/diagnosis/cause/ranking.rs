@@ -75,8 +75,8 @@ pub(crate) fn fails_although_running(world: &World, service: &Service) -> bool {
     }
 }
 
-/// Ranks the suspects for a service's failed tasks. The result has no remedy yet, because the remedy may depend on a
-/// registry's answer.
+/// Ranks the possible causes of a service's failed tasks. The result does not yet say how to fix the failure, because
+/// that advice may depend on a registry's answer.
 pub(super) fn rank<'a>(trouble: &Trouble<'a>) -> Attribution<'a> {
     decided(Chain::default().suspects(trouble), trouble, causes(trouble.world))
 }
@@ -93,7 +93,7 @@ pub fn root_cause<'a>(world: &'a World, victim: &'a Service) -> Option<(&'a Serv
     Attribution::of_errors(world, victim)?.root()
 }
 
-/// Finds the default rollback target of a service.
+/// Finds the version that a service is rolled back to if the operator names none.
 pub fn default_rollback_target(world: &World, facts: &Facts, service: &Service) -> TargetSearch {
     default_target(&Past::of(world, service), facts, fails_although_running(world, service))
 }
@@ -107,8 +107,8 @@ pub fn console_rollback_target(world: &World, facts: &Facts, service: &Service) 
 
 /// True if a rollback of the service may simply undo its last deploy.
 ///
-/// A failing service is instead rolled back to a revision that worked, whatever changed last. A service of a pgEdge
-/// database is excluded too, because the control plane owns its settings.
+/// False for a failing service, which needs a revision that is known to have worked, even if that revision is older.
+/// Also false for a service of a pgEdge database, because pgEdge's control plane owns its settings.
 pub(crate) fn may_undo_last_deploy(world: &World, service: &Service) -> bool {
     !has_own_trouble(world, service)
         && !fails_although_running(world, service)

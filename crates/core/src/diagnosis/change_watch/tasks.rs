@@ -12,8 +12,8 @@ use crate::timeline::limits::SETTLED;
 use crate::timeline::{Health, Run, Workload};
 use crate::world::World;
 
-/// Judges a watched service by its tasks. Returns `None` if the tasks show nothing to report, in which case the log
-/// decides.
+/// Judges from a service's tasks whether a change has harmed the service. Returns `None` if the tasks show nothing to
+/// report, in which case the service is judged by its log.
 pub(super) fn judge(look: &Look<'_>) -> Option<WatchVerdict> {
     let Look { world, service, change, .. } = *look;
     let health = world.health(&service.id).filter(|health| health.workload == Workload::Server)?;

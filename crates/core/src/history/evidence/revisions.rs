@@ -10,8 +10,8 @@ use crate::swarm::{HealthState, Service};
 use crate::timeline::{Clue, RunVerdict};
 use crate::world::World;
 
-/// Lists a service's restorable revisions with their verdicts: the current revision, then the others, newest first.
-/// Empty until the service's tasks have been read.
+/// Lists a service's restorable revisions (task templates), each with whether it is known to have worked. The current
+/// revision comes first, then the others, newest first. Empty until the service's tasks have been read.
 pub fn revisions(world: &World, service: &Service) -> Vec<Revision> {
     revisions_in(&Past::of(world, service))
 }
@@ -24,13 +24,14 @@ pub(in crate::history) fn revisions_in(past: &Past<'_>) -> Vec<Revision> {
     judged(past, &order)
 }
 
-/// Lists a service's revisions with their verdicts in the order of `Past::copies`, so that a `Template::Copy` index
-/// applies to the result.
+/// Lists a service's revisions, each with whether it is known to have worked. The order is that of `Past::copies`, so
+/// the index in a `Template::Copy` is also an index into the result.
 pub(in crate::history) fn revisions_by_copy(past: &Past<'_>) -> Vec<Revision> {
     judged(past, &(0..past.copies.len()).collect::<Vec<_>>())
 }
 
-/// Returns a deploy's revision with its verdict, or `None` if no copy of the revision is left.
+/// Returns the revision (task template) that a deploy set, and whether it is known to have worked. Returns `None` if no
+/// copy of the revision is left.
 pub(crate) fn revision_of(past: &Past<'_>, deploy: &Deploy<'_>) -> Option<Revision> {
     let Template::Copy(at) = deploy.template else { return None };
     judged(past, &[at]).pop()
@@ -94,10 +95,11 @@ pub(crate) fn has_own_trouble(world: &World, service: &Service) -> bool {
     })
 }
 
-/// Chooses the revision whose spec parts are offered along with a rollback to `image`. This is the newest earlier
-/// revision with that image, or else the newest with any image. Revisions that failed or were rolled back are skipped.
+/// Chooses the revision whose other settings the operator may restore when rolling back to `image`. This is the newest
+/// earlier revision with that image, or else the newest with any image. Only recent revisions that neither failed nor
+/// were rolled back are considered.
 ///
-/// Returns `None` if the chosen revision has the same parts as the current revision.
+/// Returns `None` if the chosen revision has the same settings as the current revision.
 pub fn offered<'a>(all: &'a [Revision], image: &str) -> Option<&'a Revision> {
     let others = || {
         all.iter().skip(1).filter(|revision| {

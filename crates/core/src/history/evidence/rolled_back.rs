@@ -40,7 +40,8 @@ impl Reversal {
 pub struct RolledBack(Vec<(ImageRef, Reversal)>);
 
 impl RolledBack {
-    /// Returns the queries for a group's unread records, which `RolledBack::of` needs for a complete result.
+    /// Returns the queries for the parts of a group's journal that have not been read. `RolledBack::of` may miss images
+    /// until these queries are answered.
     pub fn queries(world: &World, group: &GroupKey) -> BTreeSet<FactQuery> {
         let history = world.history(group);
         let mut queries = unread(history, history.newest_first());

@@ -25,8 +25,8 @@ pub struct RollbackTarget {
 }
 
 impl RollbackTarget {
-    /// Returns when the service last had the target. The revision's time is preferred, because the image may have
-    /// stayed longer than the other parts.
+    /// Returns when the service last ran this version. If the target is a whole revision, the revision's time is
+    /// preferred, because the service may have kept the image after its other settings changed.
     pub(crate) fn last_use(&self) -> Option<Time> {
         self.revision.as_ref().and_then(|revision| revision.last).or(self.at)
     }
@@ -58,8 +58,8 @@ impl RollbackTarget {
 }
 
 impl Past<'_> {
-    /// Returns a target that restores only the deploy's image, with the editable fields from the most informative
-    /// source.
+    /// Returns a rollback target that restores only the image of an earlier deploy. Several sources may describe that
+    /// image, such as the journal, the previous spec or an old task, and the most informative one is used.
     pub(crate) fn image_target(&self, deploy: &Deploy<'_>) -> RollbackTarget {
         let service = self.service;
         let with_it = self.deploys.iter().filter(|other| same(other.image, deploy.image));

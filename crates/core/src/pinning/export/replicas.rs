@@ -7,8 +7,8 @@ use crate::swarm::{Service, member_of};
 use crate::text::sanitize::clean;
 use crate::world::World;
 
-/// Builds the permanent fix for a plan that scales services. Returns `None` for a pgEdge database, whose spec has no
-/// replica count.
+/// Builds the stack file lines or Docker commands that make a plan's replica counts permanent. Returns `None` for a
+/// pgEdge database, whose spec has no replica count.
 pub(super) fn fix(plan: &Plan, world: &World) -> Option<PermanentFix> {
     let set = plan.active().filter_map(|(_, step)| {
         let to = step.replicas()?.to;

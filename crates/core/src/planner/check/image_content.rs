@@ -54,8 +54,8 @@ fn no_command(case: &ImageCheckInput<'_>, about: &ImageInfo) -> Vec<Finding> {
     })
 }
 
-/// Reports the image's violations of the contract that the pin document names. Rules about files need the image's
-/// layers, so only `pinnace inspect` checks those rules.
+/// Checks the image against the contract (a set of rules for images) that the group's pins name, and reports each
+/// broken rule. Rules about files need the image's layers, so only `pinnace inspect` checks those rules.
 fn contract(case: &ImageCheckInput<'_>, about: Option<&ImageInfo>) -> Vec<Finding> {
     let Some(doc) = case.pins() else { return Vec::new() };
     let contracts =

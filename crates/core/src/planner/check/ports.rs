@@ -15,7 +15,8 @@ fn excludes(claims: &PortClaims, port: &Port, mode: PublishMode) -> bool {
 }
 
 /// Reports an error for each newly published port that conflicts with another service's port, unless some order of the
-/// steps frees the port first. Also warns about ports that the probe no longer covers.
+/// steps frees the port first. Also warns if a published port stops leading to the container port that the service's
+/// probe checks.
 pub(super) fn check(input: &Inputs<'_>, draft: &Draft<'_>) -> CheckResult {
     let mut checked = CheckResult::default();
     if !input.deploys_file() {

@@ -35,8 +35,8 @@ pub(crate) fn leave_out(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Ser
     is_left_out
 }
 
-/// Returns the pin text `edited` with the edits for the named services reverted. These services are left out or
-/// blocked, so a new pin would show up as drift.
+/// Returns the pin document `edited`, with the pins of the named services reset to their earlier images. The plan does
+/// not update these services, so a new pin would disagree with the image that they run.
 pub(crate) fn pins_without<'a>(
     input: &Inputs<'_>,
     edited: &str,

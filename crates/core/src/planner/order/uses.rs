@@ -45,8 +45,8 @@ impl ServiceWithDependencies<'_> {
     }
 }
 
-/// Returns the record of the group's last stack file deploy. Docker does not store `depends_on`, so other changes read
-/// the dependencies from this record.
+/// Returns what the journal stores about the group's last deploy from a stack file. Docker does not store `depends_on`,
+/// so later plans read the dependencies from there.
 fn last_file<'a>(input: &Inputs<'a>) -> Option<&'a DeploySource> {
     let mut sources =
         input.history.newest_first().take(CHANGES).filter_map(|entry| entry.record.as_ref()?.plan.deploy.as_ref());

@@ -17,7 +17,7 @@ impl EndedChange<'_> {
         unchecked.chain(self.left_in_spec(verdict)).collect()
     }
 
-    /// Lists what the operator or the database's owner still has to fix in the control plane's spec.
+    /// Lists what still has to be corrected after the change in the database spec that pgEdge's control plane stores.
     fn left_in_spec(&self, verdict: Verdict) -> Vec<Hint> {
         let was_posted =
             |at: usize| self.progress.state(at) != StepState::Untouched && !self.progress.steps[at].is_refused;
@@ -47,10 +47,11 @@ impl EndedChange<'_> {
         Vec::from_iter((!db_nodes.is_empty()).then(|| hint.into()))
     }
 
-    /// Lists the db nodes that a change upgraded to another PostgreSQL version without going through the control plane.
-    /// Empty if the change upgraded the whole database.
+    /// Lists the pgEdge db nodes that the change upgraded to another PostgreSQL version without going through the
+    /// control plane. Empty if the change upgraded the whole database.
     ///
-    /// These db nodes matter because the control plane writes the running versions into the spec.
+    /// The control plane writes the running version of such a db node into the database spec, where it can make a later
+    /// upgrade skip the db node.
     fn upgraded_alone(&self) -> Vec<&String> {
         let version = |image: &str| Some(PgEdgeTag::parse(ImageRef::parse(image).ok()?.tag.as_deref()?)?.postgres);
         let mut upgraded = BTreeSet::new();

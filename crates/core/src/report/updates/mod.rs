@@ -52,8 +52,8 @@ pub const OLD_BASE: &str = "the base image is outdated";
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Offer {
     pub level: Level,
-    /// The size of the version change. Equal to `level`, except when a tag has a new digest and the versions of both
-    /// builds are known.
+    /// How far the version changes, such as by a patch. This differs from `level` only if the tag has a new digest, and
+    /// the versions of both builds are known.
     pub size: Level,
     pub versions: Option<TagVersions>,
     pub tag: String,
@@ -96,13 +96,13 @@ impl Offer {
         }
     }
 
-    /// True if a floating tag such as `latest` points to a new major version. The tag does not imply consent to a major
-    /// update, so only a pin can take this offer.
+    /// True if a floating tag such as `latest` points to a new major version. Using such a tag does not imply consent
+    /// to a major update, so the operator has to pin the image explicitly.
     pub(crate) fn crosses_major(&self) -> bool {
         self.level == Level::Digest && self.size == Level::Major
     }
 
-    /// Returns the offered tag in short form, or `moved` for a new digest of the running tag.
+    /// Returns the update's tag in short form, or the word `moved` if the update is a new digest for the running tag.
     pub fn word(&self) -> String {
         if self.level == Level::Digest { "moved".to_owned() } else { shortened(&self.tag, DIGITS) }
     }
@@ -126,9 +126,10 @@ pub struct Outdated {
     pub notes: Vec<String>,
     /// Remarks about the offers, such as that an update cannot be rolled back.
     pub offer_notes: Vec<String>,
-    /// Cheap queries that would reveal the old and new version behind a tag with a new digest.
+    /// Inexpensive registry queries that identify the old and the new version when the service's tag has a new digest.
     pub version_queries: Vec<FactQuery>,
-    /// Additional queries for the running version, which a refresh needs to rule out a new major version.
+    /// Additional queries that identify the running version. `pinnace refresh` needs that version to tell whether a
+    /// tag's new digest is a major update.
     old_version_queries: Vec<FactQuery>,
     pub(crate) versions: Option<TagVersions>,
     /// The queries for the build dates and other image metadata that are needed to tell builds apart.
@@ -140,8 +141,7 @@ pub struct Outdated {
     pub is_pending: bool,
     /// True if a registry query failed, so a newer image may have been missed.
     pub has_failed: bool,
-    /// The build time of the running image. Like `base_is_old`, this is `None` until the image's details have been
-    /// read.
+    /// The build time of the running image, or `None` until the image's details have been read.
     pub built: Option<Time>,
     pub base_is_old: Option<bool>,
 }
@@ -149,7 +149,8 @@ pub struct Outdated {
 /// Registry data that was not read, and that may hide a newer image.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum UnreadRegistryData {
-    /// The build dates of commit tags, which are read only on request.
+    /// The build dates of images that are tagged by commit. Only the dates show which commit is newer, but they are
+    /// read only on request.
     Dates,
     /// The end of a tag list that was too long to read completely.
     Tags,
@@ -161,7 +162,8 @@ pub enum UnreadRegistryData {
 pub struct UpdateFinder {
     images: BTreeMap<String, SurveyedTags>,
     pub reach: DateReach,
-    /// The largest update that the caller would take. Build dates are not read for larger updates.
+    /// The largest kind of update that the caller would apply, such as a minor version. Build dates are not read for
+    /// larger updates.
     pub most: Option<Level>,
 }
 
@@ -174,8 +176,8 @@ struct SurveyedTags {
     versions: Option<VersionTags>,
 }
 
-/// Returns the cheap queries for a service that are still unanswered, chiefly the repository's tag list and the current
-/// digest of the service's tag.
+/// Returns the unanswered queries for a basic update check of a service, chiefly the repository's tag list and the
+/// current digest of the service's tag.
 pub fn queries(service: &Service, world: &World, facts: &Facts) -> BTreeSet<FactQuery> {
     let Some(image) = tagged_image(service, world) else {
         return BTreeSet::new();
@@ -367,10 +369,10 @@ impl Outdated {
         self.offers.iter().find(|offer| offer.level == level)
     }
 
-    /// Iterates over the offers up to level `most` that do not put data at risk, largest first.
+    /// Iterates over the available updates that are no larger than `most` and do not put data at risk, largest first.
     ///
-    /// `most` does not limit a new digest for a floating tag, because using such a tag means accepting whichever
-    /// version it points to. A new major version behind a floating tag is still excluded.
+    /// A new digest for a floating tag is included whatever `most` is, because using such a tag means accepting
+    /// whichever version it points to. The exception is a new major version.
     fn safe_offers(&self, most: Level) -> impl Iterator<Item = &Offer> {
         self.offers
             .iter()
@@ -382,14 +384,15 @@ impl Outdated {
         self.safe_offers(most).next()
     }
 
-    /// Returns the largest safe offer that the service's labels allow. An offer of unknown age is returned even if a
-    /// label requires a minimum age.
+    /// Returns the largest update, up to `most`, that does not put data at risk and that the service's labels allow. A
+    /// label that requires a minimum age does not exclude an image whose age is unknown.
     pub fn allowed(&self, most: Level) -> Option<&Offer> {
         let is_allowed = |offer: &&Offer| self.rule.most.is_none_or(|limit| offer.size <= limit);
         self.safe_offers(most).find(is_allowed).filter(|_| self.rule.hold().is_none())
     }
 
-    /// Returns a message if the service's update label forbids the best offer up to level `most`.
+    /// Returns an explanation if the best available update, up to `most`, is larger than the service's update label
+    /// allows.
     pub(crate) fn restraint(&self, most: Level) -> Option<String> {
         let (limit, best) = (self.rule.most?, self.best(most)?);
         (best.size > limit)
@@ -403,8 +406,8 @@ impl Outdated {
         Some((offer, format!("`{}` moved from {old} to {new}, a new major version", offer.tag)))
     }
 
-    /// Lists the reasons why an offer up to level `most` is held back by the service's labels, or because it is a new
-    /// major version.
+    /// Explains why updates up to `most` are not applied: either the service's labels forbid them, or a floating tag
+    /// points to a new major version.
     pub fn label_remarks(&self, most: Level) -> Vec<String> {
         let hold = self.rule.hold().map(|hold| hold.why);
         let age = self.allowed(most).and_then(|offer| self.lacks_age(offer));
@@ -412,7 +415,7 @@ impl Outdated {
         hold.into_iter().chain(self.restraint(most)).chain(major).chain(age).collect()
     }
 
-    /// Lists the offered tags up to level `most` that need a backup first, each with the reason.
+    /// Lists the tags of the available updates, up to `most`, that need a backup first, each with the reason.
     pub fn data_risks(&self, most: Level) -> impl Iterator<Item = (&str, &'static str)> {
         self.offers.iter().filter(move |offer| offer.level <= most && offer.risks_data()).map(|offer| {
             let why = if offer.changes_data {
@@ -424,8 +427,8 @@ impl Outdated {
         })
     }
 
-    /// Returns the queries for the build metadata of the running image and the offers, at registries that do not count
-    /// these requests as pulls.
+    /// Returns the queries for the build metadata of the running image and the available updates. Skips registries that
+    /// would count these requests as pulls.
     pub fn build_queries(&self, facts: &Facts) -> BTreeSet<FactQuery> {
         let offers = self.offers.iter().filter(|offer| offer.level != Level::Digest).map(|offer| offer.image.as_str());
         let running = Some(self.image.as_str()).filter(|image| image.contains('@'));
@@ -434,8 +437,8 @@ impl Outdated {
         wants
     }
 
-    /// Returns the queries for the build times of the running image and of `offers`, and for the running image's base.
-    /// The answers can lead to more queries.
+    /// Returns the queries for the build times of the running image and of the updates in `offers`, and for the running
+    /// image's base image. The answers can lead to more queries.
     pub fn detail_queries<'a>(&'a self, offers: impl Iterator<Item = &'a Offer>, facts: &Facts) -> BTreeSet<FactQuery> {
         let (mut wants, mut has_moved_tag) = (running_image_checks::wants_of(&self.image, facts), false);
         for offer in offers {

@@ -59,7 +59,7 @@ pub struct Health {
     pub fresh: u64,
     /// The newest task error. Set only while the service needs attention or a rollout is in progress.
     pub error: Option<TaskError>,
-    /// The down or drained nodes whose tasks of this service are not yet running elsewhere.
+    /// The nodes that are down or drained, and had a task of this service that is not yet running elsewhere.
     pub left: Vec<NodeId>,
     /// The reason why a task is not running yet, as given by the scheduler or by pinnace.
     pub waits: Option<String>,
@@ -91,8 +91,8 @@ pub struct Health {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Recovery {
     None,
-    /// All tasks are running after a repair, or have outlived the earlier crashed tasks. They have not been up long
-    /// enough to prove a recovery.
+    /// The service seems to be recovering: all tasks are running after a repair, or have been up for longer than the
+    /// tasks that crashed. It is still too early to be sure.
     Begun,
     Complete,
 }
@@ -124,7 +124,8 @@ impl Health {
         self.state == HealthState::Restarting && self.workload == Workload::Job
     }
 
-    /// Returns the name of the state for display. A crash loop keeps its name between two crashes.
+    /// Returns the name of the state for display. A crash-looping service is labelled as such even between two crashes,
+    /// when its state is `Failing`.
     pub fn label(&self) -> &'static str {
         match self.state {
             _ if self.is_up_again() => "up-again",

@@ -262,7 +262,7 @@ impl<'a> TaskDecoder<'a> {
             .map(|(text, _)| *text)
     }
 
-    /// Sanitizes a message. Tasks with the same message share one allocation.
+    /// Returns a task's status message or error, sanitized. Tasks with the same text share one allocation.
     fn shared(&mut self, member: LenientMember<'a>) -> ArcStr {
         let Some(raw) = member.0 else { return ArcStr::new() };
         self.texts.entry(raw.get()).or_insert_with(|| clean(&member.text()).into()).clone()

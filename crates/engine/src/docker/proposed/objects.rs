@@ -89,8 +89,8 @@ impl Docker {
         self.write(&what, Method::POST, &path, spec.to_string().into(), &[]).await.map(drop)
     }
 
-    /// True if the swarm already shows the result of a step. Always false for registry credentials, which cannot be
-    /// read back, and for labels, which are simply written again.
+    /// True if the step's write has already taken effect in the swarm. Always false for a step that sets registry
+    /// credentials, which cannot be read back, and for a step that sets labels, which are simply written again.
     pub(crate) async fn shows(&self, name: &str, step: &ObjectStep) -> Result<bool, DockerError> {
         Ok(match step {
             ObjectStep::Create { resource } => self.resource(*resource, name).await?.is_some(),
@@ -115,8 +115,8 @@ impl Docker {
         Ok(spec.to_string())
     }
 
-    /// Performs the write of a step that creates, relabels, removes or reposts an object. The step's values must be in
-    /// the client's memory.
+    /// Sends the write for a step that creates, relabels or removes a Docker object, or posts a service's spec again.
+    /// The plan does not contain the specs to write, so this client must already have them in memory.
     pub(crate) async fn write_object(&self, name: &str, step: &ObjectStep) -> Result<(), DockerError> {
         let what = |doing: &str| format!("{doing} {}", clean(name));
         match step {

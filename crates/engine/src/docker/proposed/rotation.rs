@@ -136,7 +136,8 @@ impl Docker {
         Ok(versions)
     }
 
-    /// Returns the name of an existing version to deploy, or `None` if a new version must be created.
+    /// Chooses an existing version of the config or secret `base` for the deploy to use, and returns its name. Returns
+    /// `None` if a new version must be created.
     async fn fitting(
         &self,
         kind: Resource,
@@ -186,8 +187,8 @@ impl Docker {
         }
     }
 
-    /// Finds the superseded versions that no current spec, previous spec or release uses, and returns them. Unused
-    /// configs are removed, but secrets are only reported.
+    /// Finds and returns the superseded versions of configs and secrets that nothing uses: no current spec, no previous
+    /// spec, and no stored release. The unused configs are removed, but the secrets are only reported.
     pub async fn clean_up_versions(
         &self,
         rotation: &Rotation,

@@ -6,8 +6,8 @@ use serde_json::{Value, json};
 use crate::docker::spec_parts::set;
 
 const KEPT: [&str; 8] = ["Name", "Driver", "Internal", "Attachable", "EnableIPv6", "IPAM", "Options", "Labels"];
-/// The path of a network's VXLAN ids. They are not stored, because the managers assign them and may reuse them for
-/// another network.
+/// The JSON pointer of a network's VXLAN ids. A snapshot of the network omits the ids, because the managers assign them
+/// and may reuse them for another network.
 const VXLAN_IDS: &str = "/Options/com.docker.network.driver.overlay.vxlanid_list";
 
 pub(super) fn creation_request(network: &Value) -> Value {
@@ -30,7 +30,8 @@ pub(in crate::docker) fn is_subnet_taken(request: &Value, networks: &[Value]) ->
     taken.any(|other| subnets(request).any(|own| own.contains(&other) || other.contains(&own)))
 }
 
-/// Lists the protections, `internal` and `encrypted`, that the stored network had and its replacement lacks.
+/// Lists the security options, `internal` and `encrypted`, that a network had in a stored snapshot and that its
+/// replacement lacks.
 pub(in crate::docker) fn lost_protection(stored: &Value, successor: &Value) -> Vec<&'static str> {
     let mut lost = Vec::new();
     if stored["Internal"] == true && successor["Internal"] != true {

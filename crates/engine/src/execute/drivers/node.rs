@@ -19,11 +19,11 @@ use crate::execute::lease::LeaseLost;
 use crate::execute::run::{ChangeRun, Turn};
 use crate::execute::watch::{Watch, WatchEnd};
 
-/// The maximum number of services whose task histories are read, per reading, to explain why a replacement task is not
+/// The maximum number of services whose task histories are read in one poll, to explain why a replacement task is not
 /// running.
 const EXPLAINED: usize = 8;
-/// Node steps divide the stuck limit by this number, so that the operator is asked sooner about replacement tasks that
-/// do not start.
+/// A node step counts as stuck this many times sooner than other steps, so that the operator is asked early about
+/// replacement tasks that do not start.
 const EARLY: u32 = 4;
 
 /// The names of the services that have tasks on the node and are not in the plan.

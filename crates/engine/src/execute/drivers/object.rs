@@ -51,8 +51,8 @@ impl Driver for ObjectStep {
     }
 }
 
-/// Performs the step's write, retrying until the swarm shows the result. Returns `None` on success, or else the reason
-/// why the step ends.
+/// Performs the step's write, and retries until the write has taken effect. Returns `None` on success, or else the
+/// reason why the step ends early.
 async fn write(step: &ObjectStep, run: &mut ChangeRun, turn: Turn<'_>) -> Result<Option<WatchEnd>, LeaseLost> {
     let (docker, name) = (run.cluster.docker.clone(), &turn.step.name);
     for attempt in 0..TRIES {
@@ -89,7 +89,8 @@ async fn write(step: &ObjectStep, run: &mut ChangeRun, turn: Turn<'_>) -> Result
     Err(LeaseLost::Stuck(format!("Docker has not confirmed or rejected the change to {name}")))
 }
 
-/// Watches the tasks of a service that was just created, or whose spec the deploy does not change.
+/// The state for watching a service's tasks when there is no spec edit to follow: the service was just created, or the
+/// deploy does not change it.
 struct UneditedService {
     service: Service,
     memory: ServiceMemory,

@@ -22,7 +22,7 @@ use crate::execute::lease::LeaseLost;
 use crate::execute::run::{ChangeRun, Turn};
 use crate::execute::watch::{Watch, WatchEnd};
 
-/// The state that is kept between readings while a scaling step is watched.
+/// The state that a scaling step keeps from one poll of the tasks to the next.
 pub(crate) struct ScaleMemory {
     service: ServiceMemory,
     gates: Gates,
@@ -135,8 +135,8 @@ impl SpecEditor for ScaleStep {
     }
 }
 
-/// Returns the slots that had a task before the update. The older tasks are those in `known`, or those created before
-/// `since` if another process posted the update.
+/// Returns the slots that had a task before the service was scaled. A task counts as earlier if its id is in `known`.
+/// If another process scaled the service, pass `since`, and the tasks created before that time count instead.
 fn slots_before(tasks: &[Task], known: &BTreeSet<String>, since: Option<Time>) -> BTreeSet<u64> {
     let mut slots = BTreeSet::new();
     for task in tasks {

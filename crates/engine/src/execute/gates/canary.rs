@@ -22,12 +22,12 @@ use crate::execute::lease::LeaseLost;
 use crate::execute::run::{ChangeRun, Turn};
 use crate::execute::watch::Watch;
 
-/// How often the canary is compared with the old tasks during a hold.
+/// How often the canary tasks are compared with the old tasks while the rollout is paused.
 const COMPARED: Duration = Duration::from_secs(10);
 
 pub(super) struct CanaryGate {
     canary: Canary,
-    /// The boot-clock time at which the canary tasks settled, or `None` until they have.
+    /// When the canary tasks had stayed up for long enough, as time since boot. `None` until then.
     since: Option<Duration>,
     compared: Option<Duration>,
     /// The highest number of new tasks that has been reported to the operator.
@@ -48,8 +48,9 @@ impl Gate for CanaryGate {
         }
     }
 
-    /// Marks the step as superseded if another tool has ended its hold. Otherwise asks again whether to release the
-    /// hold, which the takeover's order answers.
+    /// Handles a rollout that is paused after its canary tasks, when this process takes over the change. If another
+    /// tool has ended the pause, the step is marked as superseded. Otherwise, the question of whether to continue is
+    /// raised again, and the operator's takeover command answers it.
     async fn take_over(&self, run: &mut ChangeRun, turn: Turn<'_>, ticket: &ChangeTicket) -> Ruled<()> {
         let Some(image) = turn.step.image() else { return Ok(()) };
         if ticket.held_unit() != Some(turn.at) {
@@ -75,8 +76,8 @@ impl CanaryGate {
         Self { canary, since: None, compared: None, told: canary.tasks }
     }
 
-    /// Keeps the canary on hold until it is released or given up. Tasks that are still starting or that fail are left
-    /// to the usual watch.
+    /// Keeps the rollout paused after its canary tasks, until it is continued or given up. Tasks that are still
+    /// starting or that fail are handled as in any other rollout.
     async fn keep(
         &mut self,
         run: &mut ChangeRun,
@@ -152,8 +153,8 @@ async fn set_hold(run: &mut ChangeRun, unit: usize, state: HoldState) -> Result<
     Ok(GateVerdict::Hold)
 }
 
-/// Ends a hold by posting the update policy that lets the remaining tasks follow. The next reading shows whether that
-/// worked.
+/// Continues a rollout after its canary tasks, by posting an update policy that lets Docker replace the remaining
+/// tasks. The next poll of the service shows whether that worked.
 async fn release(run: &mut ChangeRun, now: &ServiceRevision) -> Result<GateVerdict, LeaseLost> {
     let why = match now.released() {
         Err(why) => why,

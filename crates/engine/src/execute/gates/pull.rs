@@ -54,7 +54,8 @@ enum PullEnd {
 
 #[async_trait]
 impl Gate for PullGate {
-    /// Pulls the images of all steps when called for the first step, so that the nodes work in parallel.
+    /// Before the first step that needs a pull, pulls the images of all remaining steps, so that the nodes work in
+    /// parallel.
     async fn prepare(&self, run: &mut ChangeRun, turn: Turn<'_>) -> Result<bool, LeaseLost> {
         let mut steps = run.steps_in(|state| state == StepState::Untouched);
         steps.retain(|(_, step)| step.pull().is_some());

@@ -12,8 +12,8 @@ use crate::world::model::Service;
 use crate::world::time::{Nanos, SECOND};
 use crate::world::{ServiceUpdate, Timer, World, list};
 
-/// How long the control plane waits for a service to start. `START_FAILS` is how long it takes to notice that
-/// PostgreSQL cannot start.
+/// How long the control plane waits for a service to start. If PostgreSQL cannot start, the control plane gives up
+/// sooner, after `START_FAILS`.
 const TIMEOUT: Nanos = 300 * SECOND;
 const START_FAILS: Nanos = 30 * SECOND;
 const CANCELLING: Nanos = 3 * SECOND;

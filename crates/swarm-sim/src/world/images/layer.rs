@@ -29,7 +29,7 @@ pub enum Compression {
     /// The default compression of image builders.
     #[default]
     Gzip,
-    /// Supported by newer builders and engines.
+    /// Zstandard compression, which only newer builders and engines support.
     Zstd,
     /// An uncompressed tar.
     None,

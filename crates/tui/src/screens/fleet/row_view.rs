@@ -28,7 +28,6 @@ use crate::widgets::table::{Column, Fit, Row, Table};
 use crate::widgets::usage;
 use crate::wrap::{cut_error, end, width};
 
-/// A column of the service table.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum ServiceColumn {
     Name,
@@ -291,8 +290,8 @@ impl RowView<'_> {
         line
     }
 
-    /// Describes the progress of a healthy update for the last column. Returns `None` if the detail line describes the
-    /// update instead.
+    /// Returns the text about a service's update in progress, for the table's last column. Returns `None` if there is
+    /// nothing to say, or if the line below the service's row says it instead.
     fn progress(&self, row: &ServiceRow) -> Option<StyledText> {
         match &row.note {
             Some(RowNote::Running(text)) => Some(styled(StyleRole::Text, text)),

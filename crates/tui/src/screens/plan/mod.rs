@@ -70,7 +70,7 @@ pub struct PlanState {
     pub shown: PlanDraft,
     /// When the plan began waiting for answers to its queries, or `None` if it is not waiting.
     pub waits: Option<Time>,
-    /// The result of the last staleness check.
+    /// Whether the displayed plan still matched the state of the swarm when that was last checked.
     pub fresh: Freshness,
     pub warnings: AcknowledgementState,
     /// How many warnings have been visible so far, counted from the first. The operator must see all warnings before
@@ -93,7 +93,7 @@ pub struct PlanState {
     chosen_option: Option<usize>,
     /// The indices of the steps that the operator unfolded.
     pub unfolded: BTreeSet<usize>,
-    /// The queries that the staleness check of a complete plan still needs.
+    /// The queries that must be answered to check whether the displayed plan is still up to date.
     pub second: BTreeSet<FactQuery>,
     /// The plans for the other groups, if the action spans several groups.
     pub others: OtherGroups,
@@ -148,7 +148,7 @@ impl PlanState {
         state
     }
 
-    /// Returns the request that admission checks before the plan is applied.
+    /// Returns the request to apply this plan, which `admit` has to approve before the change can start.
     pub(crate) fn request(&self) -> Request<'_> {
         Request::Apply { draft: &self.shown, freshness: &self.fresh }
     }
@@ -172,8 +172,9 @@ impl PlanState {
         self.waits = is_waiting.then(|| self.waits.unwrap_or(now));
     }
 
-    /// Plans again after new data has arrived. An incomplete plan is replaced. A complete plan is kept and only checked
-    /// for staleness, unless the plan was waiting for a change that has now ended.
+    /// Updates the screen after new data has arrived. A plan that still had unanswered queries is planned again. A
+    /// complete plan stays as it is, and is only checked for being out of date, unless it was waiting for a change that
+    /// has ended.
     pub fn look(&mut self, cluster_state: &ClusterState, now: Time) {
         if self.fresh == Freshness::Incomplete {
             self.shown = self.draft(cluster_state, now);
@@ -216,8 +217,8 @@ impl PlanState {
         }
     }
 
-    /// Freezes the plan if it has no open queries, and places the cursor. Also turns on pauses between steps if the
-    /// roles of database nodes are unknown.
+    /// Freezes the plan once all its queries are answered, and places the cursor. Also turns on pauses between steps if
+    /// it is unknown which database nodes are primaries.
     fn completed(&mut self) {
         if !self.shown.wants.is_empty() {
             return;
@@ -244,7 +245,7 @@ impl PlanState {
         self.options.via.map_or_else(is_by_setting, |via| via == Via::ControlPlane)
     }
 
-    /// True if a finding advises going through the control plane.
+    /// True if a finding advises applying the change through pgEdge's control plane.
     fn advises_control_plane(&self) -> bool {
         let advice = Command::With(Flag::ViaControlPlane);
         self.shown.plan.findings.iter().any(|finding| finding.hint.command() == Some(&advice))
@@ -286,8 +287,8 @@ impl PlanState {
         all.find(|finding| finding.guess == Some(Guess::Blocks)).map(|finding| finding.code.as_str())
     }
 
-    /// Returns the queries that are still unanswered. For a complete plan, these are the queries of the staleness
-    /// check.
+    /// Returns the queries that are still unanswered: those needed to complete the plan or, once it is complete, to
+    /// check that it is still up to date.
     pub fn queries(&self) -> &BTreeSet<FactQuery> {
         if self.fresh == Freshness::Incomplete { &self.shown.wants } else { &self.second }
     }
@@ -682,8 +683,9 @@ fn details(model: &Model, screen: &PlanState) -> Option<TextDialog> {
     Some(TextDialog::new(clean(&step.name), lines))
 }
 
-/// Builds the final confirmation before applying. Returns `None` unless blocked steps will be skipped, or the cluster
-/// is protected and no other question was asked.
+/// Builds the last confirmation dialog before a plan is applied, or returns `None` if none is needed. The dialog is
+/// needed if blocked steps will be skipped, or if the cluster is protected and the operator has been asked nothing
+/// else.
 pub(crate) fn question(model: &Model, screen: &PlanState, is_first_question: bool) -> Option<Confirmation> {
     let mut lines = Vec::new();
     let steps = screen.each().flat_map(|plan| &plan.shown.plan.steps);

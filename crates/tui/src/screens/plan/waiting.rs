@@ -17,8 +17,8 @@ use crate::model::unavailable::Unavailable;
 use crate::msg::Effect;
 use crate::screens::plan::{AcknowledgementState, PlanState, readiness};
 
-/// A change whose watch the operator ended early, so that a waiting plan could start. `seen` is the waiting plan as it
-/// was shown at that moment.
+/// Records that the operator cut short the final monitoring of `change`, so that a plan waiting for that change could
+/// start. `seen` is the waiting plan as it was shown at that moment.
 #[derive(Clone, Debug)]
 pub(crate) struct EndedWatch {
     change: ChangeId,
@@ -33,8 +33,8 @@ impl PlanState {
         errors.peek().is_some() && errors.all(|finding| finding.is(Code::ChangeUnfinished))
     }
 
-    /// Returns the plan as it will be once the unfinished change has ended, so that its gates and notes can be reviewed
-    /// meanwhile.
+    /// Returns the plan as it will be once the unfinished change that blocks it has ended, so that the operator can
+    /// review the steps while waiting.
     pub(super) fn as_if_unblocked(&self) -> Cow<'_, Plan> {
         let mut plan = Cow::Borrowed(&self.shown.plan);
         if self.only_waits() {
@@ -55,7 +55,8 @@ impl PlanState {
         has_ended && self.only_waits()
     }
 
-    /// Returns the running change that blocks this plan, if the operator can end that change's watch early.
+    /// Returns the running change that blocks this plan, if that change is only monitoring its services and the
+    /// operator may end it early.
     pub(super) fn watched_change<'a>(&self, model: &'a Model) -> Result<&'a ChangeId, Unavailable> {
         let mut local = model.clusters[self.cluster].local_changes.iter();
         let local = local.rfind(|local| local.plan.group == *self.goal.group() && local.is_in_progress());
@@ -78,8 +79,9 @@ impl PlanState {
         effects.push(Effect::OperatorCommand { cluster: self.cluster, change, order: OperatorCommand::EndWatch });
     }
 
-    /// Decides whether the plan may be applied automatically after the operator ended the previous change's watch.
-    /// Returns `None` while the plan is not ready, and an error with the reason if it may not be applied.
+    /// Decides whether the plan may be applied automatically, after the operator cut short the monitoring of the change
+    /// that blocked it. Returns `None` while the plan is not ready, and an error with the reason if it may not be
+    /// applied.
     pub(crate) fn take_turn(&mut self, model: &Model) -> Option<Result<(), String>> {
         self.follows.as_ref()?;
         let waits = self.shown.plan.findings.iter().any(|finding| finding.is(Code::ChangeUnfinished));
@@ -103,8 +105,8 @@ impl PlanState {
     }
 }
 
-/// True if the plan's only warnings are that Docker is still monitoring services that the plan `before` updated. By
-/// ending the watch early, the operator has already accepted that risk.
+/// True if the plan's only warnings are that Docker is still monitoring services that the previous plan, `before`,
+/// updated. The operator accepted that risk by ending the previous change early.
 fn only_warns_of_rollout(plan: &Plan, before: &Plan) -> bool {
     let was_changed = |name: &String| before.active().any(|(_, step)| step.name == *name);
     let mut warnings = plan.findings.iter().filter(|finding| finding.severity == Severity::Warning);

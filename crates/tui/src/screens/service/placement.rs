@@ -30,9 +30,9 @@ pub(crate) enum PlacementLine {
     Blank,
     /// One wrapped line of a note about something that could not be checked.
     Note(String),
-    /// The heading of the remedies.
+    /// The heading above the suggested fixes.
     RemedyTitle,
-    /// One wrapped line of a remedy: the remedy's index, its key (on the first line only), and the text.
+    /// One wrapped line of a suggested fix: the fix's index, the key to press (on the first line only), and the text.
     Remedy(usize, Option<String>, String),
     /// A remedy's index, and the command line that applies the remedy.
     Command(usize, String),
@@ -47,8 +47,9 @@ impl PlacementLine {
     }
 }
 
-/// Returns the goal that adds the missing labels to a node, if the placement diagnosis suggests that remedy. Returns
-/// `None` on other tabs, and if the node actions key already applies to a node.
+/// Returns the goal that adds the missing labels to a node, if the placement diagnosis suggests that. Returns `None`
+/// outside the placement tab. Also returns `None` if a node is selected, because the key for node actions then applies
+/// to that node.
 pub(super) fn missing_labels(model: &Model, screen: &ServiceState) -> Option<Goal> {
     if screen.tab != ServiceTab::Placement || commands::selected_node(model, &screen.selection(model)).is_ok() {
         return None;
@@ -62,7 +63,7 @@ pub(super) fn missing_labels(model: &Model, screen: &ServiceState) -> Option<Goa
     })
 }
 
-/// Returns the key that opens a plan for the remedy, or `None` if this screen has no such key.
+/// Returns the key to press to plan a suggested fix, or `None` if this screen has no such key.
 fn plan_key(model: &Model, screen: &ServiceState, remedy: &NextStep) -> Option<String> {
     let command = remedy.command.as_ref()?;
     let has_plan = match command {

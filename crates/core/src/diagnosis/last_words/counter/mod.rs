@@ -20,8 +20,8 @@ const WORDS: usize = 16;
 /// The maximum number of examples that are quoted in each category: errors, warnings, failed requests and refused
 /// requests.
 const QUOTED: usize = 24;
-/// The maximum number of distinct events per category, such as errors or warnings, for which an example is kept while a
-/// log is read.
+/// The maximum number of distinct messages for which an example is kept while a log is read. The limit applies to each
+/// category separately, such as errors or warnings.
 const HELD: usize = 1000;
 /// The maximum number of bytes of a log line that are searched for secrets.
 const SEARCHED_BYTES: usize = 8000;
@@ -37,12 +37,12 @@ pub struct LogCounter {
 #[derive(Default)]
 struct RunningTally {
     activity: Activity,
-    /// The newest log record for each event, kept as an example to quote.
+    /// The newest occurrence of each distinct error, warning or unsuccessful request, kept as an example to quote.
     newest: BTreeMap<LogRecordClass, Record>,
-    /// For each category, how often an event that was not yet in `newest` has been seen. The count enforces the limit
-    /// `HELD`.
+    /// For each category, such as errors, the number of attempts to add a new entry to `newest`. Attempts beyond `HELD`
+    /// are refused.
     held: BTreeMap<LogRecordClass, usize>,
-    /// The IP addresses that appeared in any record of each event in `newest`.
+    /// For each entry of `newest`, the IP addresses that any of its occurrences mentioned.
     calls: BTreeMap<LogRecordClass, Calls>,
 }
 
@@ -74,7 +74,8 @@ fn answer_to(request: &AccessLogRequest) -> ResponseClass {
 }
 
 impl RunningTally {
-    /// Counts a record, and keeps it as an example if it may be quoted. For a request, `line` is the raw log line.
+    /// Counts one log record (a request, or a message of one or more lines). An error, a warning or an unsuccessful
+    /// request is also kept as an example to quote. For a request, `line` is the raw log line.
     fn take(&mut self, at: Time, record: Record, line: &str) {
         let event = match &record {
             Record::Request(request) => {
@@ -105,8 +106,8 @@ impl RunningTally {
         }
     }
 
-    /// True if `newest` already has an example of the event, or has room for one. A new event counts against the limit
-    /// of its category.
+    /// True if an example of this class of log record may be stored in `newest`. A class that is not there yet counts
+    /// against its category's limit, `HELD`.
     fn holds(&mut self, event: LogRecordClass) -> bool {
         if self.newest.contains_key(&event) {
             return true;
@@ -137,7 +138,8 @@ impl LogCounter {
         self.last_lines.push_back(kept);
     }
 
-    /// Counts the records that are still open. Returns true if there are any examples to quote.
+    /// Ends the log, and counts any multi-line messages that were still being read. Returns true if there are examples
+    /// to quote.
     pub fn finish(&mut self) -> bool {
         for stream in &mut self.streams {
             stream.finish(|at, record| self.tally.take(at, record, ""));

@@ -30,7 +30,7 @@ pub enum TaskFate {
     Ends,
     /// The task belongs to a job, and keeps running until it completes.
     Stays,
-    /// A pending or global task starts on the node because of the new labels; since format version 5.
+    /// A pending or global task starts on the node because of the new labels. Requires plan format 5.
     Starts,
     /// A pending or global task may start on the node, unless other tasks use up the room first. The step does not wait
     /// for the task.
@@ -67,7 +67,7 @@ impl OtherInstances {
     }
 }
 
-/// A task that a drain or a change of labels affects, and what is predicted to happen to it; since format version 2.
+/// The prediction for one task when its node is drained or relabelled. Requires plan format 2.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct TaskForecast {
     /// Docker's id of the task; empty for a task that has yet to start.

@@ -14,7 +14,7 @@ use crate::plan::Direction;
 use crate::swarm::{IMAGE, PartKey, SpecCopy};
 use crate::text::name_list::join_parts;
 
-/// The parts in which a service differs from an earlier revision.
+/// The parts of a service's spec, such as the image or an environment variable, that differ from an earlier revision.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct StepParts {
     /// All differing parts, including those that are not restored. The image comes first if it differs.
@@ -57,7 +57,8 @@ pub struct Restore {
     pub origin_failed: bool,
 }
 
-/// The revision before or after a restore. The image is not included, because the step already has it.
+/// Identifies a service's task template on one side of a restore, either before or after. The image is not included,
+/// because the step already has it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RestoreEnd {
     #[serde(flatten)]

@@ -32,8 +32,8 @@ pub(crate) struct PlannedUpdate<'a> {
     pub back: bool,
     /// True if the update replaces tasks, so that the scheduler places them again.
     pub restarts: bool,
-    /// True if the update overrides the pace in the service's update policy. The step's notes then describe the risks
-    /// of the chosen pace.
+    /// True if the plan replaces tasks at a different pace than the service's update policy specifies. The step's notes
+    /// then describe the risks of that pace.
     pub has_own_pace: bool,
 }
 

@@ -11,8 +11,8 @@ use crate::text::hint::Hint;
 use crate::timeline::limits::{UNATTENDED, USUAL_START};
 use crate::timeline::{Health, JobState, RunVerdict, Workload};
 
-/// Adds a watch step if an unchanged service is not yet known to work, or a finding if the service is already failing.
-/// Returns true if the service has never worked with its current spec.
+/// Handles a service whose spec a deploy does not change. Adds a step that waits for the service if it is not yet known
+/// to work, or a finding if it is already failing. Returns true if the service has never worked with its current spec.
 pub(super) fn watch_or_report(
     input: &Inputs<'_>,
     draft: &mut Draft<'_>,

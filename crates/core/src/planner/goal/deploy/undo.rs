@@ -122,8 +122,9 @@ pub(crate) fn restore_settings(input: &Inputs<'_>, draft: &mut Draft<'_>, servic
     }
 }
 
-/// Extends the draft's last step to restore the `com.docker.stack.image` label, if a release has the rollback's target
-/// image.
+/// Extends the draft's last step to also restore the `com.docker.stack.image` label. The earlier value comes from a
+/// release (a snapshot of the group's specs) with the image that the rollback restores. Does nothing if there is no
+/// such release.
 pub(crate) fn restore_stack_image(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Service, way: &RollbackTarget) {
     let mut released = input.world.releases(input.group).worked(&service.name);
     let Some((_, spec)) = released.find(|(_, spec)| spec.editable_fields.image == way.editable_fields.image) else {

@@ -125,8 +125,9 @@ fn offered_with_last_edit(input: &Inputs<'_>, service: &Service, all: &[Revision
     }
 }
 
-/// Returns whether the operator selected a setting (`Some(true)`), excluded it (`Some(false)`) or did not mention it.
-/// The last matching option wins. `referred` has further names for the setting, such as a secret's name.
+/// Returns `Some(true)` if the operator included a setting in the rollback, `Some(false)` if the operator excluded it,
+/// and `None` if no option mentions it. The last matching option wins. `referred` has further names for the setting,
+/// such as a secret's name.
 fn chosen_for(
     input: &Inputs<'_>,
     draft: &mut Draft<'_>,
@@ -169,8 +170,8 @@ fn missing(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Service, referen
     }
 }
 
-/// Adds findings about the settings that were chosen for a rollback. `lost` has a message for each chosen setting that
-/// cannot be restored. `is_known` is true if the result is a revision that the service had before.
+/// Adds findings about the settings that a rollback restores. `lost` has a message for each chosen setting that cannot
+/// be restored. `is_known` is true if the service has had the resulting combination of settings before.
 fn check_parts(
     input: &Inputs<'_>,
     draft: &mut Draft<'_>,
@@ -237,8 +238,8 @@ fn end(copy: SpecCopy, editable_fields: &EditableFields) -> RestoreEnd {
     RestoreEnd { copy, platforms, force: editable_fields.force.value.clone() }
 }
 
-/// Returns the settings in `own` with the differences in `taken` applied. `in_template` selects the settings inside the
-/// task template, or those outside it, such as ports.
+/// Returns a service's current settings, `own`, after restoring the settings in `taken`. If `in_template` is true, only
+/// settings inside the task template are restored. Otherwise, only settings outside it are restored, such as ports.
 fn mixed_parts(own: &[SpecPart], taken: &[PartDifference<'_>], in_template: bool) -> Vec<SpecPart> {
     let kept = own.iter().filter(|part| taken.iter().all(|difference| *difference.key != part.key));
     let restored =
@@ -248,16 +249,16 @@ fn mixed_parts(own: &[SpecPart], taken: &[PartDifference<'_>], in_template: bool
     parts
 }
 
-/// Returns the hashes of the revision that results from applying `taken` to `present`. `text` is the hash of the
-/// resulting template's JSON text, if a stored copy has exactly that template.
+/// Returns the hashes that identify the current revision, `present`, after the settings in `taken` are restored. `text`
+/// is the hash of the resulting template's JSON text, if a stored copy has exactly that template.
 fn mixed(present: &Revision, taken: &[PartDifference<'_>], text: Option<&UntouchedHash>, with_outer: bool) -> SpecCopy {
     let hash = |own: &[SpecPart], in_template: bool| PartsHash::of(&mixed_parts(own, taken, in_template));
     let outer = if with_outer { present.outer.as_ref().map(|outer| hash(&outer.parts, false)) } else { None };
     SpecCopy { template: hash(&present.template.parts, true), outer, text: text.cloned() }
 }
 
-/// Returns the service with the placement requirements that it has after the settings in `taken` are restored. As an
-/// approximation, restoring any mount counts as restoring all mounts.
+/// Returns a copy of the service with the placement requirements that it will have once the settings in `taken` are
+/// restored. As an approximation, restoring any mount counts as restoring all mounts.
 fn projected(
     service: &Service,
     source: &Revision,
@@ -296,8 +297,8 @@ fn projected(
     result
 }
 
-/// True if the target is Docker's previous spec and is not known to have run. A rollback uses such a target only if no
-/// copy of a working revision is left.
+/// True if the rollback target is the service's `PreviousSpec`, and that spec is not known to have run. A rollback uses
+/// such a target only if no copy of a working revision is left.
 pub(crate) fn is_last_resort(way: &RollbackTarget) -> bool {
     way.revision.as_ref().is_some_and(|revision| {
         revision.verdict == RunVerdict::NotKnown && revision.source == CandidateSource::EnginePrevious

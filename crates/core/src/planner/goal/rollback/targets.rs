@@ -230,8 +230,8 @@ fn of_failing_or_newest(
     ways
 }
 
-/// True if the rollback should include `blamed`, a service that runs but causes errors. A rollback of the last deploy
-/// ignores errors from an earlier deploy, unless they break other services.
+/// True if the rollback should include `blamed`, a service whose tasks run but cause errors. When only the last deploy
+/// is rolled back, a service from an earlier deploy is included only if it breaks other services.
 fn is_meant(input: &Inputs<'_>, scope: &Scope, blamed: &Service) -> bool {
     let (world, options) = (input.world, &input.options.rollback);
     if (!options.last_deploy && options.failed.is_empty()) || breaks_others(world, blamed) {
@@ -453,7 +453,7 @@ fn same_deploy(
     before.as_ref().map(RollbackTarget::from).or_else(|| periodic::earlier_target(input, service))
 }
 
-/// Returns the targets that ran immediately before the services' current revisions.
+/// Returns rollback targets that take each service back by exactly one revision.
 ///
 /// Only services that were changed together are rolled back. These are the services of the newest change that is still
 /// in effect, or else the failing services, or else the services of the newest update.
@@ -519,15 +519,15 @@ fn seq(input: &Inputs<'_>, change: &ChangeId) -> u64 {
     input.history.find(change).map_or(0, |entry| entry.ticket.seq)
 }
 
-/// True if the service is failing for a reason other than replication between db nodes. A broken subscription does not
-/// show which of its two ends is at fault.
+/// True if the service is failing for a reason other than replication between pgEdge db nodes. Replication is excluded
+/// because a broken subscription does not show which of the two db nodes is at fault.
 fn in_trouble(input: &Inputs<'_>, service: &Service) -> bool {
     input.world.health(&service.id).is_some_and(|health| health.state.is_trouble())
         && !input.world.membership(service).is_some_and(|member| member.is_about_replication)
 }
 
-/// True if a stack's rollback skips this service because another service caused its failure. Adds a dead end if the
-/// plan cannot roll back that other service either.
+/// True if a stack's rollback skips this service because another service caused its failure. If the plan cannot roll
+/// back that other service either, adds this service to `dead_ends`, the services that the rollback cannot repair.
 pub(super) fn leaves_victim(input: &Inputs<'_>, service: &Service, dead_ends: &mut Vec<DeadEnd>) -> bool {
     let Some((root, Some(undo))) = root_cause(input.world, service) else { return false };
     if !fails_for_outside_cause(input.world, service) {
