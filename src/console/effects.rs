@@ -65,7 +65,8 @@ pub struct EffectRunner {
 }
 
 impl EffectRunner {
-    /// Starts a watch for each cluster, with the `shown` cluster first, and the task that saves pin drafts.
+    /// Starts the background tasks: one that follows each cluster, beginning with the `shown` cluster, and one that
+    /// saves drafts from the pin editor.
     pub fn start(
         handle: Handle,
         inbox: MsgSender,

@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 
 /// The minimum average interval between frames.
 const FRAME: Duration = Duration::from_millis(50);
-/// The number of frames that may be drawn in a burst, ignoring the minimum interval.
+/// The number of frames that may be drawn in quick succession, without waiting for `FRAME` between them.
 const AT_ONCE: usize = 5;
 /// The longest polling interval while the terminal has not yet accepted the previous frame.
 const BEHIND: Duration = Duration::from_millis(20);
@@ -14,7 +14,7 @@ const BEHIND: Duration = Duration::from_millis(20);
 pub(super) struct FrameScheduler {
     /// True if the state has changed since the last frame.
     pub(super) dirty: bool,
-    /// True if the next frame shows the effect of a key, and so must not be delayed.
+    /// True if the next frame responds to a key press, and so must not be delayed.
     pub(super) answers_key: bool,
     /// The times of the last `AT_ONCE` frames, oldest first.
     last: VecDeque<Instant>,

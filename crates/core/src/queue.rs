@@ -22,7 +22,7 @@ use crate::text::problem::not_started;
 use crate::text::{clean, join_names};
 use crate::world::World;
 
-/// The maximum number of services to list in the name of a refresh update.
+/// The maximum number of services listed in the name of an entry that comes from `pinnace refresh`.
 const NAMED: usize = 4;
 
 #[derive(Clone, Debug, Default)]
@@ -71,7 +71,8 @@ pub enum EntryOutcome {
 }
 
 impl QueueEntry {
-    /// Returns the names of the updated services for a refresh or its undo, and the group's name otherwise.
+    /// Returns the entry's display name. For `pinnace refresh` and its undo, this lists the updated services. Otherwise
+    /// it is the group's name.
     pub fn name(&self) -> String {
         let names: Vec<String> = self.updates().map(|step| clean(&step.name)).collect();
         if (self.plan.refresh || self.undoes_refresh) && !names.is_empty() {
@@ -132,10 +133,11 @@ impl Queue {
         self.stop.as_deref()
     }
 
-    /// Compares the queued plan at index `at` with `again`, the same plan computed just before its turn.
+    /// Checks whether the queued plan at index `at` is still current, by comparing it with `again`, which was planned
+    /// for the same goal just now.
     ///
-    /// In a refresh, earlier updates may have changed the pins of the same group, so different pins do not make the
-    /// plan stale. New warnings and errors do.
+    /// In `pinnace refresh`, earlier updates may have changed the pins of the same group, so different pins do not make
+    /// the plan stale. New warnings and errors do.
     pub fn freshness(&self, at: usize, again: &PlanDraft, world: &World) -> Freshness {
         let shown = &self.entries[at].plan;
         if !shown.refresh {
@@ -161,7 +163,8 @@ impl Queue {
         (self.entries[at].plan, self.entries[at].fate) = (plan, Fate::Runs);
     }
 
-    /// Records that the plan at index `at` cannot be applied. This stops the queue, except in a refresh or its undo.
+    /// Records that the plan at index `at` cannot be applied, and stops the queue. `pinnace refresh` and its undo
+    /// continue with the next plan instead.
     pub fn refuse(&mut self, at: usize, why: String) {
         let entry = &mut self.entries[at];
         let stops = !entry.plan.refresh && !entry.undoes_refresh;

@@ -223,7 +223,7 @@ impl std::fmt::Display for Step<'_> {
     }
 }
 
-/// Returns the current real time.
+/// Returns the time on the system clock, as opposed to the simulated time.
 pub fn outside() -> Nanos {
     let since = std::time::SystemTime::UNIX_EPOCH.elapsed().unwrap_or_default();
     Nanos::try_from(since.as_nanos()).unwrap_or(1_800_000_000 * SECOND)

@@ -72,8 +72,8 @@ pub async fn admit_journal_write(session: &Session, named: Option<&str>) -> Resu
         .map_or(Ok(()), |refusal| Err(refusal.into()))
 }
 
-/// True if releases are enabled and the cluster is not read-only. A protected cluster needs no confirmation, because
-/// enabling releases already gave that consent.
+/// True if pinnace may store releases (snapshots of working specs): the feature is enabled, and the cluster is not
+/// read-only. A protected cluster needs no confirmation, because enabling releases already gave that consent.
 pub async fn stores_releases(session: &Session) -> bool {
     session.cluster.docker.keeps_releases()
         && ask_guarded_clusters(session).await.is_ok_and(|(guard, _)| guard != WriteProtection::ReadOnly)
@@ -86,7 +86,8 @@ pub async fn guarded(session: Session) -> Session {
     Session { guard, ..session }
 }
 
-/// Builds the error for a need that comes from the cluster's guard. Returns `None` for a need that comes from the plan.
+/// Builds the error for an unmet requirement of the cluster's protection, such as a missing `--reason`. Returns `None`
+/// for a requirement that comes from the plan, such as an unacknowledged warning.
 fn guard_refusal(need: &Need, cluster: &str) -> Option<StartFailure> {
     let (why, hint) = match need {
         Need::Locked(mistake) => (

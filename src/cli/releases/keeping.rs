@@ -29,7 +29,8 @@ pub async fn keep(
     })
 }
 
-/// Runs the probes of the stable services whose spec is not yet in a release, and then stores the group as a release.
+/// Stores a snapshot of the group's working specs as a release. Before that, runs the probe of each stable service that
+/// no release has yet proven to work.
 pub async fn probe_and_keep(session: &Session, world: &World, group: &GroupKey) -> Option<KeptRelease> {
     let settings = &session.config.settings;
     let since = world.heard?.before(settings.settle());

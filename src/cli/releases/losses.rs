@@ -37,8 +37,8 @@ pub async fn warn_of_loss(session: &Session, group: Option<&GroupKey>) -> Option
     Some(loss)
 }
 
-/// Warns of lost releases in a command that may write. Deleted releases cannot be recovered, so this also stores the
-/// current working state and marks the loss as reported.
+/// Warns if stored releases were deleted. Only for commands that may write: the releases cannot be recovered, so this
+/// also stores the current working specs as a new release, and marks the loss as reported.
 pub async fn report_loss(session: &Session, world: &World, group: Option<&GroupKey>) {
     if let Some(ReleaseLoss::Releases(groups)) = warn_of_loss(session, group).await
         && stores_releases(session).await

@@ -20,7 +20,8 @@ use crate::timeline::activity::{Activity, BaselineQuery, LogQuery, Period, Queri
 use crate::timeline::limits::{RECENT, UNATTENDED};
 use crate::world::{Lacks, World};
 
-/// The maximum number of services whose logs are read at a time, apart from the console's routine rounds.
+/// The maximum number of services whose logs are read at a time for a diagnosis. The console's routine log checks have
+/// their own limits.
 pub(super) const BUDGET: usize = 12;
 /// How old a log reading must be before the console reads the log again for a diagnosis.
 pub(super) const LOG_MAX_AGE: Duration = Duration::from_secs(30);
@@ -28,7 +29,8 @@ pub(super) const LOG_MAX_AGE: Duration = Duration::from_secs(30);
 const LOGS: usize = 60;
 /// The maximum number of task logs that the console reads in one round. The first round has no such limit.
 const ROUND_LOGS: usize = 120;
-/// How many tasks of an error-free service have their logs sampled in one round. The tasks take turns.
+/// How many task logs are sampled in one routine check of a service without errors. Later checks move on to the
+/// service's other tasks.
 const SAMPLED_TASKS: usize = 2;
 /// The maximum number of tasks per service whose logs are read.
 pub const TASKS: usize = 8;
@@ -97,8 +99,9 @@ pub fn routine_queries<'a>(
     wants
 }
 
-/// Chooses the services whose logs are read in the current round. Half of a round goes to recently deployed and visible
-/// services. The other half goes to the services that have waited longest.
+/// Returns the routine log queries that still fit into the current `ROUND`, the period in which the console reads a
+/// limited number of logs. Half of that limit goes to recently deployed and visible services, and the other half to the
+/// services that have waited longest.
 fn turns<'a>(world: &'a World, facts: &Facts, in_sight: &[&'a Service], now: Time) -> BTreeSet<FactQuery> {
     let round = now.before(ROUND);
     let (services, logs) = facts.turns_after(round).fold((0, 0), |(services, all), logs| (services + 1, all + logs));
@@ -252,8 +255,8 @@ pub(super) fn log_query(world: &World, service: &Service) -> Option<LogQuery> {
     })
 }
 
-/// Returns the start time of the change that last updated a service. This can be minutes before the service's own
-/// update, because a job or another service with the same image may have run a migration first.
+/// Returns when the deploy that last updated a service began. This can be minutes before the service's own update,
+/// because a job or another service with the same image may have run a migration first.
 pub(super) fn first_write(world: &World, service: &Service) -> Time {
     let own = service.last_update().unwrap_or_default();
     let has_new_image = service.previous.as_ref().is_some_and(|previous| previous.image != service.image());

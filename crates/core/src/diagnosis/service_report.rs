@@ -28,8 +28,8 @@ pub struct ServiceReport<'a> {
     /// `None` if the service is healthy, has had no recent failure, and is not causing other services to fail.
     pub diagnosis: Option<Diagnosis>,
     pub concerns: Vec<Concern>,
-    /// What is blamed for the service's crashes, or otherwise for its logged errors. The remedy also takes the concerns
-    /// into account.
+    /// The suspected cause of the service's crashes or, without crashes, of its logged errors. It includes a remedy,
+    /// which may also address one of the `concerns`.
     pub attribution: Attribution<'a>,
     /// The remedy in `attribution`, worded as an instruction for the user.
     pub next: Option<NextStep>,
@@ -51,8 +51,8 @@ impl<'a> ServiceReport<'a> {
         Self { service, diagnosis, concerns, attribution: blamed.with_remedy(remedy), next }
     }
 
-    /// Converts the report into a diagnosis that includes the recommended action. Even a service whose tasks are all
-    /// running may have such an action.
+    /// Returns the report's diagnosis, with the recommended action filled in. A report without a diagnosis yields an
+    /// empty one, because even a service whose tasks all run may need an action.
     pub fn into_diagnosis(self) -> Diagnosis {
         Diagnosis { next: self.next, ..self.diagnosis.unwrap_or_default() }
     }
@@ -135,7 +135,7 @@ fn choose_remedy(
 pub enum Attention {
     /// Only services that have a problem now.
     Wrong,
-    /// Also services that have recovered.
+    /// Services that have a problem now, and services that have recovered from one.
     All,
 }
 

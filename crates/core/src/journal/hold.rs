@@ -3,8 +3,9 @@
 use super::TicketContent;
 use crate::change::HoldState;
 
-/// The ticket label that stores each step's canary hold state as one letter. The letters end with the last step that
-/// was held.
+/// The label in a change's ticket (its progress in the journal) that stores the state of each step's canary hold. The
+/// value has one letter per step, up to the last step that was held. For example, `-h` means that the second step is on
+/// hold.
 const HOLD: &str = "pinnace.hold";
 
 const LETTERS: [(char, HoldState); 3] =

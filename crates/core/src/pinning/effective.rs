@@ -12,13 +12,13 @@ use crate::world::World;
 
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub enum ImageOrigin {
-    /// The image is written in the pin with this scope.
+    /// The pin with this scope names the image explicitly.
     Pin(PinScope),
     /// The pin with this scope has the value `manifest`, so the image comes from the version manifest.
     Manifest(PinScope),
     /// The image comes from the pgEdge database spec, because a pin that overrode the spec was cleared.
     Spec(PinScope),
-    /// The image comes from the version manifest, because the service's pin was cleared.
+    /// The service's pin was cleared, so the service falls back to the image in pgEdge's version manifest.
     FallBack,
     /// No pin applies, so the service keeps the image in its current spec.
     #[default]

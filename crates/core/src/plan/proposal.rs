@@ -48,12 +48,13 @@ pub struct ProposedSite {
     pub fault: Option<String>,
     /// True if the site gave at least one good response.
     pub has_worked: bool,
-    /// A response that is not an error, but does not prove that the application works, such as a redirect to another
-    /// host.
+    /// Set if the site's response was not an error, but did not prove that the application works either. An example is
+    /// a redirect to another host.
     pub no_proof: Option<String>,
 }
 
-/// Selects a release, and which of its services and parts to restore.
+/// Selects a release (a stored snapshot of a group's specs) to restore, and which of its services and settings to
+/// include.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ReleaseChoice {
     pub group: GroupKey,
@@ -61,7 +62,8 @@ pub struct ReleaseChoice {
     pub number: u64,
     /// True to remove the services that are not in the release.
     pub prune: bool,
-    /// The names of the parts that are not restored, written as in a [`PartChoice`](super::PartChoice).
+    /// The parts of the specs that keep their current values, such as `environment.DB_URL`. The names have the same
+    /// form as in a [`PartChoice`](super::PartChoice).
     pub without: Vec<String>,
 }
 
@@ -95,10 +97,12 @@ pub struct LostResource {
     pub lost_protection: Vec<&'static str>,
 }
 
-/// How a deploy versions the stack's configs and secrets.
+/// Docker cannot edit the content of a config or secret, so a deploy creates a new version under a new name. This lists
+/// the objects that are involved.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Rotation {
-    /// The secrets that get a new version if Docker reports that the file's content differs from the current version.
+    /// The secrets whose files are checked against the current version. A secret gets a new version if Docker reports
+    /// that the content differs.
     pub compared: Vec<String>,
     /// The config and secret versions that the stack file no longer uses, by name.
     pub superseded: Vec<(Resource, String)>,
@@ -138,7 +142,8 @@ pub struct EmptiedValue {
     pub variable: String,
     /// The affected part of the spec, for display, such as `environment DB_URL`.
     pub part: String,
-    /// True if the part is an environment variable with the same name as `variable`.
+    /// True if the stack file passes `variable` on as an environment variable of the same name, as in
+    /// `DB_URL: ${DB_URL}`.
     pub is_passed_through: bool,
     pub gap: VariableGap,
     /// True if the running service has a value here, which the deploy would erase.
@@ -155,7 +160,8 @@ pub enum VariableGap {
     Unread(String),
     /// The variable's value in this file refers to another variable, which is not set.
     Incomplete(String),
-    /// The variable's value in this file is cut short at an unset `$word`, which may not be meant as a variable.
+    /// The variable's value in this env file contains a `$` that was probably meant literally. The text after the `$`
+    /// was read as an unset variable, which cut the value short.
     Cut(String),
 }
 
@@ -181,14 +187,14 @@ pub enum ServiceFate {
 /// The part of a [`Proposal`] that is stored with the plan.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct DeploySource {
-    /// The names of the stack files; empty for a hotfix. A restore has a name such as `release 3` here, so that pinnace
-    /// versions without releases treat it as a deploy.
+    /// The names of the stack files; empty for a hotfix. When a release is restored, this holds a name such as
+    /// `release 3`, so that older pinnace versions, which know no releases, treat the plan as a deploy.
     pub files: Vec<String>,
     /// The number of the release that is restored.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub release: Option<u64>,
-    /// The parts that a restore leaves unchanged. They are stored so that whoever resumes the restore arrives at the
-    /// same specs.
+    /// The parts of the specs that the operator excluded when restoring a release. They are stored so that a process
+    /// that resumes the change computes the same specs.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub without: Vec<String>,
     /// The services in the stack files whose specs do not change.
@@ -206,9 +212,10 @@ pub struct DeploySource {
 }
 
 impl Proposal {
-    /// True if this proposal still requires `step`, which comes from an earlier plan. Only checks steps that need no
-    /// values from a spec: scaling, removing or watching a service, and steps for an unchanged service. Returns true
-    /// for any other step.
+    /// True if `step`, which comes from an earlier plan, is still what the stack file, release or hotfix asks for.
+    ///
+    /// Only steps that need no values from a spec are checked: scaling, removing or waiting for a service, and steps
+    /// for an unchanged service. Any other step returns true.
     pub fn asks_for(&self, step: &Step) -> bool {
         let own = self.services.iter().find(|service| service.after.name == step.name);
         match (step.replicas(), step.object()) {
@@ -224,10 +231,12 @@ impl Proposal {
 }
 
 impl Rotation {
-    /// The label in which a later version of a config or secret records its name from the stack file.
+    /// The label on a versioned config or secret, such as `shop_nginx.v2`, that holds its original name from the stack
+    /// file.
     pub const VERSION_OF: &str = "pinnace.version-of";
 
-    /// Splits the name of a later version, such as `shop_nginx.v2`, into its base and its number.
+    /// Splits the name of a versioned config or secret into its base and its number. For example, `shop_nginx.v2` gives
+    /// `shop_nginx` and 2.
     pub fn split_name(name: &str) -> Option<(&str, u32)> {
         let (base, number) = name.rsplit_once(".v")?;
         Some((base, number.parse().ok()?))

@@ -107,8 +107,8 @@ impl Side {
 }
 
 impl CanaryComparison {
-    /// Builds the table from the new side and the old side. Running tasks count as healthy, because Docker reports
-    /// `running` only after the health check has passed.
+    /// Builds the comparison table from `sides`, which holds the new tasks first and the old tasks second. Running
+    /// tasks count as healthy, because Docker reports `running` only after the health check has passed.
     pub fn of(sides: &[Side; 2], asked: &ComparisonQuery, last_lines: Vec<String>) -> Self {
         let row = |name: &str, value: &dyn Fn(&Side) -> String| [name.to_owned(), value(&sides[0]), value(&sides[1])];
         let health = |side: &Side| match (side.starting, asked.has_health_check) {

@@ -6,8 +6,8 @@ use std::time::Duration;
 use crate::swarm::{Service, Task, TaskState, UpdatePolicy};
 use crate::time::Time;
 
-/// A rollout without outdated tasks counts as finished this long after its monitor period, whatever Docker reports. If
-/// the leader is lost, Docker never clears `updating`.
+/// How long to wait for Docker to end a rollout, beyond the monitor period and the update delay. The wait needs a
+/// limit, because Docker never clears `updating` if the leader is lost.
 pub(crate) const LATE: Duration = Duration::from_secs(10);
 /// The longest expected delay between the end of a task and Docker's report of that end.
 const REPORTED: Duration = Duration::from_secs(3);

@@ -9,8 +9,8 @@ pub struct Problem {
     pub why: String,
     /// What the operator can do about the problem. Empty if no remedy is known.
     pub hint: Hint,
-    /// What kept the work from starting, for a report that already says that the work did not start. Set by
-    /// [`Self::not_started`].
+    /// The original reason, without the "not started" wording that [`Self::not_started`] adds to `why`. A report that
+    /// already says that the step did not start shows this text instead.
     pub obstacle: Option<String>,
 }
 

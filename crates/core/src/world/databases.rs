@@ -12,10 +12,10 @@ use crate::swarm::databases::{DatabaseQuery, DatabaseReport, Effort, Respondent}
 use crate::swarm::{GroupKey, GroupKind, Service, ServiceId};
 use crate::time::Time;
 
-/// How long a Patroni survey from an exec or a job is kept instead of a newer survey from logs, provided that both
-/// surveys agree.
+/// How long a Patroni status that came from an exec or a helper job takes precedence over a newer status that was only
+/// inferred from logs. If the two disagree, the newer status is used at once.
 const KEPT: Duration = Duration::from_secs(300);
-/// How often a watched database is queried.
+/// How often a database's status is queried in the background.
 const WATCH: Duration = Duration::from_secs(60);
 /// How often a watched database is queried while an operator is using the console, unless there are more than [`FEW`]
 /// databases.
@@ -126,8 +126,8 @@ impl World {
         queries
     }
 
-    /// Returns the queries that keep the database reports fresh, without side effects. `is_close` selects the shorter
-    /// interval for an active operator.
+    /// Returns the queries that keep the database reports up to date. These queries use only published ports and logs,
+    /// and so run nothing in the swarm. Set `is_close` while an operator is active, to query more often.
     pub fn watch_databases(&self, facts: &mut Facts, is_close: bool, now: Time) -> BTreeSet<FactQuery> {
         let queries = self.database_queries(Effort::Watch, facts);
         let interval = if is_close && queries.len() <= FEW { WATCH_CLOSELY } else { WATCH };

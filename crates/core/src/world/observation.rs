@@ -15,7 +15,8 @@ pub enum Observation {
     Link(ConnectionState),
     /// Whether recent API calls were slow, or failed to write.
     Calls(CallHealth),
-    /// The operator asked to reload everything. Records that were missing or unreadable may exist by now.
+    /// The operator asked to reload everything, so missing or unreadable journal records and all releases must be read
+    /// again.
     Refreshed,
     Engine(EngineInfo),
     /// One of the cluster's addresses leads to an unexpected swarm, which has this id.
@@ -30,7 +31,7 @@ pub enum Observation {
     OldestEvent(Option<crate::time::Time>),
     /// The times at which nodes became ready again, according to the events that the engine remembers.
     NodeReturns(Vec<NodeReturn>),
-    /// True while the tasks for the first list of services are still being read.
+    /// True during startup, while the services have been listed but their tasks are still being read.
     Checking(bool),
     /// A report from the Patroni or the control plane of a group.
     Database(GroupKey, std::sync::Arc<crate::swarm::databases::DatabaseReport>),
@@ -39,7 +40,8 @@ pub enum Observation {
     Unreadable(ApiList, usize),
     /// The complete list of services.
     Services(Vec<Service>),
-    /// The ids of all services, sent after the services themselves arrived in several batches.
+    /// The ids of all services. When the service list arrives in batches, this follows the last batch to show which
+    /// services exist.
     ServiceIds(BTreeSet<ServiceId>),
     /// The current state of some services.
     SomeServices(Vec<Service>),
@@ -72,29 +74,31 @@ pub enum Observation {
     Events(Vec<ExternalEvent>),
     /// All periods in which this machine did not watch the cluster, oldest first.
     Unwatched(Vec<UnwatchedTime>),
-    /// Whether the swarm has a release key, and so stores releases.
+    /// True if the swarm has the key for encrypting releases (snapshots of working specs). Without that key, no
+    /// releases are stored.
     KeepsReleases(bool),
     /// The releases of the group with this hash may have changed.
     ReleasesChanged(String),
     ReleaseLoss(Option<crate::journal::ReleaseLoss>),
-    /// The releases of a group, in response to the query with this `epoch`. The releases are ignored if the epoch is
-    /// outdated.
+    /// The stored releases of a group. `epoch` is copied from the query, so that the answer can be ignored if the
+    /// releases may have changed since the query was sent.
     Releases {
         group: GroupKey,
         epoch: u64,
         releases: std::sync::Arc<crate::journal::GroupReleases>,
     },
-    /// The complete list of the journal's tickets.
+    /// All tickets in the journal. A ticket holds the progress of one change.
     Tickets(Vec<ChangeTicket>),
     UnreadableJournal(Problem),
     ChangeTicket(Box<ChangeTicket>),
-    /// The current state of one ticket whose owner shows no sign of life.
+    /// The ticket (progress in the journal) of an unfinished change, whose process appears to have died.
     Silent(Box<ChangeTicket>),
-    /// A ticket whose last heartbeat is old, and whose owner was seen to miss the next heartbeat.
+    /// The ticket (progress in the journal) of a change whose process may have died: the last heartbeat is old, and the
+    /// next one did not arrive on time.
     Overdue(Box<ChangeTicket>),
     Record {
         change: ChangeId,
-        /// The change's record. `None` if the change has no record.
+        /// The journal record that holds the change's plan, or `None` if the journal has no such record.
         record: Option<Box<ChangeRecord>>,
     },
     UnreadableRecord {
@@ -107,7 +111,7 @@ pub enum Observation {
         group: GroupKey,
         /// The deploys by other tools, in any order.
         sightings: Vec<ExternalDeploy>,
-        /// The images that this machine's own log has recorded, each with the id of its service.
+        /// The images that are already recorded in the local log on this machine, each with the id of its service.
         known_here: BTreeSet<(ServiceId, String)>,
     },
 }

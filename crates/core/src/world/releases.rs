@@ -61,7 +61,8 @@ impl World {
         self.releases.loss.as_ref()
     }
 
-    /// Returns a counter that grows whenever the release key or a release may have been removed.
+    /// Returns a counter that grows whenever a stored release or the releases' encryption key may have been deleted.
+    /// Callers compare it with an earlier value to decide whether to check again.
     pub(crate) fn loss_epoch(&self) -> u64 {
         self.releases.outdated + self.releases.config_events
     }

@@ -51,8 +51,8 @@ async fn in_time(
     }
 }
 
-/// Reloads a release's spec values when taking over a change that restores the release. If this fails, the change stops
-/// before its next write.
+/// Reads a stored release again when this process takes over a change that restores it, because the journal does not
+/// hold the specs' values. If this fails, the change stops before its next write.
 pub(super) async fn recall_values(cluster: &Cluster, plan: &Plan) {
     let Some(DeploySource { release: Some(number), without, .. }) = &plan.deploy else { return };
     let choice = ReleaseChoice { without: without.clone(), ..ReleaseChoice::whole(plan.group.clone(), *number) };

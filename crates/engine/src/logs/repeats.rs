@@ -12,7 +12,8 @@ pub(super) const REPEATED: u32 = 1000;
 #[derive(Debug, Default)]
 pub(super) struct RepeatFilter {
     by_task: BTreeMap<Option<String>, VecDeque<u64>>,
-    /// For each hash, how many more matching pieces in the current stream count as repeats.
+    /// For each hash, how many pieces with that hash were received before the stream was reopened, and have not arrived
+    /// again yet.
     expected: BTreeMap<u64, usize>,
 }
 

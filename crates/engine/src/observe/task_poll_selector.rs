@@ -15,14 +15,16 @@ use pinnace_core::timeline::limits::{RECENT, SLACK};
 
 /// The approximate number of running tasks to list in one request. A swarm with more tasks is listed in slices.
 const MOST_TASKS: u64 = 2000;
-/// The number of slots at which a request for task histories is full. Docker keeps five tasks per slot.
+/// Services are added to a request for task histories until they have this many slots in total. Docker keeps five tasks
+/// per slot.
 const MOST_SLOTS: u64 = MOST_TASKS / 5;
 /// The maximum number of services in one request for running tasks, because all their ids go into the URL.
 const MOST_SERVICES: usize = 400;
 /// The maximum number of unstable services whose task histories are reread after each list of running tasks. The others
 /// wait for their turn.
 const TURN_SERVICES: usize = 100;
-/// The number of slots at which a round-robin batch of unstable services is full.
+/// Limits the unstable services whose task histories are reread after each list of running tasks. No more services are
+/// added once they have this many slots in total.
 const TURN_SLOTS: u64 = 1000;
 
 #[derive(Debug, Default)]
@@ -31,8 +33,8 @@ struct TrackedService {
     created: Option<Time>,
     changed: Option<Time>,
     trouble: bool,
-    /// True if fewer tasks are running than desired. The missing tasks can start and end between two polls, and a
-    /// restart delay hides them from both polls.
+    /// True if fewer tasks are running than desired. Comparing two polls may show no change for such a service: its
+    /// tasks can start and crash in between, and both polls can fall into a restart delay.
     short: bool,
     /// The state of the service's latest rollout. Docker sends events only when a rollout starts and ends.
     rollout: Option<UpdateState>,
@@ -40,7 +42,8 @@ struct TrackedService {
     tasks: u64,
     /// A hash of the ids, states and errors of the tasks that should be running, used to detect changes.
     looks: Option<u64>,
-    /// The id of the newest task that has already triggered a read of the task history.
+    /// The id of the last new task that caused the task history to be read, so that the same task does not cause
+    /// another read.
     newest: Option<String>,
     /// True while tasks are stopping. Lists of running tasks omit them, so only the task history shows when they have
     /// stopped.
@@ -68,7 +71,8 @@ pub(super) struct TaskPollSelector {
     /// The round-robin position for rereading task histories: the last service read among those on screen, and among
     /// the others.
     last_turns: [ServiceId; 2],
-    /// The number of unparsable tasks in each slice of services, keyed by the slice's first and last service id.
+    /// The number of unparsable tasks in each batch of services whose tasks are listed together, keyed by the batch's
+    /// first and last service id.
     unreadable: BTreeMap<(ServiceId, ServiceId), usize>,
 }
 

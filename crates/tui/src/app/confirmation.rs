@@ -27,8 +27,8 @@ pub(super) fn begin(state: &mut State, what: ActionToConfirm, effects: &mut Vec<
     }
 }
 
-/// Applies a plan that was waiting for the previous change's watch to end. If the operator has opened another screen or
-/// a dialog in the meantime, the plan must be applied manually.
+/// Applies a plan that had to wait while the previous change was still watching for side effects. If the operator has
+/// opened another screen or a dialog in the meantime, the plan must be applied manually.
 pub(super) fn follow_ended_watch(state: &mut State, effects: &mut Vec<Effect>) {
     let mut is_shown = state.modal.is_none();
     let mut turn = None;

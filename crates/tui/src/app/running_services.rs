@@ -20,11 +20,11 @@ use crate::screens::fleet;
 const WATCHED: Duration = Duration::from_secs(60);
 /// The maximum number of services that count as visible only because their group is visible.
 const MEMBERS: usize = 48;
-/// The maximum number of tasks to measure outside the usage screen.
+/// The maximum number of tasks whose resource usage is measured while the usage screen is not open.
 const TASKS: usize = 12;
 
-/// Returns the queries about a cluster's running services. They are postponed while the first list is loading or a key
-/// is being handled.
+/// Returns the background queries about a cluster's running services, such as for their logs. Returns no queries while
+/// the services are first loading, or while a key press is being handled.
 pub(super) fn queries(state: &State, id: ClusterId) -> BTreeSet<FactQuery> {
     let model = &state.model;
     let cluster = &model.clusters[id];

@@ -20,7 +20,7 @@ pub struct PickerState {
     pub line: LineInput,
     /// The index of the selected item among those that match.
     pub at: usize,
-    /// All items, whether they match or not.
+    /// All items, including those that the typed text filters out.
     pub items: Vec<PickerItem>,
 }
 

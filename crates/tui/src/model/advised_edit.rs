@@ -27,7 +27,8 @@ pub(crate) fn advised_edit(model: &Model, cluster: ClusterId, service: &Service)
     edit
 }
 
-/// True if these `pinnace set` flags are a single edit that the variables window can open an input line for.
+/// True if these `pinnace set` flags are a single edit that the console can prompt for: a memory limit, a CPU limit or
+/// a new constraint.
 pub(crate) fn is_edit(flags: &[Flag]) -> bool {
     matches!(flags, [Flag::LimitMemory(_) | Flag::LimitCpu(_) | Flag::ConstraintAdd(_)])
 }

@@ -76,7 +76,8 @@ pub struct SelectedRollback {
     pub(crate) has_other_edit: bool,
     /// True if the service never had another image, but a rollback plan can restore other settings.
     pub(crate) offers_parts: bool,
-    /// True if the service's only problem is the endless update delay that an earlier canary hold left behind.
+    /// True if the service's only problem is a leftover from a canary: the endless update delay that was set to pause
+    /// the rollout.
     pub(crate) ends_hold: bool,
     pub(crate) summary: Option<RollbackTargetSummary>,
 }
@@ -165,7 +166,7 @@ pub(crate) fn selected_rollback<'a>(model: &'a Model, selection: &Selection<'_>)
 }
 
 /// Returns the selected service's rollback target. Returns `None` if no target is known, or if the rollback key would
-/// roll back the root cause instead.
+/// instead roll back another service that causes this service's failure.
 pub(crate) fn target_summary(model: &Model, selection: &Selection<'_>) -> Option<RollbackTargetSummary> {
     if super::root_cause::offer(model, selection).is_some() {
         return None;

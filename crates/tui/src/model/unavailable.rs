@@ -30,7 +30,7 @@ pub enum Unavailable {
     NothingNewer,
     NoOwnPin,
     NoSameRepository,
-    /// The selection has no pinned image to make permanent.
+    /// The selection has no pinned image, so there is no pin to export as a permanent fix.
     NoPins,
     /// The text cursor is not on an image.
     NoImage,
@@ -46,7 +46,7 @@ pub enum Unavailable {
     AllVerified,
     /// The plan has no step that the action applies to.
     NothingPlanned,
-    /// The action is only available in a restart plan.
+    /// The action applies only to a plan that restarts services, and the displayed plan is of another kind.
     NoRedeploy,
     NotPaused,
     /// The displayed plan does not change replica counts.
@@ -76,7 +76,7 @@ pub enum Unavailable {
     NoSearch,
     /// No log line matches the search.
     NoMatch,
-    /// The slot has no other task, or no task has ended.
+    /// The log screen has no earlier or later task to switch to.
     NoOtherTask,
     /// Only the demo has a tour.
     NoTour,

@@ -85,8 +85,7 @@ impl Editor {
         self.edits += 1;
     }
 
-    /// Replaces the whole text with a version in which the cursor's line is unchanged. The cursor follows that line if
-    /// it moves.
+    /// Replaces the whole text, and keeps the cursor on the nearest line that has the same content as its current line.
     pub(crate) fn replace_around_cursor(&mut self, text: &str) {
         if self.is(text) {
             return;

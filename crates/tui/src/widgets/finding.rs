@@ -24,8 +24,8 @@ pub(crate) fn add(pane: &mut Pane<'_>, model: &Model, finding: &Finding, here: K
     pane.item(role, sign, &parts);
 }
 
-/// Returns the severity to display for a finding. An info is shown as a warning if it describes a risk, or an image
-/// that is not in the version manifest.
+/// Returns the severity to display for a finding. An `Info` finding is shown as a warning if it describes a risk, or an
+/// image that differs from pgEdge's version manifest.
 pub(crate) fn severity(finding: &Finding) -> Severity {
     match finding.severity {
         Severity::Info if finding.is_risk() || finding.is(Code::DiffersFromManifest) => Severity::Warning,

@@ -94,11 +94,12 @@ impl From<RefreshArgs> for RefreshOptions {
     }
 }
 
-/// The updates that a refresh will apply, and the remarks about all other services.
+/// The updates that `pinnace refresh` will apply, and remarks on the services that it skips.
 struct RefreshPlan {
     updates: Vec<(Goal, Plan)>,
     remarks: Vec<Remark>,
-    /// The number of services that were checked. `larger` counts those with an update beyond the chosen level.
+    /// The number of services that were checked. Of these, `larger` have an update that is bigger than the chosen level
+    /// allows.
     services: usize,
     larger: usize,
 }
@@ -168,7 +169,6 @@ fn chosen_services(world: &World, asked: &RefreshOptions) -> Result<BTreeSet<Ser
     Ok(chosen)
 }
 
-/// Returns the chosen services, ordered by group.
 fn listed<'a>(world: &'a World, chosen: &BTreeSet<ServiceId>) -> Vec<&'a Service> {
     world.groups().flat_map(|(group, _)| world.members(group)).filter(|service| chosen.contains(&service.id)).collect()
 }

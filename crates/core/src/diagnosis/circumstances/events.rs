@@ -19,7 +19,7 @@ const EVENTS: usize = 6;
 pub struct Happening {
     pub at: Time,
     pub text: String,
-    /// A shorter text to show if this event is the deploy that is already described as the cause.
+    /// Set if this event is the deploy that the diagnosis blames. This shorter text is then shown instead of `text`.
     #[serde(skip)]
     pub(super) beside_cause: Option<String>,
 }

@@ -84,7 +84,8 @@ fn takes_a_node(entry: &HistoryEntry<'_>) -> bool {
     }
 }
 
-/// The entries that later events may be attributed to. Each `usize` is an index into the list of entries.
+/// The history entries that can explain later events, such as a node going down or the start of a stack deploy. Each
+/// `usize` is an index into the list of entries.
 #[derive(Default)]
 struct EpisodeStarts<'a> {
     /// The entries in which a node went down or was drained, by time.

@@ -106,8 +106,8 @@ pub(super) fn of_image(past: &Past<'_>, image: &str) -> Evidence {
     Evidence { in_sibling, ..Evidence::weigh(&clues.found) }
 }
 
-/// Returns the evidence on whether the revision at index `copy` worked. `found` holds the clues from its listed tasks.
-/// The journal is consulted only if the tasks give no clue.
+/// Returns the evidence on whether the revision `past.copies[copy]` worked. The caller passes the clues from that
+/// revision's tasks in `found`. The journal is consulted only if the tasks give no clue.
 pub(super) fn of_revision(past: &Past<'_>, copy: usize, found: Vec<Clue>) -> Evidence {
     let Past { world, ref group, service, .. } = *past;
     let revision = &past.copies[copy].revision;

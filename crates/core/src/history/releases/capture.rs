@@ -14,7 +14,8 @@ use crate::world::World;
 pub struct Capture {
     pub group: GroupKey,
     pub services: BTreeMap<String, CapturedService>,
-    /// False if the capture only reports crash loops, and must not become a release.
+    /// True if the group's specs may be stored as a release. False if the capture was made only to report crash loops,
+    /// for example during a rollout.
     pub(super) is_at_rest: bool,
 }
 
@@ -39,10 +40,11 @@ impl CapturedService {
 }
 
 impl Capture {
-    /// Captures the state of a group's services for a release. A long-running service counts as working if it has been
-    /// up since `since`, or is in `watched` because the caller saw it work and pass its probe.
+    /// Captures which of a group's services work, so that their specs can be stored as a release. A long-running
+    /// service counts as working if it has been up since `since`, or is in `watched` because the caller saw it work and
+    /// pass its probe.
     ///
-    /// During a change, a rollout or a hold, only crash loops are captured.
+    /// During a change, a rollout or a canary hold, only crash loops are captured.
     pub fn of(world: &World, group: &GroupKey, since: Time, watched: &BTreeSet<String>) -> Option<Self> {
         Self::at_rest(world, group, since, watched).or_else(|| Self::of_crashes(world, group))
     }

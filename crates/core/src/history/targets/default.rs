@@ -24,7 +24,8 @@ use crate::timeline::{Evidence, Run, RunVerdict};
 use crate::world::World;
 
 impl RollbackTarget {
-    /// Describes in a clause whether the target worked, and how pinnace knows about it.
+    /// Describes whether the rollback target worked and where pinnace found it, in a phrase such as
+    /// `ran here; known from change shop#3`.
     pub(crate) fn describe(&self, past: &Evidence, history: &GroupHistory) -> String {
         if let Some(revision) = self
             .revision
@@ -80,7 +81,7 @@ impl RollbackTarget {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum TargetSearch {
     Found(Box<RollbackTarget>),
-    /// This change has already rolled the service back, and the service still has the result.
+    /// The change with this id has already rolled the service back, and that rollback is still in effect.
     AlreadyRolledBack(ChangeId),
     /// No earlier image is known to have worked.
     NoneKnown,
@@ -170,7 +171,8 @@ fn search(past: &Past<'_>, facts: &Facts, copies: &[Revision], has_failed: bool)
     with_known_failure(search, copies)
 }
 
-/// Returns the queries that may reveal a newer deploy that worked, or the outcome of the deploy in `worked`.
+/// Returns the queries that could still change the rollback target. Their answers may show whether the deploy in
+/// `worked` really worked, or reveal a newer deploy that did.
 fn open_queries(
     past: &Past<'_>,
     copies: &[Revision],
@@ -188,16 +190,16 @@ fn open_queries(
     wants
 }
 
-/// Returns the fields of the previous spec if it has the image of the deploy in `worked`, and that image is proven to
-/// have worked.
+/// Returns the fields of Docker's previous spec if that spec can serve as the rollback target. It must have the same
+/// image as `worked` (the last deploy that worked), and that image must be proven to have worked.
 fn proven_previous<'a>(past: &Past<'a>, worked: &LastWorked<'_, '_>) -> Option<&'a EditableFields> {
     let previous = past.service.previous.as_ref().filter(|previous| same(worked.deploy.image, &previous.image))?;
     (worked.by_image && PastDeployOutcome::of_image(past, worked.deploy) == PastDeployOutcome::Worked)
         .then_some(previous)
 }
 
-/// Builds the target that restores a deploy. The target restores only the image if restoring the whole revision has no
-/// advantage.
+/// Builds the rollback target that returns to the deploy in `worked`. The target is just that deploy's image, unless
+/// restoring its whole task template has an advantage.
 fn target_of(
     past: &Past<'_>,
     copies: &[Revision],
@@ -226,8 +228,8 @@ fn target_of(
     RollbackTarget { editable_fields, revision: Some(Box::new(revision.clone())), ..image }
 }
 
-/// If the target's image has already failed with the service's current spec parts, attaches that failed revision to the
-/// target, so that the plan shows a warning.
+/// Checks whether the target's image has already failed in combination with the rest of the service's current spec. If
+/// so, attaches that failed revision to the target, so that the plan shows a warning.
 fn with_known_failure(mut search: TargetSearch, copies: &[Revision]) -> TargetSearch {
     if let TargetSearch::Found(target) = &mut search
         && target.revision.is_none()
@@ -284,8 +286,8 @@ pub(crate) fn before_last_change(past: &Past<'_>, facts: &Facts) -> Option<Targe
     None
 }
 
-/// Finds the target that undoes a change to more than the image. Returns `None` unless the change gave the service a
-/// whole revision that the service still has.
+/// Finds the rollback target for a change that edited more than the image, such as the deploy of a stack file. Returns
+/// `None` if the change was of another kind, or if its revision has since been replaced.
 fn undo_parts(past: &Past<'_>, change: &ServiceChange<'_>) -> Option<TargetSearch> {
     let Past { world, service, .. } = *past;
     let has_result = change.image.revisions().is_some_and(|[_, result]| world.has_parts(service, result));

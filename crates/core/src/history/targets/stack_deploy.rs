@@ -71,10 +71,10 @@ impl Together {
 pub(crate) struct StackDeploy<'a> {
     /// The id of the change, or `None` if another tool made the deploy.
     pub change: Option<&'a ChangeId>,
-    /// True if pinnace deployed a stack file or a hotfix that is still in effect. The change's record then lists
-    /// everything that the deploy did.
+    /// True if pinnace made the deploy from a stack file or a hotfix, and the deploy is still in effect. The change's
+    /// record in the journal then lists everything that the deploy did.
     pub is_proposed: bool,
-    /// True if the deploy restored a release and is still in effect.
+    /// True if the deploy restored a release (a stored snapshot of the stack's specs), and is still in effect.
     pub is_restore: bool,
     /// The services that still have an image from the deploy.
     pub updated: Vec<&'a Service>,
@@ -159,7 +159,8 @@ impl<'a> StackDeploy<'a> {
     }
 }
 
-/// Iterates over a service's deploys, newest first, skipping the latest entries that may be mere restarts.
+/// Iterates over a service's deploys, newest first. Recent deploys that may have been mere restarts are skipped, up to
+/// the first real deploy or rollback.
 fn from_last<'p, 'a>(past: &'p Past<'a>) -> impl Iterator<Item = &'p Deploy<'a>> {
     past.deploys.iter().skip_while(|deploy| deploy.may_be_restart() && deploy.rollback.is_none())
 }

@@ -6,7 +6,8 @@ use crate::plan::{ObjectStep, Step};
 use crate::reference::Digest;
 
 pub const KEPT_REPOSITORY: &str = "pinnace-kept";
-/// How many builds of each service stay tagged, in addition to the builds that a spec or a release refers to.
+/// How many locally built images of each service keep the extra tag that protects them for a rollback. Images that a
+/// spec or a stored release refers to keep their tag in addition to these.
 pub const KEPT_BUILDS: usize = 5;
 /// How many hex digits of the image id go into a tag. `docker images` shows the same number.
 const DIGITS: usize = 12;

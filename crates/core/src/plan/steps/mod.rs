@@ -69,7 +69,8 @@ pub struct Step {
     pub monitor_seconds: Option<u64>,
     /// Steps with the same wave number are applied together and rolled back together; `None` if the step runs alone.
     pub wave: Option<u32>,
-    /// What a deploy or a hotfix expects of the service. Other plans leave the default.
+    /// What a deploy or a hotfix needs to know to judge the service, such as its dependencies and whether it was
+    /// already failing. Other plans leave the default.
     pub expects: expectation::Expectation,
     /// True if the image was built on its node. pinnace first gives the image an extra tag, so that a rebuild does not
     /// delete the image.
@@ -88,7 +89,7 @@ pub enum StepKind {
     Scale(ScaleStep),
     /// Sets a node's availability, role or labels, or removes the node.
     Node(NodeStep),
-    /// A step of a deploy that edits no spec, such as creating a network or removing a service.
+    /// A deploy's step that does something other than editing a spec, such as creating a network or removing a service.
     Object(object::ObjectStep),
     /// A step that only a newer pinnace knows how to apply.
     Unknown(UnknownStep),
@@ -109,7 +110,7 @@ pub enum StepForm {
     Untagged,
     /// Format 3: the step names its kind. A prefix such as `patroni-` shows that the step has gates.
     Tagged,
-    /// Format 4 and later: the step names its kind, and lists its gates.
+    /// Format 4 and later: the step names its kind, and lists its gates (the checks before and after the step).
     Gated,
 }
 
@@ -244,7 +245,7 @@ pub struct Values {
 /// The labels that tell the tasks of a running step apart, such as `new` and `old`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct TaskWords {
-    /// The label for the tasks that should run after the step.
+    /// The word shown for the tasks that should run after the step, such as `new`.
     pub target: &'static str,
     pub other: &'static str,
 }
@@ -399,7 +400,8 @@ impl Step {
         if let StepKind::ControlPlane(step) = &self.kind { Some(&step.request) } else { None }
     }
 
-    /// True if the control plane's spec gets the image that the service already has, so the tasks likely keep running.
+    /// True if the step writes the image that the service already has into the database spec of pgEdge's control plane.
+    /// The tasks then likely keep running.
     pub(crate) fn only_corrects_spec(&self) -> bool {
         self.via().is_some() && self.effect.may_keep
     }
@@ -519,8 +521,10 @@ pub enum StepAction {
     #[default]
     #[strum(serialize = "no change")]
     None,
-    /// A rollback to what the service had before. In stored plans, a pin edit or redeploy can also have this action if
-    /// its image ran before. Such a step counts as an update.
+    /// A rollback to what the service had before.
+    ///
+    /// A stored plan may also use this action for a pin edit or a redeploy whose image has run before. Such a step is
+    /// treated as an update.
     #[serde(rename = "back")]
     Rollback,
     /// Any edit other than a rollback, such as a new image, a restart, a new number of replicas, or a node's setting.

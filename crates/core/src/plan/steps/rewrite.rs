@@ -14,19 +14,19 @@ use crate::timeline::Workload;
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Rewrite {
     pub changes: Vec<PartChange>,
-    /// The changed fields that cannot contain a secret, with their values: mode, ports, policies, and the stack's name
-    /// for the image.
+    /// The changed fields whose values are safe to store, because they cannot contain a secret: mode, ports, policies,
+    /// and the label `com.docker.stack.image`.
     pub settings: Vec<SpecEdit>,
     pub replaces: Replaced,
     pub from: RewriteEnd,
     pub to: RewriteEnd,
-    /// The ids of the networks, secrets and configs in the old spec. The hashes in `from` and `to` leave out all other
-    /// ids, because those objects may not exist yet.
+    /// The ids of the networks, secrets and configs that the old spec refers to. Only these ids go into the hashes in
+    /// `from` and `to`, because objects that the deploy has yet to create have no id.
     pub known_ids: Vec<String>,
     /// Whether the revision that is replaced worked; `None` if that is not known.
     pub origin_worked: Option<bool>,
-    /// True if an external scheduler may change the replicas and the force counter at any time. The hashes then leave
-    /// out both fields.
+    /// True if an external scheduler may change the replica count and `ForceUpdate` at any time. The hashes in `from`
+    /// and `to` then leave out both fields.
     #[serde(default, skip_serializing_if = "super::is_default")]
     pub is_scheduled: bool,
 }
@@ -35,8 +35,8 @@ pub struct Rewrite {
 pub struct RewriteEnd {
     /// The hash of the task template and the changed settings.
     pub spec: String,
-    /// The hash of the task template, the changed settings and the service's labels. Tasks keep no copy of those
-    /// labels.
+    /// Like `spec`, but the hash also covers the service's labels. The two hashes are separate because tasks keep no
+    /// copy of those labels, so a rollback may be unable to restore them.
     pub labelled: String,
     pub revision: SpecCopy,
 }
@@ -73,7 +73,7 @@ pub enum PartEdit {
     Reordered,
 }
 
-/// One row in the list of a step's changes, such as the word `environment` with the detail
+/// One row in the list of a step's changes. For example, `word` is `environment`, and `detail` is
 /// `FEATURE_X added, DB_URL changed`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ChangeRow {
@@ -108,7 +108,7 @@ impl Rewrite {
         self.changes.iter().filter(|change| change.key.path != IMAGE && change.key.path != PLATFORMS)
     }
 
-    /// True if the task template or the ports change in more than the image.
+    /// True if the ports change, or if anything in the task template changes besides the image.
     pub(crate) fn has_other_parts(&self) -> bool {
         self.beside_image().any(|change| change.key.is_in_template() || change.key.path == PORTS)
     }

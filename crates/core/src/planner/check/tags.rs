@@ -26,7 +26,8 @@ pub(crate) fn no_tag(case: &ImageCheckInput<'_>) -> Option<Finding> {
     Some(case.all(Severity::Error, Code::NoTag, message).hint(hint))
 }
 
-/// Reports a pin whose tag and digest disagree, or whose tag is floating or has a new digest.
+/// Checks the tag of a pinned image. Reports a tag that disagrees with the pin's digest, a floating tag such as
+/// `latest` that is not locked to a digest, and a tag that has a new digest in the registry.
 pub fn check(case: &ImageCheckInput<'_>) -> Vec<Finding> {
     let ImageCheckReason::Pin(doc) = case.by else { return Vec::new() };
     let mut found = Vec::from_iter(disagree(case));
@@ -85,8 +86,8 @@ pub(super) fn moved_to<'a>(running: &ImageRef, facts: &'a Facts) -> Option<&'a D
     (now.digest != *digest && !now.children.contains(digest)).then_some(&now.digest)
 }
 
-/// Reports that the registry has a new digest for the tag that the service runs. Applies only if the image in `case` is
-/// that tag without a digest.
+/// Reports that the tag that the service runs has a new digest in the registry. Returns `None` unless the checked image
+/// is that same tag, written without a digest.
 pub(super) fn tag_moved(case: &ImageCheckInput<'_>, service: &Service) -> Option<FindingWithoutSubject> {
     let running =
         ImageRef::parse(service.image()).ok().filter(|running| running.without_digest() == case.image.text)?;

@@ -26,8 +26,10 @@ mod waves;
 use crate::plan::{EndedHold, PlannedGate, Step};
 use crate::planner::{Draft, Inputs};
 
-/// Sorts the draft's steps and adds their gates. The sequence of calls matters: each rule refines the order that the
-/// earlier rules left, and the waves depend on all gates.
+/// Sorts the draft's steps, and adds their gates (the checks before and after a step).
+///
+/// The order of the calls matters. Each rule refines the result of the earlier rules, and steps can be grouped into
+/// parallel waves only once all gates are known.
 pub(super) fn arrange(input: &Inputs<'_>, draft: &mut Draft<'_>) {
     database_members::sort_steps(input, draft);
     // Ending the hold already rolls its service back, so the plan needs no other step or finding for that service.

@@ -10,7 +10,8 @@ use regex::Regex;
 
 use super::{CLIENTS, LOGINS, NAME, replace_passwords};
 
-/// Names for secrets that error messages also use as ordinary words.
+/// Names of secrets that are also ordinary words in error messages, as in `invalid token: expired`. A plain word after
+/// such a name is less likely to be a secret.
 const NOUNS: [&str; 9] =
     ["key", "token", "auth", "authorization", "bearer", "cookie", "pass", "credential", "credentials"];
 /// Values that only say whether a secret is set, and are not secrets themselves.

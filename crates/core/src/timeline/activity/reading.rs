@@ -17,10 +17,10 @@ pub struct LogQuery {
     pub updated: Option<Time>,
     /// The tasks whose logs to read, oldest first.
     pub tasks: Vec<QueriedTask>,
-    /// True if the newest lines are enough, however little time they cover.
+    /// True to read only a sample of the newest lines, even if those lines cover very little time.
     pub is_sample: bool,
-    /// If set, the log is also read at the start of the revision and an hour ago. The value is roughly how many lines a
-    /// task logs per hour.
+    /// Set to search for when the errors began, by also reading the log at the start of the revision and an hour ago.
+    /// The value is roughly how many lines a task logs per hour.
     pub search: Option<u32>,
     pub baseline: Option<BaselineQuery>,
 }
@@ -52,8 +52,8 @@ pub struct LogReading {
     pub query: LogQuery,
     /// One result for each task of the query, in the same order.
     pub tasks: Vec<Result<Activity, Unread>>,
-    /// True if lines are missing, either between the previous reading and this reading, or from the time window that is
-    /// judged.
+    /// True if the reading is incomplete: it leaves a gap since the previous reading, or does not cover the whole
+    /// period in which errors are counted.
     pub is_cut: bool,
     pub baseline: Option<Baseline>,
 }
@@ -63,19 +63,19 @@ pub struct LogReading {
 pub struct Baseline {
     /// When the first task of the revision was created.
     pub deployed: Time,
-    /// The time of the change's first write. The baseline ends here, because the change's migration can also break the
-    /// old tasks.
+    /// When the deploy made its first update to any service. The baseline ends here, because a migration early in the
+    /// deploy can also break the old tasks.
     pub first_write: Time,
     /// The combined activity of the replaced tasks, until they ended. `None` if Docker no longer has any of those
     /// tasks.
     pub log: Option<Result<Activity, Unread>>,
-    /// The next older baseline. Set if the replaced tasks did no work either, for example before a hotfix for a hung
-    /// worker.
+    /// An older baseline to compare with, if the replaced tasks were idle and so do not show what normal work looks
+    /// like. This happens when a hotfix replaces a hung worker, for example.
     pub before_idle: Option<Box<Baseline>>,
     /// The first log lines of the revision's first task, if that task has ended. The activity is empty if the log could
     /// not be read.
     pub first_task: Option<Activity>,
-    /// What the logs show about the revisions that this revision replaced, newest first.
+    /// Whether the earlier revisions worked according to their logs, newest first.
     pub earlier_runs: Vec<EarlierRun>,
 }
 
@@ -88,7 +88,7 @@ impl Baseline {
 /// What the log of an earlier revision's last task shows. Each variant holds the id of that task.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum EarlierRun {
-    /// The task successfully did the work at which the next revision failed.
+    /// The task's log shows it doing the work that the next revision failed to do.
     Worked(String),
     /// The task logged errors ever since its deploy, and was soon replaced.
     Erred { task: String, had_new_image: bool },

@@ -14,7 +14,7 @@ pub(crate) struct Requests {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Stretch {
     pub errors: usize,
-    /// The length of time that was read of this part of the log.
+    /// How much time the lines that were read cover.
     pub duration: Duration,
     /// The request counts for the failing routes. `None` if the error is a log line, or if there is no access log.
     pub requests: Option<Requests>,
@@ -25,14 +25,15 @@ pub(crate) struct Stretch {
 pub(crate) struct ErrorPast {
     /// When the revision's first task was created.
     pub deployed: Time,
-    /// The part of the revision's log that was read from before the error began.
+    /// The current revision's log from before the first error, as far as it was read.
     pub start: Stretch,
     /// True if `start` is known to reach from the start of a task to the first error, without a gap.
     pub is_start_whole: bool,
-    /// True if the log before the error shows the work that has since begun to fail.
+    /// True if the log shows that the failing work still succeeded before the error began. A log that was merely silent
+    /// does not count.
     pub has_worked: bool,
     pub before: PreviousLog,
-    /// When the old tasks first logged the error after the first write of the change, if they did.
+    /// When the old tasks began to log the same error, if they did so after the deploy had started.
     pub in_old_tasks: Option<Time>,
 }
 

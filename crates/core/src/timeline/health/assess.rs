@@ -121,7 +121,8 @@ impl<'t> Assessment<'t> {
         self.running + (resting.count() as u64) < self.desired
     }
 
-    /// Iterates over the unresolved incidents, which have failures that no later task has outlived.
+    /// Iterates over the slots' unresolved incidents, in which tasks have failed and no later task has stayed up long
+    /// enough to show a recovery.
     fn open(&self) -> impl Iterator<Item = &SlotIncident<'t>> + Clone {
         self.incidents.iter().filter(|incident| {
             !incident.failures.is_empty() && !incident.is_over() && self.timeline.is_in_use(incident.slot)
@@ -222,8 +223,8 @@ impl<'t> Assessment<'t> {
         given_up.max_by_key(|task| task.since)
     }
 
-    /// Returns the state of a service that has, or may have, finished or stopped as intended. `None` for all other
-    /// services.
+    /// Returns the health state of a service that may not be meant to run, such as a completed job or a service that is
+    /// scaled to 0. Returns `None` for any other service.
     fn at_rest(&self, has_failed: bool) -> Option<HealthState> {
         let Timeline { service, runs, workload, setting, .. } = self.timeline;
         let completed = service.completed.unwrap_or(0);
@@ -274,8 +275,8 @@ impl<'t> Assessment<'t> {
         tasks.iter().filter(|task| task.desired == TaskState::Running && service.is_up_to_date(task))
     }
 
-    /// True if a rollout's hold is not working as intended: more tasks were updated than the hold allows, or another
-    /// tool's update or rollback left the hold's delay in the spec.
+    /// True if a canary hold, which pauses a rollout with an endless update delay, is not working as intended. Either
+    /// too many tasks were updated, or another tool's update or rollback left that delay in the spec.
     fn is_hold_broken(&self) -> bool {
         let service = self.timeline.service;
         let kept_delay =

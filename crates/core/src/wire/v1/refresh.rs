@@ -18,7 +18,7 @@ pub struct RefreshOutput<'a> {
     pub remarks: Vec<RefreshRemark<'a>>,
 }
 
-/// One update in a refresh, which covers services that are updated together.
+/// One update of `pinnace refresh`. It may cover several services, which are updated together.
 #[derive(Clone, Debug, Serialize)]
 pub struct RefreshUpdate<'a> {
     pub group: &'a GroupKey,
@@ -42,7 +42,7 @@ pub struct RefreshedService<'a> {
     pub versions: Option<&'a crate::plan::TagVersions>,
 }
 
-/// An update that the refresh skipped for some services, with the reason.
+/// An update that `pinnace refresh` skipped for some services, with the reason.
 #[derive(Clone, Debug, Serialize)]
 pub struct RefreshRemark<'a> {
     pub kind: RemarkKind,

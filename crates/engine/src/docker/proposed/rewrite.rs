@@ -94,8 +94,10 @@ pub(super) fn end_of(spec: &Value, rewrite: &Rewrite) -> RewriteEnd {
     end(spec, &rewrite.changes, &rewrite.settings, &rewrite.known_ids, rewrite.is_scheduled)
 }
 
-/// True if a spec's hashes (`own`) match the result of applying the rewrite in `direction`. Labels are compared only if
-/// the rewrite changes nothing else, because a rollback without the labels is better than no rollback.
+/// True if the spec with the hashes `own` is the spec that the rewrite leads to in `direction`.
+///
+/// Labels are compared only if the rewrite changes nothing else, because a rollback without the labels is better than
+/// no rollback.
 fn is_at(own: &RewriteEnd, rewrite: &Rewrite, direction: Direction) -> bool {
     let wanted = rewrite.toward(direction);
     if rewrite.from.spec == rewrite.to.spec { own.labelled == wanted.labelled } else { own.spec == wanted.spec }
@@ -137,8 +139,11 @@ impl ServiceRevision {
 }
 
 impl Docker {
-    /// Finds the spec that supplies a rewrite's values, or returns `None` if there is none. Searches the client's
-    /// memory and, for a rollback, also the service's tasks, its specs and the releases.
+    /// Finds a full spec from which to copy the values that a rewrite sets, because the plan does not store values that
+    /// may be secret. Returns `None` if there is no such spec.
+    ///
+    /// Searches the specs that this client holds in memory. For a rollback, also searches the service's tasks, its
+    /// current and previous spec, and the stored releases.
     pub(crate) async fn rewrite_source(
         &self,
         now: &ServiceRevision,

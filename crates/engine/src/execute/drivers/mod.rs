@@ -38,13 +38,13 @@ type Begun<'a> = Result<Option<Posted<'a>>, LeaseLost>;
 #[async_trait]
 pub(super) trait Driver: Sync {
     /// Applies or rolls back the step, and returns it if it needs to be watched. Otherwise writes the result to the
-    /// ticket, unless an order interrupted the step.
+    /// change's ticket in the journal, unless the operator interrupted the step.
     ///
-    /// This may be called again for a step that a previous owner started.
+    /// After a takeover, this may be called for a step that another process has already started.
     async fn begin<'a>(&'a self, run: &mut ChangeRun, turn: Turn<'a>) -> Begun<'a>;
 
     /// Describes how the step's target has changed since the plan was made, or returns `None` if it has not. Called
-    /// before the change is claimed.
+    /// before this process claims the change in the journal.
     async fn moved(&self, _: &Docker, _: &Step) -> Result<Option<String>, DockerError> {
         Ok(None)
     }
@@ -54,8 +54,9 @@ pub(super) trait Driver: Sync {
         Ok(())
     }
 
-    /// Ensures that an announced write can no longer take effect. Returns true if the write has already been applied.
-    /// `index` is the version for which the write was announced.
+    /// Ensures that a write to Docker that was announced in the journal, and may still be in flight, can no longer take
+    /// effect. Returns true if the write has already been applied. `index` is the `Version.Index` that the write was
+    /// based on.
     async fn fence(&self, _: &mut ChangeRun, _: Turn<'_>, _index: u64) -> Result<bool, LeaseLost> {
         Ok(false)
     }
@@ -82,10 +83,10 @@ impl Driver for UnknownStep {
 }
 
 impl ChangeRun {
-    /// Applies or rolls back a step, along with the steps that run with it. The steps are posted one after another and
-    /// watched together.
+    /// Applies or rolls back a step, along with the steps that run in parallel with it. The updates are sent to Docker
+    /// one after another, and then watched together.
     ///
-    /// If an order arrives, no further step is posted, but the posted steps are still watched.
+    /// If the operator intervenes, no further update is sent, but those already sent are still watched.
     pub(super) async fn take_step(&mut self, at: usize, direction: Direction) -> Result<(), LeaseLost> {
         let record = self.record.clone();
         let mut together = taken_with(&record.plan, &self.progress, self.options.mode, at, direction);
@@ -155,8 +156,8 @@ impl ChangeRun {
         Ok(landed)
     }
 
-    /// Finds finished steps that have been undone since, and updates their state so that the change cannot end as done.
-    /// The takeover's order then skips these steps.
+    /// After taking over a change, finds the finished steps that someone has since undone. Their state is updated, so
+    /// that the change cannot end as done, and the resumed change or its rollback skips them.
     pub(super) async fn find_reversed(&mut self) -> Result<(), LeaseLost> {
         for (at, step) in self.steps_in(|state| state == StepState::Done) {
             driver(&step).recheck(self, Turn::forward(at, &step)).await?;

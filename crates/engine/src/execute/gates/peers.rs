@@ -16,7 +16,7 @@ use crate::execute::run::{ChangeRun, Turn};
 /// round of Patroni's loop.
 pub(super) const FIRST_PATIENCE: Duration = Duration::from_secs(12);
 
-/// The steps that stop a cluster's other members, as pairs of step index and member service.
+/// The plan's steps that stop other members of the same database cluster, as pairs of step index and member service.
 pub(super) struct Peers(pub Vec<(usize, ServiceId)>);
 
 pub(super) fn goes_back(run: &ChangeRun, turn: Turn<'_>) -> bool {
@@ -67,7 +67,7 @@ impl Peers {
     }
 }
 
-/// Fails a cluster member's step that had already finished, and quotes the member's log.
+/// Marks the already finished step of a database member as failed, and adds the member's log output to the report.
 pub(super) async fn fail_later(run: &mut ChangeRun, at: usize, problem: Problem) -> Result<(), LeaseLost> {
     run.fail(at, problem);
     run.mark(at, StepState::Failed, run.doubt).await?;
@@ -75,8 +75,8 @@ pub(super) async fn fail_later(run: &mut ChangeRun, at: usize, problem: Problem)
     Ok(())
 }
 
-/// In a rollback plan, turns a gate's failure into a question. The step then stays pending, so the rollback does not
-/// end just because a member cannot be stopped yet.
+/// In a rollback plan, turns a failed check (gate) into a question for the operator. The step then stays pending, so
+/// the rollback does not end just because a database member cannot be stopped yet.
 pub(super) fn asking_in_rollback(run: &ChangeRun, turn: Turn<'_>, ruling: GateVerdict) -> GateVerdict {
     match ruling {
         GateVerdict::Fail(Problem { why, hint, .. })

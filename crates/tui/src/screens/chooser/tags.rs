@@ -165,7 +165,8 @@ impl<'a> CoveredServices<'a> {
         self.services.iter().flat_map(of).chain(failed_builds.unwrap_or_default()).collect()
     }
 
-    /// Returns the name of the services' component in the version manifest.
+    /// Returns the component, such as PostgreSQL, under which pgEdge's version manifest lists the images for these
+    /// services.
     fn component<'m>(&self, manifest: &'m VersionManifest) -> Option<&'m str> {
         if self.services.iter().any(|service| is_postgres(service)) {
             return Some(POSTGRES);
@@ -173,8 +174,8 @@ impl<'a> CoveredServices<'a> {
         manifest.component_of(self.runs.first()?)
     }
 
-    /// Returns the version manifest's proposals for these services. The Postgres and Spock versions come from the pin
-    /// document, or else from the first running image that reveals them.
+    /// Returns the images that pgEdge's version manifest offers for these services. The Postgres and Spock versions
+    /// come from the pin document, or else from the first running image that reveals them.
     fn proposals(&self, cluster: &ClusterState, doc: &PinDoc) -> Vec<ProposedImage> {
         let Some(manifest) = cluster.facts.versions().known() else { return Vec::new() };
         let Some(component) = self.component(manifest) else { return Vec::new() };

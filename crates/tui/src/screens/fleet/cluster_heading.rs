@@ -86,8 +86,8 @@ fn matches(row: &ClusterRow, model: &Model, fleet: &FleetState) -> Vec<(StyleRol
     found.into_iter().chain((open > 0).then(|| (StyleRole::Unknown, text(open, "not checked")))).collect()
 }
 
-/// Counts the healthy services and the down nodes of a cluster. A flat list has rows only for the services that need
-/// attention.
+/// Summarizes a cluster's healthy services and down nodes for its heading. These have no rows of their own in a list
+/// that shows only the services that need attention.
 fn others(world: &World) -> Vec<(StyleRole, String)> {
     let wanted = world.services.len() + world.count(HealthState::Missing) - world.count(HealthState::Stopped);
     let healthy = world.count(HealthState::Ok) + world.count(HealthState::Finished) - world.up_again();

@@ -120,7 +120,8 @@ pub(crate) fn digit(model: &Model, place: usize) -> (StyleRole, String) {
     (StyleRole::KeyDim, if has_key { format!("{} ", place + 1) } else { "  ".to_owned() })
 }
 
-/// Returns the note for the node list's title, such as `2 down` or `uneven`.
+/// Returns the note for the node list's title: a count such as `2 down`, or else `uneven` if tasks are unevenly spread
+/// over the nodes.
 pub(super) fn node_note(model: &Model, fleet: &FleetState) -> Option<(StyleRole, String)> {
     let down = model.world().nodes.values().filter(|node| node.state == NodeState::Down).count();
     let uneven = fleet.uneven.as_ref().map(|_| (StyleRole::Waiting, "uneven".to_owned()));

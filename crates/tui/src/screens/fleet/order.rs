@@ -52,7 +52,8 @@ pub enum ServiceLoss {
 }
 
 impl ServiceLoss {
-    /// Returns the worst loss among the services that fail because of `service`.
+    /// Returns how much of a service is unavailable, for the worst affected of the services that fail because of
+    /// `service`.
     pub(super) fn caused_by(world: &World, service: &ServiceId) -> Self {
         let victims = causes(world).roots.get(service).into_iter().flat_map(|root| &root.victims);
         victims.map(|id| Self::of(world, id)).min().unwrap_or(Self::None)

@@ -42,7 +42,8 @@ impl ParsedText {
     }
 }
 
-/// The results of checking the pin text against the swarm and the registries, other than the findings on its lines.
+/// Additional results of checking the edited pins against the swarm and the registries. The findings about individual
+/// lines are in `EditedPins::placed`.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct PinsPreview {
     /// The first service that each pin covers. This is cached because every key press needs it, and a stack can have a
@@ -83,15 +84,17 @@ pub struct EditedPins {
     /// True if the text or the known facts have changed since the last check.
     pub(crate) has_news: bool,
     pub(crate) checks: usize,
-    /// The pins with edits that the text cannot show: pins that should move to a new digest of the same tag, and pins
-    /// cleared from a database's spec.
+    /// The pins that the operator edited in a way that leaves the text unchanged, by moving a pin to a new digest of
+    /// the same tag, or by clearing a pin from a database's spec.
     pub(crate) named: BTreeSet<PinScope>,
-    /// True if the currently running images are not looked up in their registries.
+    /// True to skip the registry lookups for the images that the services currently run. The pinned images are still
+    /// looked up.
     pub(crate) spares_running_images: bool,
 }
 
 impl EditedPins {
-    /// Starts editing from the saved draft if that differs from `unedited`, and otherwise from `unedited`.
+    /// Opens the pins for editing. The editor starts with the saved draft if there is one, and with `unedited`
+    /// otherwise. A draft that equals `unedited` does not count as a draft.
     pub(crate) fn open(in_force: Option<&str>, unedited: &str, draft: &SavedDraft) -> Self {
         let start = Editor::new(unedited).text();
         let doc = in_force.map(pins::read).unwrap_or_default();

@@ -25,7 +25,8 @@ pub(in crate::diagnosis::cause) enum Start {
 pub(in crate::diagnosis::cause) enum Fate {
     #[default]
     Stands,
-    /// Docker completed the deploy, so the first tasks stayed up longer than the failing tasks do.
+    /// Docker completed the deploy, although tasks now fail within the update's monitor period. The revision must
+    /// therefore have worked at first.
     PassedMonitor,
     PausedByFailure,
     TakenBack,
@@ -35,7 +36,7 @@ pub(in crate::diagnosis::cause) enum Fate {
     ReplacedWhenWell,
 }
 
-/// What the failed task's error suggests as the cause.
+/// The likely cause of a failure, judging by the failed task's error.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(in crate::diagnosis::cause) enum Pointer {
     #[default]
@@ -95,7 +96,8 @@ impl<'a> DeployFacts<'a> {
     }
 
     /// True if even the deploy's first task seems to have failed: the task never came up, or the failures began about
-    /// one crash time after the deploy. The limit is generous, because the first task also had to pull the image.
+    /// as soon after the deploy as a task takes to crash. The limit is generous, because the first task also had to
+    /// pull the image.
     fn failed_from_first_task(&self) -> bool {
         let longest = self.crash_times.iter().filter(|time| **time < LONGEST_PULL).max();
         match self.start {

@@ -14,7 +14,8 @@ pub(in crate::diagnosis::cause) struct ErrorFacts<'a> {
     /// A backend that may explain the error, because it is down, logs errors too, or has just had a resource limit
     /// lowered.
     pub server: Option<UsedService<'a>>,
-    /// A job that was running when tasks older than the job began to log the error.
+    /// A job that may have caused the error. The job was running when the error began, in tasks that had started before
+    /// the job.
     pub job: Option<&'a Service>,
     /// The last deploy, if the logs from before and after it were compared.
     pub deploy: Option<Deploy<'a>>,

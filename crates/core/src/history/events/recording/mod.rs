@@ -23,8 +23,8 @@ use crate::swarm::{ChangeId, GroupKey, HealthState, Probe, ServiceId};
 use crate::time::Time;
 use crate::world::{ConnectionState, Observation, World};
 
-/// The interval between checks for external deploys. A service must also be healthy for this long before its image is
-/// recorded, because a new task may still fail.
+/// The interval between checks for deploys by other tools. A service must also be healthy for this long before its
+/// image is recorded, because a new task may still fail.
 const MINUTE: Duration = Duration::from_secs(60);
 
 /// The minimum interval between checks for events. With thousands of services, each check takes noticeable time.
@@ -33,8 +33,8 @@ const SECOND: Duration = Duration::from_secs(1);
 /// The interval between checks for events while an operator is typing, because key presses take priority.
 const DELAYED: Duration = Duration::from_secs(5);
 
-/// How often pinnace records that it is still watching. This is slightly shorter than the interval at which an idle
-/// console wakes up.
+/// How often pinnace notes on this machine that it is still watching the cluster, so that gaps in the recorded events
+/// can be identified. This is slightly shorter than the interval at which an idle console wakes up.
 const WATCHED: Duration = Duration::from_secs(50);
 
 /// How long to wait before repeating the query for the cause of a lasting failure.
@@ -46,17 +46,18 @@ pub const IN_USE: Duration = Duration::from_secs(15 * 60);
 /// How long after the last key press even a quiet cluster is polled every few seconds.
 const READ_CLOSELY: Duration = Duration::from_secs(2 * 60);
 
-/// A write or a check that is due, for the caller to carry out. Releases are stored in the swarm, and everything else
-/// on this machine.
+/// Work that the `Recorder` asks its caller to do, because core does no I/O. Releases (snapshots of working specs) are
+/// stored in the swarm, and everything else on this machine.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Recording {
     /// Log these events, which pinnace did not cause.
     Events(Vec<ExternalEvent>),
-    /// Record that the swarm with this id is being watched. The answer is [`Observation::Unwatched`].
+    /// Note that pinnace is currently watching the swarm with this id. The caller answers with
+    /// [`Observation::Unwatched`], which lists the gaps in the watching.
     Watched(String),
-    /// Log these external deploys, one record per group. The records still lack an id and an operator.
+    /// Log these deploys by other tools, as one journal record per group. The records still lack an id and an operator.
     Deploys(Vec<ChangeRecord>),
-    /// Check whether each of these groups needs a new release.
+    /// For each captured group, store a snapshot of its working specs (a release) if it needs a new one.
     Releases(Vec<Capture>),
     /// Check whether releases or their encryption key were deleted. This writes nothing, and the answer is
     /// [`Observation::ReleaseLoss`].
@@ -79,15 +80,16 @@ pub struct Recorder {
     /// The image that was last recorded for each service, so that no deploy is recorded twice.
     images: BTreeMap<ServiceId, String>,
     health: HealthWatch,
-    /// The last capture of each group with its release epoch, so that an unchanged group is not submitted again.
+    /// Each group's state as last submitted for a release, with the value of `World::release_epoch` at that time. This
+    /// avoids submitting an unchanged group again.
     captures: BTreeMap<GroupKey, (u64, Capture)>,
     /// The value of `World::loss_epoch` at the last check for deleted releases.
     loss_epoch: Option<u64>,
 }
 
 impl Recorder {
-    /// Adds new external events to the world, and returns the writes and checks that are due. Set `is_at_keys` while an
-    /// operator is typing, to check less often.
+    /// Adds the events that pinnace did not cause to the world, and returns the writes and checks that the caller
+    /// should now carry out. Set `is_at_keys` while an operator is typing, to look for events less often.
     pub fn look(
         &mut self,
         world: &mut World,
@@ -157,8 +159,8 @@ impl Recorder {
         self.has_news
     }
 
-    /// Returns the queries that the last check for events left open, such as the records that show who edited a
-    /// service.
+    /// Returns the queries that the last check for events still needs answered, such as for the journal records that
+    /// show who edited a service.
     pub fn queries(&self) -> &BTreeSet<FactQuery> {
         &self.queries
     }

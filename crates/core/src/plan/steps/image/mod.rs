@@ -46,9 +46,11 @@ pub struct ImageStep {
     pub changes_data: bool,
     /// Why the step is not rolled back automatically even if it fails; `None` if nothing prevents that.
     pub no_way_back: Option<NoWayBack>,
-    /// The parts besides the image that a rollback restores or offers; `None` if only the image differs.
+    /// For a rollback, the parts of the spec that differ from the earlier revision, whether or not the step restores
+    /// them. `None` if only the image differs.
     pub parts: Option<Box<StepParts>>,
-    /// What a stack file or a hotfix changes. If set, `edits` only describes the image, for the history.
+    /// The spec changes that come from a stack file or a hotfix. If this is set, `edits` is informational: it lists
+    /// only the image, for display in the history.
     pub rewrite: Option<Box<Rewrite>>,
     /// How fast a rollback replaces the tasks; `None` if the step follows the service's update policy.
     pub pace: Option<Pace>,
@@ -106,7 +108,7 @@ pub struct Rebuilt {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum NoWayBack {
-    /// The older version refuses the data once the newer version has started.
+    /// Once the newer version has started, the older version can no longer use the service's data.
     Data,
     /// The previous spec has only a tag, which no longer points to the build that ran.
     TagMoved,
@@ -132,7 +134,8 @@ impl ImageStep {
         self.credentials == CredentialOrigin::Operator && host(&self.from) == host(&self.to)
     }
 
-    /// True if `service` is still held after this step's canary, and no other tool has changed its image.
+    /// True if the rollout of `service` is still paused after this step's canary tasks, and no other tool has changed
+    /// the image.
     pub fn holds(&self, service: &crate::swarm::Service) -> bool {
         service.is_held() && service.image() == self.to.image
     }
@@ -167,8 +170,8 @@ impl ImageStep {
         self.restore().is_some() || self.rewrite.is_some()
     }
 
-    /// True if the step restores the mode, the rollback policy or the stack's image label. A deploy can change these
-    /// settings, but no other image step edits them.
+    /// True if the step edits the service's mode, its rollback policy or the label `com.docker.stack.image`. Such an
+    /// edit can only come from undoing a deploy, because no other image step touches these fields.
     pub(crate) fn restores_settings(&self) -> bool {
         self.edits.iter().any(|edit| [MODE, ROLLBACK_POLICY, STACK_IMAGE_LABEL].contains(&edit.path.as_str()))
     }
@@ -192,8 +195,8 @@ impl ImageStep {
         if direction == Direction::Forward { &self.to.image } else { &self.from.image }
     }
 
-    /// Returns the image id that a rollback must use instead of the previous tag, because that tag points to the new
-    /// build.
+    /// If the image was rebuilt under the same tag, returns the id of the build that the step replaces. A rollback must
+    /// use this id, because the tag points to the new build.
     pub fn replaced_id(&self) -> Option<&str> {
         self.rebuilt.as_ref()?.replaced_id.as_ref().map(Digest::as_str)
     }
@@ -376,7 +379,8 @@ impl Step {
         self.parallel_group().is_some()
     }
 
-    /// True unless the step is a deploy or hotfix that starts no task, such as a change of a label or policy.
+    /// True if the step must wait for its tasks to stay up. False only for a deploy or hotfix that starts no task, such
+    /// as a change of a label or policy.
     pub fn needs_settling(&self) -> bool {
         self.rewrite().is_none() || self.effect.restarts + self.effect.starts > 0
     }
@@ -391,13 +395,14 @@ impl Step {
 }
 
 impl Step {
-    /// Returns the parts that the step restores or offers; empty if only the image differs.
+    /// Returns the parts of the spec that differ from the revision that a rollback returns to, whether or not the step
+    /// restores them. Empty if only the image differs.
     pub fn parts(&self) -> &[PlannedPart] {
         self.image().and_then(|image| image.parts.as_ref()).map_or(&[], |parts| &parts.list)
     }
 
-    /// Describes the restored parts, such as `environment DB_URL`; `None` unless the step restores parts and keeps the
-    /// image.
+    /// Describes a rollback that keeps the image by the settings that it restores, such as `environment DB_URL`.
+    /// Returns `None` for any other step.
     pub fn parts_alone(&self) -> Option<String> {
         self.image().filter(|image| image.keeps_image()).and_then(ImageStep::restored_parts).map(|words| clean(&words))
     }

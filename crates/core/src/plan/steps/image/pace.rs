@@ -22,7 +22,7 @@ pub struct Pace {
     pub by: PaceMeans,
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub all_at_once: bool,
-    /// True if the step is posted and watched together with the other steps that have this flag.
+    /// True if the step runs in parallel with the other steps that have this flag, instead of waiting for its turn.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub together: bool,
 }
@@ -52,8 +52,8 @@ impl PaceChoice {
         Self { all_at_once, start_first: (order == UpdateOrderOption::StopFirst).then_some(false) }
     }
 
-    /// True if a canary is possible, which requires that the operator overrode nothing. A canary uses its own update
-    /// policies, which would ignore the overrides.
+    /// True if the operator left the pace at its default, which a canary requires. A canary sets its own update
+    /// policies, and so would ignore the operator's choices.
     pub fn allows_canary(self) -> bool {
         !self.all_at_once && self.start_first.is_none()
     }
@@ -88,8 +88,8 @@ impl Pace {
 
     /// Returns the pace for a restart that spreads tasks across nodes: one at a time, and stop-first.
     ///
-    /// With start-first, the scheduler counts the task that is being replaced, and can put all new tasks on the node
-    /// that was empty (moby#24103).
+    /// With start-first, Docker's scheduler still counts the task that is being replaced, and can put all new tasks on
+    /// the node that was empty.
     pub(crate) fn spreading(service: &Service) -> Self {
         let delay = u64::try_from(service.policy.delay.as_nanos()).unwrap_or(u64::MAX);
         Self {

@@ -23,7 +23,8 @@ pub struct NodeStep {
     pub node: NodeId,
     /// A single edit of the availability or role, or one edit for each label. A removal is an edit of the whole node.
     pub edits: Vec<SpecEdit>,
-    /// The hash of the node's spec without availability and role.
+    /// The hash of the node's spec without availability and role. It reveals whether anything else in the spec has been
+    /// edited.
     pub rest: UntouchedHash,
     /// The tasks that a drain or a change of labels affects, and what is predicted to happen to each.
     pub tasks: Vec<TaskForecast>,

@@ -88,8 +88,10 @@ pub(crate) fn ask_control_plane<'a>(input: &Inputs<'a>, draft: &mut Draft<'a>) -
     Ok(())
 }
 
-/// Reports that the control plane's spec still has a different image, after a pin edit that updates no service. If a
-/// service is updated, its step carries this finding instead.
+/// Reports that pgEdge's control plane still has a different image in its database spec, and will deploy that image
+/// later.
+///
+/// This covers only a pin edit that updates no service. Otherwise, the updated service's step carries the finding.
 fn unchanged_spec(input: &Inputs<'_>, draft: &Draft<'_>, managed: &ManagedDatabase) -> Option<Finding> {
     if !matches!(input.goal, Goal::Pins { .. }) || draft.steps.iter().any(|step| step.action.is_active()) {
         return None;
@@ -100,8 +102,8 @@ fn unchanged_spec(input: &Inputs<'_>, draft: &Draft<'_>, managed: &ManagedDataba
     Some(input.finding(Severity::Info, Code::WillBeOverwritten, message).hint(hint))
 }
 
-/// Replaces the draft's steps with requests to the control plane: one request for each db node, or a single request to
-/// `/upgrade`.
+/// Replaces the draft's steps with requests to pgEdge's control plane: one request for each node of the database, or a
+/// single request to `/upgrade`.
 fn delegate(
     input: &Inputs<'_>,
     draft: &mut Draft<'_>,

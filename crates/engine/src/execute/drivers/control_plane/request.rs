@@ -21,7 +21,7 @@ pub(super) enum RequestEnd {
     Accepted(Box<ControlPlane>, String),
     /// The request cannot proceed. Holds the state to give its steps, and the reason.
     Ended(StepState, Problem),
-    /// An order from the operator ended the wait for the control plane.
+    /// The operator interrupted the wait for the control plane, for example by asking for a rollback.
     Interrupted,
 }
 
@@ -96,7 +96,8 @@ pub(super) async fn post(request: &Delegation, run: &mut ChangeRun, places: &[us
     }
 }
 
-/// Sleeps for one polling interval, then returns true if an order or a rollback ends the wait for the control plane.
+/// Sleeps for one polling interval, and returns true if pinnace should stop waiting for the control plane, because the
+/// operator interrupted the change or the change is being rolled back.
 async fn is_interrupted(run: &mut ChangeRun) -> Result<bool, LeaseLost> {
     // As in a rollback, an order to stop does not end the wait, because the task is under way.
     Ok(run.is_called_off_after(LOOK, Direction::Back).await? || run.progress.going_back)
