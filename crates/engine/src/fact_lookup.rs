@@ -45,12 +45,12 @@ const AT_ONCE: usize = 8;
 const LOGS_AT_ONCE: usize = 20;
 /// The timeout for one round of reading the logs of all running services in a report.
 const LOGS_TIMEOUT: Duration = Duration::from_secs(8);
-/// The timeout for one service's logs when they are queried alone, so that no other result waits for them.
+/// The timeout for a query about a single service's logs. It can be long, because no other result waits for that query.
 const SLOW_LOGS: Duration = Duration::from_secs(60);
 /// The timeout for asking the Docker Engine about an image, so that a slow lookup does not hold up a plan.
 pub(crate) const ENGINE_LOOKUP_TIMEOUT: Duration = Duration::from_secs(5);
-/// The timeout for looking up an image by digest. It can be short because the answer changes no plan: the image was
-/// resolved before, and a rollback to it works without its registry.
+/// The timeout for looking up an image by digest. It can be short, because no plan depends on the answer: the digest is
+/// already known, and a rollback to the image works without its registry.
 const DIGEST_LOOKUP_TIMEOUT: Duration = Duration::from_secs(5);
 /// The timeout for looking up an image by tag. The lookup takes several requests, and a slow registry needs seconds for
 /// each.
@@ -179,8 +179,8 @@ impl Cluster {
         let _ = self.learn(&[logs].into(), world, &mut facts).await;
     }
 
-    /// Reads the logs of the running services among `services`, and then any earlier logs needed to date their errors.
-    /// `limit` is the timeout for each of the two rounds.
+    /// Reads the recent logs of the running services among `services`. A second round reads any older logs that are
+    /// needed to tell when an error began. `limit` is the timeout for each round.
     pub(crate) async fn learn_running_logs(&self, services: &[ServiceId], world: &mut World, limit: Duration) {
         let current = running_logs::queries(world, &named(world, services));
         self.learn_logs(current, world, limit).await;
@@ -291,8 +291,7 @@ impl Cluster {
         }
     }
 
-    /// Answers `wants`, which must be a single query, several `Record` queries or several `Tasks` queries. Those two
-    /// kinds are read in one batch.
+    /// Answers one query, or a batch of queries of one kind. Only `Record` queries and `Tasks` queries can be batched.
     ///
     /// # Errors
     ///
@@ -416,8 +415,8 @@ impl Cluster {
         }
     }
 
-    /// Reads a task's health check and its last result. If the task runs on another node and its image defines the
-    /// check, the check's command is read from the registry.
+    /// Reads a task's health check and its last result. If the task's container cannot be inspected, as on another
+    /// node, and the spec defines no check, the check's command is read from the image in the registry.
     pub async fn checkup(&self, task: &str) -> Checkup {
         let mut found = self.docker.health_of(task).await;
         if let Some(image) = ImageRef::parse(&found.image).ok().filter(|_| found.test.is_empty() && found.last.is_err())

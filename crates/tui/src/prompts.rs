@@ -22,13 +22,14 @@ pub struct TextDialog {
     pub top: usize,
     /// The text that the copy key copies, or `None` if the window offers nothing to copy.
     pub copy: Option<Copyable>,
-    /// What the window shows, if the console replaces the text while the window is open.
+    /// Identifies the source of a text that the console keeps up to date while the window is open. `None` for a fixed
+    /// text.
     pub live_content: Option<LiveContent>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum LiveContent {
-    /// The report, whose data is still being read.
+    /// The report that the operator requested. Its text is replaced as the data arrives.
     Report,
     /// The details of the step at this index in the change on screen.
     Step(usize),
@@ -174,7 +175,7 @@ pub struct ImageRequest {
 pub enum ImagePurpose {
     /// Opens a plan that pins the chosen image.
     Update {
-        /// Other pins to set to the same tag.
+        /// The pins of any further services, which get the same tag as the chosen image.
         others: Vec<PinTarget>,
         /// The service to update, or `None` if several services are updated. For a single service, the image list also
         /// offers rollbacks to earlier revisions.

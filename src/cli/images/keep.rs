@@ -50,8 +50,8 @@ pub(super) struct KeepList {
     pub gaps: Vec<String>,
 }
 
-/// Collects the images to keep, for one target or for the whole swarm. With `at_any_cost`, image indexes are also read
-/// from registries that limit pulls.
+/// Collects the images that a cleanup must keep, for the services in `only` or for the whole swarm. With `at_any_cost`,
+/// image indexes are read even if that uses up a registry's limited pulls.
 pub(super) async fn list(
     session: &Session,
     world: &mut World,

@@ -2,14 +2,14 @@
 
 pub(super) enum Meaning {
     Runs(&'static str),
-    /// Runs this pinnace command if the user gave a name, and `status` otherwise.
+    /// Runs this pinnace command if the typed command names something to show. Without a name, runs `pinnace status`.
     Shows(&'static str),
     Writes(&'static str),
     /// The typed command takes a name and a new value, as in `set image NAME IMAGE`. Holds the pattern of the pinnace
     /// command to suggest instead.
     Assigns(&'static str),
-    /// The typed command's flags determine what it writes, as with `docker service update`. Each flag has its own
-    /// suggestion.
+    /// The typed command edits whatever its flags say, as `docker service update` does. pinnace suggests an equivalent
+    /// command for each flag.
     Updates(&'static [Edit]),
     /// pinnace has no equivalent command, and prints this advice.
     Advice(&'static str),

@@ -15,8 +15,8 @@ use crate::time::Time;
 /// reports the outcome, and [`ChangeEventKind::Lost`] reports that this process no longer owns the change.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ChangeEvent {
-    /// The event's position in the log of this run, from 0. [`ChangeEventKind::Tasks`] events are neither logged nor
-    /// counted.
+    /// The event's position among the events that this process has emitted for the change, from 0.
+    /// [`ChangeEventKind::Tasks`] events are neither logged nor counted.
     pub index: u64,
     /// The time by the executor's clock; for display only.
     pub at: Time,
@@ -120,7 +120,7 @@ impl TaskLine {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case", tag = "what")]
 pub enum ChangeEventKind {
-    /// The change was claimed, or an unfinished change was taken over.
+    /// This process has become the change's owner, by starting a new change or by taking over an unfinished one.
     Begun {
         /// The change's number within its group, from 1.
         seq: u64,
@@ -128,16 +128,16 @@ pub enum ChangeEventKind {
         by: String,
         /// The current state of each step, in the plan's order.
         units: Vec<StepState>,
-        /// After a takeover, the update that the previous owner announced but may not have completed, as
-        /// `unit:index:direction`.
+        /// After a takeover, the update request that the previous owner announced in the journal but may not have sent,
+        /// as `unit:index:direction`.
         post: Option<String>,
     },
     Unit {
         unit: usize,
         state: StepState,
     },
-    /// A step is about to post its update at this version index. The ticket stores the index, so the event is not
-    /// logged.
+    /// A step is about to send its update to Docker, with this version index. The event is not logged, because the
+    /// change's ticket (its progress in the journal) stores the index.
     Announced {
         unit: usize,
         index: u64,
@@ -150,8 +150,8 @@ pub enum ChangeEventKind {
     /// The current state of a step's tasks. Each event replaces the step's previous `Tasks` event.
     Tasks {
         unit: usize,
-        /// As many of the service's tasks as the screen shows. Tasks that should be running come first, then the
-        /// newest.
+        /// The service's tasks, limited to the number that the screen can show. Tasks that should be running come
+        /// first, then the newest.
         tasks: Vec<TaskLine>,
         /// Docker's update status as `state: message`; empty if Docker reports none.
         update: String,
@@ -172,8 +172,8 @@ pub enum ChangeEventKind {
         #[serde(skip)]
         output: Vec<OutputLine>,
     },
-    /// Describes what the final watch of the change is waiting for; `text` is empty once the wait is over. The event is
-    /// not logged.
+    /// Before a change ends, pinnace checks whether any service is worse off. `text` says what that check is waiting
+    /// for, and is empty once the wait is over. The event is not logged.
     Awaits {
         text: String,
     },
@@ -188,7 +188,8 @@ pub enum ChangeEventKind {
         unit: usize,
         mark: StepMark,
     },
-    /// Docker keeps restarting the job of a step that is about to be marked as done. The event is not logged.
+    /// The step's job is finished, but Docker keeps creating more tasks for it. The event comes just before the step is
+    /// marked as done, and is not logged.
     Repeats {
         unit: usize,
     },
@@ -202,13 +203,13 @@ pub enum ChangeEventKind {
         unit: usize,
         text: String,
     },
-    /// A step's update was held after its canary, or the hold is being released.
+    /// A step's rollout was paused after its canary tasks, or that pause is being lifted.
     Hold {
         unit: usize,
         state: super::HoldState,
     },
-    /// Compares the canary tasks of a held step with the old tasks. The comparison contains log lines, so the event is
-    /// not logged.
+    /// Compares a step's canary tasks with the old tasks while the rollout is paused. The event is not logged, because
+    /// the comparison contains log lines.
     Compared {
         unit: usize,
         comparison: crate::swarm::CanaryComparison,
@@ -217,7 +218,7 @@ pub enum ChangeEventKind {
     Repairs {
         unit: usize,
         watch: std::time::Duration,
-        /// Why the watch is too short to prove that the crashes have stopped.
+        /// Set if `watch` is too short to prove that the crashes have stopped. The text explains why.
         doubt: Option<String>,
     },
     /// Describes the checks that a step passed, just before the step is marked as done.
@@ -234,24 +235,27 @@ pub enum ChangeEventKind {
     Preferred {
         unit: usize,
     },
-    /// Gives the reason why the change is about to stop or detach.
+    /// The change is about to end early, or to be left unfinished for someone to resume. `open` gives the reason.
     Halted {
         open: OpenQuestion,
     },
     Asked {
         question: Question,
     },
-    /// The open question is withdrawn, because the stuck step is making progress again or is no longer watched.
+    /// The operator no longer has to answer the question about a stuck step, because the step is making progress again
+    /// or pinnace has stopped waiting for it.
     Withdrawn,
     /// The operator sent a command, or the executor chose a command because no operator can be asked.
     Ordered {
         order: OperatorCommand,
     },
-    /// This process lost its claim on the change to another tool, and only watches from here on.
+    /// This process no longer owns the change, because another tool has taken it over. From here on, this process only
+    /// watches.
     Lost {
         why: String,
     },
-    /// The group's working specs were stored as a release after the change. The event carries the release's number.
+    /// After the change, the group's working specs were stored as a release (a snapshot that can be restored) with this
+    /// number.
     Kept {
         release: u64,
     },
@@ -263,8 +267,8 @@ pub enum ChangeEventKind {
 }
 
 impl ChangeEventKind {
-    /// True if the event is written to the change's log. Observations are too numerous to log, and the ticket already
-    /// stores the other omitted events.
+    /// True if the event is written to the change's log. Observations, such as task lists, are too numerous to log. The
+    /// other omitted events are already stored in the change's ticket (its progress in the journal).
     pub fn is_kept(&self) -> bool {
         !matches!(
             self,

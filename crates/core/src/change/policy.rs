@@ -18,7 +18,8 @@ pub enum OnFailure {
 }
 
 impl OnFailure {
-    /// Returns the default for this kind of group. Stored records that name no policy rely on these defaults.
+    /// Returns the default failure policy for this kind of group. Changes in the journal that name no policy rely on
+    /// these defaults.
     pub fn of(group: &GroupKey) -> Self {
         match group.kind {
             GroupKind::Database => Self::RollBackUnit,
@@ -61,9 +62,9 @@ impl PolicyChoice {
         }
     }
 
-    /// True if the operator chose a failure policy other than the group's default. An older pinnace that ignores the
-    /// overrides would then roll back different steps, so it must not continue the change. Overridden timeouts do not
-    /// count.
+    /// True if the operator chose a failure policy other than the group's default. An older pinnace that ignores this
+    /// choice would roll back different steps, so it must not continue the change. A different timeout alone is not
+    /// binding.
     pub(crate) fn is_binding(self, group: &GroupKey) -> bool {
         self.on_failure.is_some_and(|chosen| chosen != OnFailure::of(group))
     }

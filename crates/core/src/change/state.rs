@@ -11,11 +11,11 @@ pub enum ChangeState {
     /// A process owns the change and is applying it.
     #[default]
     Running,
-    /// The change is unfinished and has no owner. Any manager may resume it.
+    /// The change is unfinished, and no process is applying it. An operator can resume it through any manager.
     Detached,
     /// Every step was applied successfully.
     Done,
-    /// A step failed, and no step has the new spec.
+    /// A step failed, and none of the change's steps remains applied.
     Failed,
     /// The operator had the change rolled back.
     #[serde(rename = "undone")]
@@ -32,7 +32,8 @@ pub enum ChangeState {
 }
 
 impl ChangeState {
-    /// Returns the name for screens and JSON output. For three states, tickets store a different name.
+    /// Returns the state's name for screens and JSON output. The journal stores other names for `RolledBackByUser`,
+    /// `Partial` and `Abandoned`.
     pub fn label(self) -> &'static str {
         match self {
             Self::RolledBackByUser => "rolled-back",
@@ -58,8 +59,8 @@ impl ChangeState {
     }
 }
 
-/// An observation about the old or new version of a step's service. The ticket stores the marks for takeovers and for
-/// the history.
+/// An observation about how the old or new version of a step's service behaved. Marks are stored in the change's ticket
+/// (its progress in the journal), for the history and for any process that takes the change over.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub enum StepMark {
     /// The step itself failed, as opposed to being rolled back because another step failed.
@@ -83,12 +84,13 @@ impl StepMark {
 pub enum HoldState {
     #[default]
     None,
-    /// The service's spec contains the hold, so the remaining tasks wait.
+    /// The service's spec contains the long update delay, so Docker does not update the remaining tasks.
     Standing,
-    /// An operator has asked to release the hold, but the ticket does not record the release yet.
+    /// An operator has asked to continue the rollout, but the journal does not say so yet.
     Ordered,
     Released,
-    /// The hold was released although the probe was inconclusive, so the probe is not run again.
+    /// The rollout was continued although the step's probe (its test command) was inconclusive, so the probe is not run
+    /// again.
     Overruled,
 }
 

@@ -74,13 +74,14 @@ pub const LOG: &str = "pinnace.l.";
 pub const LABEL_V: &str = "pinnace.v";
 /// The ticket label that holds the hash of the group's full name, such as `stack/shop`.
 pub const LABEL_GROUP: &str = "pinnace.group";
-/// The label that marks a record of external deploys. It holds the hash of the group's full name.
+/// The label of the configs that record deploys by other tools. Its value is the hash of the group's full name.
 pub const LABEL_SEEN: &str = "pinnace.seen";
 
 /// The maximum size of a record's JSON in bytes. This is Docker's limit for a config's data, before base64 encoding.
 pub const RECORD_LIMIT: usize = 1_023_999;
 
-/// An update request that the ticket announces before the request is sent. It is stored as `unit:index:direction`.
+/// A service update that pinnace is about to send to Docker. The intent is first written to the change's ticket (its
+/// progress in the journal), as `unit:index:direction`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, derive_more::Display)]
 #[display("{unit}:{index}:{direction}")]
 pub struct UpdateIntent {

@@ -16,7 +16,8 @@ use crate::time::Time;
 const NEWEST: usize = 20;
 /// Once a group has more changes than this, the oldest are removed.
 const MOST: usize = 50;
-/// The number of a group's newest changes that keep their logs. No decision and no screen depends on a log.
+/// The number of a group's newest changes that keep their event logs. Older logs can go, because no decision and no
+/// screen depends on them.
 const LOGGED: usize = 3;
 /// Once the whole journal is larger than this many bytes, the oldest entries are removed.
 const BYTES: usize = 4_000_000;
@@ -33,7 +34,8 @@ pub struct StoredConfig {
 #[derive(Clone, Debug, PartialEq)]
 pub enum JournalEntryContent {
     ChangeTicket(Box<ChangeTicket>),
-    /// A ticket without a readable change id. Any record of its group may belong to this ticket.
+    /// A ticket (a change's progress) without a readable change id. Any of the group's records (stored plans) may
+    /// belong to this ticket.
     DamagedTicket {
         group_hash: String,
     },
@@ -215,7 +217,8 @@ impl<'a> StoreIndex<'a> {
         stays
     }
 
-    /// Returns the records that can no longer be claimed, and the logs of changes that no longer exist.
+    /// Returns the leftover configs: records (stored plans) whose change never began and can no longer begin, and the
+    /// logs of changes that no longer exist.
     fn strays(&self) -> Vec<DeletionChain> {
         let claimed: BTreeSet<&ChangeId> =
             self.tickets.values().flat_map(BTreeMap::values).map(|(_, ticket)| &ticket.change).collect();

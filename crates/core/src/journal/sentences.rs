@@ -7,8 +7,8 @@ use crate::finding::Code;
 use crate::plan::{Plan, StepState};
 use crate::swarm::{ChangeId, GroupKey};
 
-/// Parses the open question from the summary of a ticket that an earlier version wrote. Only a question about a hold
-/// affects any decision, so all others become `Question::Stopped`.
+/// Parses the unanswered question from the summary of a change that an earlier pinnace stored. Only the question
+/// whether to continue after a canary affects any decision, so all others become `Question::Stopped`.
 pub(super) fn question(labels: &TicketContent) -> Option<OpenQuestion> {
     let text = labels.summary.strip_prefix("waits for an answer: ")?;
     let held = (0..labels.units.len()).find(|at| labels.units[*at] == StepState::Updating && labels.hold(*at).stands());
@@ -42,7 +42,7 @@ fn named_change(text: &str) -> Option<ChangeId> {
 }
 
 impl Plan {
-    /// True if the plan already warns that `change` affects the same tasks.
+    /// True if the plan already has a warning that the concurrent change `change` affects the same tasks.
     pub fn warns_of(&self, change: &ChangeId) -> bool {
         if !self.concurrent.is_empty() {
             return self.concurrent.contains(change);

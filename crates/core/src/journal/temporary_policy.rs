@@ -6,7 +6,8 @@ use serde_json::Value;
 
 use crate::swarm::id::ServiceId;
 
-/// An update policy that may have temporarily replaced a service's own policy.
+/// An `UpdateConfig` that pinnace sets on a service during a change, with the original to restore afterwards. The
+/// service may or may not have the temporary policy at the moment.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct TemporaryPolicy {
     pub service: ServiceId,
@@ -16,7 +17,8 @@ pub struct TemporaryPolicy {
 }
 
 impl TemporaryPolicy {
-    /// True if the temporary policy holds a rollout after its first batch of tasks.
+    /// True if the temporary policy pauses a rollout after its first batch of tasks (the canary), by means of a very
+    /// long delay.
     pub fn is_hold(&self) -> bool {
         self.temporary["Delay"] == crate::swarm::HOLD_DELAY
     }

@@ -4,17 +4,17 @@ use std::time::Duration;
 
 use crate::time::Time;
 
-/// A watcher that has shown no sign of life for this long counts as ended. Watchers record a sign of life once a
-/// minute.
+/// A process that watches the cluster records a heartbeat once a minute. After this long without a heartbeat, the
+/// process counts as ended.
 const SILENT: Duration = Duration::from_secs(150);
 
-/// A period in which a console or a command watched the cluster.
+/// A period in which a pinnace console or command was following the cluster's events.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct WatchedTime {
     pub from: Time,
     /// The end of the period. For a watcher that is still running or was killed, this is its last sign of life.
     pub until: Time,
-    /// True if the watcher recorded its own end, as opposed to still running or having been killed.
+    /// True if the watching process recorded its own exit. False if the process is still running, or was killed.
     pub is_ended: bool,
 }
 

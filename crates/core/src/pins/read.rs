@@ -113,8 +113,8 @@ impl PinDoc {
 
     /// Reports an unknown key. Call this after reading the known keys of the same scope.
     ///
-    /// The result is an error if a pin or an option may be lost: the key resembles a known key, is a section, or
-    /// appears in a scope that has no pin. Otherwise the result is a warning.
+    /// The key is reported as an error if ignoring it could lose a pin or an option: the key resembles a known key, is
+    /// a section, or appears in a scope that has no pin. Any other key gets a warning.
     fn unknown(&mut self, scope: &PinScope, entry: &TomlEntry<'_>) {
         let name = entry.key;
         let (keys, hint, has_pin) = match scope {

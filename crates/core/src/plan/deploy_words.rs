@@ -17,8 +17,8 @@ impl Plan {
         self.deploy.is_some() && !self.is_hotfix()
     }
 
-    /// True if the swarm differs from the proposal. Registry credentials do not count, because they cannot be read
-    /// back.
+    /// True if the swarm differs from what is being deployed, such as a stack file. Registry credentials do not count,
+    /// because Docker does not return them.
     pub fn has_difference(&self) -> bool {
         self.steps.iter().any(|step| step.changes_service() || step.stage() == Stage::Resources)
     }

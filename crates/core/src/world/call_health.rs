@@ -45,7 +45,8 @@ pub struct SlowAnswers {
 #[derive(Clone, Debug, Default)]
 pub struct AnswerTimes {
     slow: Option<SlowAnswers>,
-    /// The current streak of slow responses, with its length; `None` after a response that was not slow.
+    /// The number of consecutive slow responses, and the period that they span. A response that is not slow resets this
+    /// to `None`.
     row: Option<(u32, SlowAnswers)>,
     fast: u32,
     /// When the last counted response arrived.

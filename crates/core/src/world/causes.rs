@@ -13,8 +13,8 @@ use crate::text::join_names;
 use crate::time::Time;
 use crate::timeline::Workload;
 
-/// With at least this many failing services, the root causes are cached for [`KEPT`] despite new observations, so that
-/// key presses do not wait for the search.
+/// From this number of failing services on, the search for root causes is slow enough to delay key presses. Its result
+/// is then reused for [`KEPT`], even if the swarm has changed.
 const MANY: usize = 50;
 const KEPT: Duration = Duration::from_secs(3);
 
@@ -59,7 +59,7 @@ pub(super) struct CauseTable {
     directory: OnceLock<HashMap<(HostName, HostName), Vec<ServiceId>>>,
     /// For each host name, the services whose specs mention that name.
     clients: OnceLock<HashMap<HostName, Vec<ServiceId>>>,
-    /// The newest postmortem of each service, with the time at which it was read.
+    /// For each service, the latest reading of how a task ended and what it logged last, with the time of that reading.
     pub postmortems: HashMap<ServiceId, (Box<Postmortem>, Time)>,
 
     causes: OnceLock<Arc<Causes>>,
@@ -152,8 +152,8 @@ impl World {
             .collect()
     }
 
-    /// Returns the services that a client's error refers to. Empty unless the error is about another host, because a
-    /// name such as `worker` may otherwise be just a word.
+    /// Returns the other services that an error in the log of `client` mentions. The list is empty unless the error is
+    /// about reaching another host, because in other errors a name such as `worker` may be just a word.
     pub(crate) fn named_in<'a>(&'a self, client: &'a Service, words: &LastWords) -> Vec<&'a Service> {
         let names = words.hosts.iter().chain(words.addresses.iter().map(|(host, _)| *host));
         let mut found: Vec<&Service> = names.flat_map(|name| self.answering(client, name)).collect();

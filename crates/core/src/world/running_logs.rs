@@ -22,12 +22,13 @@ use crate::timeline::limits::{NEW_REVISION, RECENT, SLACK, UNATTENDED};
 #[derive(Clone, Debug, Default)]
 pub(super) struct RunningLogs {
     by_service: HashMap<ServiceId, RunningLog>,
-    /// The services whose logs need a further reading before they can be judged.
+    /// The services for which more of the log must be read before their errors can be judged.
     incomplete: BTreeSet<ServiceId>,
     /// The nodes from which log lines have arrived. An empty log from such a node is really empty, rather than
     /// unreadable.
     readable_nodes: BTreeSet<NodeId>,
-    /// When a change last confirmed that a service's errors had stopped, by service name.
+    /// By service name, the last time that pinnace confirmed at the end of a change that the service had stopped
+    /// logging errors.
     quiet_at: HashMap<String, Time>,
 }
 
@@ -49,17 +50,18 @@ pub(crate) struct RunningLog {
     /// When the older parts of the log were searched, if ever. The search covers the start of the revision, and the
     /// lines from an hour earlier.
     searched: Option<Time>,
-    /// True if sampling has skipped lines that can still be read.
+    /// True if only a sample of the log was read, and the skipped lines are still available.
     pub has_gaps: bool,
     /// Why part of the log could not be read.
     unread: Option<Unread>,
     /// The errors in the log, the most important first.
     pub errors: Vec<LoggedError>,
     pub stopped_work: Option<StoppedWork>,
-    /// The requests that were logged in the last `SPAN`, and how much of that period the readings cover.
+    /// The requests that the service logged within the last `SPAN`, and the part of that time window for which the log
+    /// was read.
     pub visits: (Requests, Duration),
     pub is_of_proxy: bool,
-    /// The error that was ongoing at an earlier reading, possibly in another revision.
+    /// An error that was ongoing when the log was read earlier, possibly from another revision of the service.
     earlier: Option<Box<LoggedError>>,
     pub lacks: Lacks,
 }
@@ -179,8 +181,10 @@ impl RunningLog {
         self.errors.sort_by_key(|error| !error.goes_on());
     }
 
-    /// Returns how the earlier revisions ran, newest first, back to the last revision that worked. Empty unless an
-    /// error is ongoing, and either began with the current deploy or follows a revision that also logged errors.
+    /// Returns whether each earlier revision logged errors, newest first, back to the last revision that worked.
+    ///
+    /// The list is empty unless the service has an ongoing error. In addition, that error must have begun with the
+    /// current deploy, or the previous revision must have logged errors too.
     fn earlier_runs(&self) -> &[EarlierRun] {
         let runs = self.baseline.as_ref().map_or(&[][..], |baseline| &baseline.earlier_runs);
         match self.ongoing().map(ErrorOnset::of) {
@@ -227,8 +231,8 @@ impl World {
         self.running_logs.by_service.insert(id, log);
     }
 
-    /// Reads from a change's ticket which services were seen to stop logging errors, and ends those errors. Returns the
-    /// groups of those services.
+    /// Marks errors as ended for the services that had stopped logging errors when a change finished. The change's
+    /// ticket (its progress in the journal) lists those services. Returns their groups.
     pub(super) fn note_quiet_services(&mut self, ticket: &ChangeTicket) -> Vec<GroupKey> {
         let mut groups = Vec::new();
         for (name, at) in ticket.labels.quiet_services().into_iter().filter_map(|name| Some((name, ticket.written?))) {
@@ -253,7 +257,7 @@ impl World {
         self.running_tasks(service).any(|task| log.tasks.contains_key(&task.id)).then_some(log)
     }
 
-    /// Iterates over the services whose logs need a further reading before they can be judged.
+    /// Iterates over the services for which more of the log must be read before their errors can be judged.
     pub(crate) fn incomplete_logs(&self) -> impl Iterator<Item = &Service> {
         self.running_logs.incomplete.iter().filter_map(|id| self.services.get(id))
     }
@@ -285,18 +289,19 @@ impl World {
         self.postmortem(service).map(|(_, read)| read).max(running)
     }
 
-    /// Returns the error that counts against a service, if its tasks were still logging that error at the last reading.
+    /// Returns the service's most important error, if that error is significant (`Weight::Firm`) and was still being
+    /// logged when the log was last read.
     pub fn recurring_error(&self, service: &ServiceId) -> Option<&LoggedError> {
         self.running_log(service)?.ongoing()
     }
 
-    /// Returns an error that a service keeps logging, even if the error does not count against the service, for example
-    /// because its requests succeed.
+    /// Returns an error that a service keeps logging. Unlike `recurring_error`, this includes minor errors, such as
+    /// those of a service whose requests succeed.
     pub(crate) fn ongoing_error(&self, service: &ServiceId) -> Option<&LoggedError> {
         self.running_log(service)?.errors.first().filter(|error| error.goes_on() && error.weight != Weight::Warning)
     }
 
-    /// Lists the services that keep logging an error that counts against them, sorted by name.
+    /// Lists the services that keep logging a significant error (`Weight::Firm`), sorted by name.
     pub(crate) fn services_logging_errors(&self) -> Vec<&Service> {
         let marked = self.running_logs.by_service.iter().filter(|(_, log)| log.ongoing().is_some());
         let mut all: Vec<&Service> = marked.filter_map(|(id, _)| self.services.get(id)).collect();
@@ -324,8 +329,8 @@ impl World {
         ids.filter_map(|id| self.tasks(service).iter().find(|task| task.id == *id)).collect()
     }
 
-    /// Returns the error that counted against a service until a few minutes ago; `None` if there was none, or if such
-    /// an error is ongoing.
+    /// Returns a significant error (`Weight::Firm`) that the service stopped logging in the last few minutes. `None` if
+    /// there was no such error, or if a significant error is ongoing.
     pub(crate) fn stopped_error(&self, service: &Service) -> Option<StoppedError<'_>> {
         let log = self.running_log(&service.id).filter(|log| log.ongoing().is_none() && log.unread.is_none())?;
         let has_stopped = |error: &&LoggedError| error.recurs() && !error.goes_on() && error.weight == Weight::Firm;

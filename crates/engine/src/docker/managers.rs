@@ -35,7 +35,7 @@ pub(super) struct Managers {
     current: AtomicUsize,
     /// The id of the swarm that every manager must belong to, once it is known.
     pub(super) swarm: OnceLock<String>,
-    /// The ids of other swarms that configured managers turned out to belong to.
+    /// The ids of unexpected swarms that were found at the configured addresses. Managers of those swarms are refused.
     pub(super) refused_swarms: Mutex<BTreeSet<String>>,
 }
 

@@ -10,8 +10,8 @@ use serde_json::Value;
 
 use super::amounts::AMOUNTS;
 
-/// The settings whose values are safe to show, as pairs of path and label. The label is empty if the setting is a whole
-/// part of the spec.
+/// The settings whose values are safe to show, as pairs of JSON path and label. A setting that pinnace lists under its
+/// own name, such as the user, has an empty label.
 const PLAIN: [(&str, &str); 11] = [
     ("/TaskTemplate/Resources/Limits/Pids", "processes"),
     ("/TaskTemplate/ContainerSpec/Healthcheck/Retries", "retries"),

@@ -29,9 +29,11 @@ use crate::cluster::Cluster;
 use crate::docker::DockerError;
 use crate::journal::Liveness;
 
-/// The stuck limit for rolling back a held canary. It is short because a new change is waiting.
+/// How long the rollback of a paused canary may wait before it counts as stuck. The limit is short because a new change
+/// is waiting.
 const HOLD_PATIENCE: Duration = Duration::from_secs(10);
-/// An unfinished change that has no active owner, with the order that the new owner will carry out.
+/// An unfinished change that no process is applying. `order` is what the process that takes it over will do, such as
+/// continue or roll back.
 #[derive(Clone, Debug)]
 pub(super) struct Unfinished {
     ticket: ChangeTicket,
@@ -40,8 +42,8 @@ pub(super) struct Unfinished {
 }
 
 impl Unfinished {
-    /// If the takeover's order is to continue, returns the indexes of the failed database members' steps that no
-    /// operator has been asked about. Continuing must not skip these steps. Empty for any other order.
+    /// Returns the indexes of the steps in which a database member failed, and about which no operator has been asked
+    /// yet. Continuing the change must not skip these steps. Empty unless `order` is to continue.
     pub(super) fn unanswered_failures(&self) -> Vec<usize> {
         if self.order == OperatorCommand::Continue {
             self.ticket.unanswered_failures(&self.record.plan)
@@ -194,7 +196,8 @@ pub(super) async fn begin(
     Ok(run)
 }
 
-/// Ends the held canary that blocks a plan, if there is one. Refuses first if the plan is stale.
+/// Makes way for `plan` by ending an earlier change that is paused after its canary, if there is one. A stale plan is
+/// refused before the earlier change is touched.
 pub(super) async fn make_way(
     cluster: &Cluster,
     plan: &Plan,
@@ -214,8 +217,8 @@ pub(super) async fn make_way(
     Ok(())
 }
 
-/// Ends a held change so that another change can begin. The canary is rolled back, and the other steps stay as they
-/// are.
+/// Ends a change that is paused after its canary, so that another change can begin. The canary is rolled back, and the
+/// other steps stay as they are.
 async fn end_hold(cluster: &Cluster, hold: &EndedHold, options: &ExecuteOptions) -> Result<(), StartRefusal> {
     let tickets = cluster.journal.tickets().await.map_err(StartRefusal::Fault)?;
     let Some(ticket) =
@@ -263,7 +266,8 @@ async fn end_hold(cluster: &Cluster, hold: &EndedHold, options: &ExecuteOptions)
 }
 
 impl ChangeRun {
-    /// Applies the order that was given with a takeover. The `unanswered` steps are reported as failed again.
+    /// Carries out the operator's command, such as continue or roll back, after this process has taken over a change.
+    /// The `unanswered` steps failed without an operator being asked, and are reported as failed again.
     pub(super) async fn resume_with(&mut self, order: OperatorCommand, unanswered: &[usize]) -> Result<(), LeaseLost> {
         if self.progress.order.is_some() && order != OperatorCommand::RollBack {
             return Ok(());

@@ -54,7 +54,8 @@ impl TaskDirectory {
         }
     }
 
-    /// Returns the names that label a task's lines. `None` if the task was created after the last refresh.
+    /// Returns the names that label a task's log lines. `None` if the task was created after Docker's task list was
+    /// last read.
     pub(super) fn task(&self, id: &str) -> Option<Arc<LoggedTask>> {
         self.names.get(id).cloned()
     }

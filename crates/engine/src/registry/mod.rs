@@ -73,7 +73,8 @@ use crate::lock;
 
 /// The timeout for downloading an image's package list, which can be large.
 const PACKAGES: Duration = Duration::from_secs(60);
-/// The factor by which HTTP/2 raises the limit of concurrent lookups per host, since lookups then share a connection.
+/// HTTP/2 allows this many times as many concurrent lookups per host as HTTP/1.1, because the lookups share one
+/// connection.
 const STREAMS: u32 = 4;
 
 /// A client for all registries. Clones share the connections, the tokens and the cached manifests.
@@ -180,8 +181,8 @@ impl RegistryClient {
         lost
     }
 
-    /// Reads an image's build time and commit through the background queue. For a digest or a commit tag, the result is
-    /// cached on disk and read only once.
+    /// Reads an image's build time and Git commit. The request waits in a separate queue for bulk reads, so that it
+    /// never delays a plan. For a digest or a commit tag, the result is cached on disk and read only once.
     pub(crate) async fn build(&self, image: &ImageRef) -> Result<Build, LookupError> {
         if let Some(build) = self.0.disk.build(image).await {
             return Ok(build);

@@ -37,14 +37,14 @@ pub(super) enum StepTime<'a> {
 }
 
 impl<'a> StepTime<'a> {
-    /// Returns the time of a step that must come after the services are created. The default is the start of the
-    /// simulation.
+    /// Returns `at`, or else the start of the simulation. Use this for a scenario step that needs the services to
+    /// exist.
     pub(super) fn past(at: Option<&'a MomentText>) -> Self {
         at.map_or(Self::Start, Self::At)
     }
 
-    /// Returns the time `at` if it is set. Otherwise the step runs when the simulation starts if `later` is true, and
-    /// before the services are created if not.
+    /// Returns `at` if it is set. Otherwise `later` selects the default: true for the start of the simulation, and
+    /// false for a time before the services are created.
     pub(super) fn of(at: Option<&'a MomentText>, later: bool) -> Self {
         if later { Self::past(at) } else { at.map_or(Self::First, Self::At) }
     }

@@ -121,8 +121,8 @@ impl World {
         self.with_rollout(id, Self::advance);
     }
 
-    /// Ends a rollout that a newer service update has superseded. Returns true if a task failure that the rollout had
-    /// not handled yet rolled the service back.
+    /// Ends a rollout that a newer service update has superseded. The rollout first handles its outstanding task
+    /// failures. Returns true if one of those failures rolled the service back.
     ///
     /// A real engine sometimes still acts on a failure in the superseded rollout's last batch, and the simulator always
     /// does. If the newer update is a plain update, the failure has no effect, because the update status has been

@@ -101,7 +101,7 @@ pub struct State {
     remembered: RememberedLayout,
     /// The last `Poll` effect for each cluster, so that an identical request is not sent again.
     pub attended: BTreeMap<ClusterId, Effect>,
-    /// The tasks whose logs are followed for a pane, with their cluster.
+    /// The cluster and the ids of the tasks whose logs are being streamed into a details pane.
     followed: (ClusterId, Vec<String>),
     /// True if the console is exiting because of a signal or a lost terminal, rather than the quit key.
     pub is_terminated: bool,
@@ -448,7 +448,8 @@ fn suspend(state: &mut State, effects: &mut Vec<Effect>) {
     effects.push(Effect::Suspend);
 }
 
-/// Copies the permanent fix for the current selection to the clipboard, and shows the fix's notes.
+/// Copies the selection's permanent fix to the clipboard, and shows how to apply it. The fix consists of the lines to
+/// add to a stack file or database spec, so that the next deploy keeps a change.
 fn copy_fix(state: &mut State, effects: &mut Vec<Effect>) {
     match permanent_fix::build(&state.model, &state.selection()) {
         Err(reason) => refuse(state, Action::CopyFix, &reason),
@@ -467,8 +468,8 @@ fn copy_fix(state: &mut State, effects: &mut Vec<Effect>) {
     }
 }
 
-/// Continues with an image that the operator submitted in the image list before the registry had answered. Does nothing
-/// until the answer has arrived.
+/// If the operator submitted an image in the chooser before the registry had answered, carries out that choice once the
+/// answer has arrived.
 fn follow_early_choice(state: &mut State, effects: &mut Vec<Effect>) {
     let (Some(OpenScreen::Chooser(chooser)), None) = (state.screens.last_mut(), &state.modal) else { return };
     match chooser.take_entered(&state.model) {

@@ -177,7 +177,8 @@ pub(super) fn open_plans(state: &mut State, mut goals: Vec<(ClusterId, Goal)>) {
     }
 }
 
-/// Opens the plan that restores a release, unless the operator has left the release list in the meantime.
+/// Opens the plan that restores a release (a stored snapshot of a group's specs), once the release has been compared
+/// with the swarm. Does nothing if the operator has left the release list in the meantime.
 pub(super) fn plan_release(
     state: &mut State,
     cluster: ClusterId,

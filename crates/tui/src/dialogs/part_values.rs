@@ -20,10 +20,12 @@ use crate::wrap::{end, wrapped};
 /// The width of the labels in front of the values, with their indentation, in cells.
 const LABEL: usize = 11;
 
-/// The placeholder that replaces a value everywhere except on the terminal.
+/// The placeholder for a possibly secret value in any frame that may be recorded or copied. Only the terminal gets the
+/// real value.
 pub(super) const BLANK: &str = "(shown on the screen only)";
 
-/// The state of the window that shows a rollback's values. The values themselves are stored elsewhere.
+/// The state of the window that shows the current and earlier values of the settings that a rollback restores. The
+/// values may be secret, so they are kept outside the console's state.
 #[derive(Clone, Debug)]
 pub struct ValuesDialog {
     pub(crate) service: ServiceId,
@@ -54,7 +56,8 @@ impl ValuesDialog {
     }
 }
 
-/// Draws the window at a fixed size, so that a recording does not reveal the length of the values.
+/// Draws the window. Its size does not depend on the values, so that a recorded frame does not reveal the length of a
+/// secret.
 pub(crate) fn view(frame: &mut Frame<'_>, area: Rect, model: &Model, dialog: &ValuesDialog, values: &[ShownValues]) {
     let theme = model.theme();
     let title = end(&format!("values of {}", dialog.name), usize::from(area.width).saturating_sub(6));

@@ -61,7 +61,8 @@ pub struct Model {
     /// True if the main screen lists the services of all clusters, rather than only the active cluster's.
     pub all_clusters: bool,
     pub config: Config,
-    /// The arrival time of the newest message, which is the console's only clock.
+    /// The current time, taken from the newest input (`Msg`) that the console received. The console reads no other
+    /// clock.
     pub now: Time,
     /// The offset of local time, in seconds east of UTC.
     pub offset: i32,
@@ -89,9 +90,10 @@ pub struct Model {
     pub(crate) focus: Focus,
     /// The saved filters of lists that are not on the screen, by cluster and list name.
     pub(crate) filters: BTreeMap<(ClusterId, &'static str), String>,
-    /// The number of log requests so far, which is also the id of the newest request.
+    /// A counter that gives each request for logs its id. The value is the id of the newest request.
     pub(crate) logs_read: u64,
-    /// The cached rollback search for the selected service, as of the last message.
+    /// The result of searching for the selected service's rollback target, cached when the console last handled an
+    /// input.
     pub(crate) rollback: Option<SelectedRollback>,
 }
 

@@ -99,7 +99,8 @@ pub(crate) trait Screen {
     /// message.
     fn receive(&mut self, _model: &mut Model, _msg: &mut Msg) {}
 
-    /// Updates the screen's derived state after a batch of messages, before the next key press or frame.
+    /// Updates the screen's derived state after the console has handled a batch of inputs, before the next key press or
+    /// frame.
     fn follow_up(&mut self, _model: &mut Model, _news: ScreenNews, _effects: &mut Vec<Effect>) {}
 
     /// Called when the operator presses the refresh key, so that the screen can start over with current data.
@@ -184,7 +185,7 @@ pub enum Intent {
     Plan(Vec<(ClusterId, Goal)>),
     /// Plans a new replica count. If a plan is on the screen, that plan is updated. Otherwise a new plan opens.
     Scale(ScalableService, ReplicaTarget),
-    /// Asks for whatever the operator has to confirm first, then acts.
+    /// Asks the operator for any confirmation that this action requires, and then carries out the action.
     Confirm(ActionToConfirm),
     /// Sends an operator's command, such as "roll back", to the change on the screen.
     Order(OperatorCommand),

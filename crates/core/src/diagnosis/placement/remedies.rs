@@ -83,8 +83,8 @@ pub(super) fn find(input: &PlacementInput<'_>, judged: &[JudgedNode<'_>], has_no
 struct RemedySearch<'a> {
     input: &'a PlacementInput<'a>,
     service: &'a Service,
-    /// The refused nodes that a remedy could make usable. The nodes where the task last ran come first, then the nodes
-    /// that are closest to fitting.
+    /// The nodes that the scheduler rejects for the task, but that a remedy could make usable. The nodes where the task
+    /// last ran come first, then the nodes that are closest to fitting.
     refused: Vec<&'a JudgedNode<'a>>,
     last: LastNodes<'a>,
 }
@@ -406,8 +406,8 @@ impl<'a> RemedySearch<'a> {
         self.refused_only(can_change).min_by_key(|judged| (!satisfies_constraints(judged), needs_other_spec(judged)))
     }
 
-    /// True if the advice should list every obstacle on `nearest`, because no equally suitable node has a simple
-    /// remedy.
+    /// True if the advice should list every obstacle on `nearest`, the node that needs the least change. That is the
+    /// case if no equally suitable node has a simple remedy.
     fn is_only_way(&self, nearest: &JudgedNode<'_>) -> bool {
         let has_one_kind = |judged: &JudgedNode<'_>| {
             judged.refusals.windows(2).all(|pair| pair.first().map(discriminant) == pair.last().map(discriminant))
@@ -460,7 +460,6 @@ fn docker_update(options: &str, service: &Service) -> Command {
     Command::Line(format!("docker service update {options} {}", quoted(&service.name)))
 }
 
-/// True if a node satisfies all of the service's placement constraints.
 fn satisfies_constraints(judged: &JudgedNode<'_>) -> bool {
     !judged.refusals.iter().any(|refusal| matches!(refusal, SchedulerRefusal::Constraint(_)))
 }

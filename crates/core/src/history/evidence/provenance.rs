@@ -12,7 +12,8 @@ use crate::text::clean;
 use crate::world::World;
 
 /// True if a source other than the journal shows that the service had the image `text`. Such sources are the spec, the
-/// previous spec, a task, another instance of the same database, a release, this console's memory and the local log.
+/// previous spec, a task, another instance of the same database, a stored snapshot of the group's specs, this console's
+/// memory and the local log.
 ///
 /// # Errors
 ///

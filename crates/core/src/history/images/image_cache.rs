@@ -21,8 +21,8 @@ pub(crate) fn landings(world: &World, group: &GroupKey, service: &Service, image
     if digest_of(image).is_none() { Vec::new() } else { nodes_by_text(world, group, service, image) }
 }
 
-/// Returns the nodes that can take a service's tasks, and whether each is known to have had the image. Unlike
-/// [`landings`], this also accepts an image without a digest, and matches it by name.
+/// Returns the nodes that can take a service's tasks, and whether each node is known to have had the image. Unlike
+/// [`landings`], this function also accepts an image without a digest, and matches such an image by its reference.
 pub(crate) fn nodes_by_text(world: &World, group: &GroupKey, service: &Service, image: &str) -> Vec<CandidateNode> {
     let digest = digest_of(image);
     let end = digest.as_ref().map_or(image, Digest::as_str);

@@ -26,8 +26,9 @@ pub(in crate::history) fn task_query(world: &World, service: &Service) -> Option
     (!world.knows_history(&service.id)).then(|| FactQuery::Tasks(service.id.clone()))
 }
 
-/// Returns the queries for releases, external deploys and Docker's events. These matter only if the journal, the tasks
-/// and the previous spec are inconclusive.
+/// Returns the queries for the remaining sources of a service's history: releases (stored snapshots of specs), deploys
+/// by other tools, and Docker's events. These sources matter only if the journal, the tasks and the previous spec are
+/// inconclusive.
 pub(in crate::history) fn further_queries(world: &World, group: &GroupKey, service: &Service) -> BTreeSet<FactQuery> {
     let mut wants = BTreeSet::from_iter(world.release_query(group));
     if !world.history(group).knows_sightings() {
@@ -39,8 +40,8 @@ pub(in crate::history) fn further_queries(world: &World, group: &GroupKey, servi
     wants
 }
 
-/// True if Docker's events are worth reading. They may excuse failed tasks, or show the image of an overwritten
-/// previous spec.
+/// True if Docker's events are worth reading for this service. The events may show that tasks failed for an outside
+/// reason, or reveal the image of a previous spec that has since been overwritten.
 fn needs_events(world: &World, service: &Service) -> bool {
     let is_overwritten = service.previous.is_some() && !service.has_new_revision();
     let may_explain_failures = is_overwritten || world.used_by(service).next().is_some();

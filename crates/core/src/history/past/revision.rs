@@ -32,10 +32,11 @@ pub(crate) fn is_revision_id(text: &str) -> bool {
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 pub struct Revision {
-    /// The image, the platforms and the force counter.
+    /// The image, the platforms and Docker's `ForceUpdate` counter.
     pub editable_fields: EditableFields,
     pub source: CandidateSource,
-    /// Whether the revision worked. A likely success counts as `Ran`, because revisions are restored during outages.
+    /// Whether the revision worked. A revision that probably worked counts as `Ran`, because rollbacks are made during
+    /// outages, when a likely target is better than none.
     pub verdict: RunVerdict,
     pub(crate) is_proven: bool,
     /// True if a node failed to pull the image after the revision last ran.
@@ -132,8 +133,8 @@ impl Revision {
         names
     }
 
-    /// Returns the hashes by which the revision's copy can be found again later. `with_outer` includes the ports and
-    /// labels.
+    /// Returns the hashes that identify this revision in the journal, so that the same spec can be found again later.
+    /// With `with_outer`, the hashes also cover the ports and labels.
     pub(crate) fn copy(&self, with_outer: bool) -> SpecCopy {
         SpecCopy {
             template: PartsHash::of(&self.template.parts),
@@ -142,7 +143,7 @@ impl Revision {
         }
     }
 
-    /// True if the revision has this image and the spec parts that `copy` identifies.
+    /// True if the revision has this image, and its spec matches the hashes in `copy`.
     pub(crate) fn is(&self, image: &str, copy: &SpecCopy) -> bool {
         let own = self.copy(copy.outer.is_some());
         same(image, &self.editable_fields.image)
@@ -154,7 +155,8 @@ impl Revision {
         seen.template.as_ref() == Some(&self.text) && same(&seen.editable_fields.image, &self.editable_fields.image)
     }
 
-    /// True if `spec` has this revision. Ports are compared only if the revision's ports are known.
+    /// True if `spec` has the same image and task template as this revision. The ports must match too, if the
+    /// revision's ports are known.
     pub(in crate::history) fn is_in(&self, spec: &SpecOutline) -> bool {
         fn ports(outer: &OuterParts) -> Option<&SpecPart> {
             outer.parts.iter().find(|part| part.key.path == PORTS)
@@ -170,7 +172,8 @@ impl Revision {
             && (task.rest.as_deref() == Some(&self.text) || has_parts())
     }
 
-    /// Switches the revision to the copy in a task's spec, unless the two copies are identical.
+    /// Takes the revision's task template and image from `task`. Does nothing if they are already identical, or if the
+    /// task's template is unknown.
     pub(super) fn copy_from(&mut self, task: &Task) {
         let Some((template, text)) = task.parts.as_ref().zip(task.rest.as_deref()) else { return };
         let is_same = *text == self.text

@@ -8,8 +8,8 @@ use crate::image::registry::FactQuery;
 use crate::reference::same;
 use crate::timeline::RunVerdict;
 
-/// Returns the revision that the last deploy replaced. Returns `None` if that revision failed or has no copy, or if the
-/// last deploy was a rollback.
+/// Returns the revision that the last deploy replaced. Returns `None` if that revision failed, if its spec is no longer
+/// available, or if the last deploy was a rollback.
 pub(crate) fn before_last_deploy(past: &Past<'_>) -> Option<Revision> {
     if past.has_gone_back() {
         return None;
@@ -22,14 +22,15 @@ pub(crate) fn before_last_deploy(past: &Past<'_>) -> Option<Revision> {
     (before.verdict != RunVerdict::FailedHere).then_some(before)
 }
 
-/// Returns the revision in the previous spec, if the last write was a deploy that kept the image.
+/// Returns the revision in Docker's `PreviousSpec`, if the service's last update was a deploy that changed settings but
+/// kept the image.
 pub(crate) fn before_last_edit(past: &Past<'_>) -> Option<Revision> {
     let before = past.deploys.get(1)?;
     if before.is_previous_spec() && same(before.image, past.service.image()) { before_last_deploy(past) } else { None }
 }
 
-/// Extends the rollback target of a healthy service, so that the rollback restores everything that the last deploy
-/// changed and not only the image.
+/// Extends the rollback target in `search` from the image alone to everything that the last deploy changed, such as
+/// environment variables. Meant for a healthy service.
 pub(crate) fn widen_to_last_deploy(past: &Past<'_>, search: TargetSearch) -> TargetSearch {
     let Past { world, service, .. } = *past;
     let found = match &search {

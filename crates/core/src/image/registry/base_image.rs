@@ -70,7 +70,8 @@ pub(crate) fn names_base(about: &ImageInfo, configured: Option<&str>, base: &Ima
         && base.digest.as_ref().is_none_or(|digest| built_on(about, &named).as_ref() == Some(digest))
 }
 
-/// True if the image starts with the layers of the build that `base` currently points to.
+/// True if the image `about` is built on `base`, which means that its first layers are the layers of `base`. A `base`
+/// without a digest stands for the image that its tag currently points to.
 ///
 /// # Errors
 ///

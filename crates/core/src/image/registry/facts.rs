@@ -23,7 +23,8 @@ use crate::swarm::{CanaryComparison, Checkup, ComparisonQuery, ControlPlaneSetti
 use crate::text::Problem;
 use crate::time::Time;
 
-/// How long to wait before repeating a failed cluster query, a task comparison or a health check query.
+/// How long to wait before repeating a query that the cluster failed to answer. Task comparisons and queries about
+/// health checks are repeated after the same pause.
 const PAUSE: Duration = Duration::from_secs(10);
 
 /// The most recent request for a service's logs.
@@ -31,8 +32,8 @@ const PAUSE: Duration = Duration::from_secs(10);
 struct AskedLog {
     at: Time,
     after: Option<Time>,
-    /// The number of task logs that the request covers, if the request is part of the routine rounds through all
-    /// services. Otherwise 0.
+    /// The number of task logs that the request covers, if the request belongs to the background scan that reads each
+    /// service's logs in turn. Otherwise 0.
     routine_logs: usize,
 }
 
@@ -62,8 +63,8 @@ impl FactEntry {
 pub struct Facts {
     entries: BTreeMap<FactQuery, FactEntry>,
 
-    /// The most recent log request of each service. Logs, like usage, are read in rounds, and each round is a distinct
-    /// query, so only the latest request is kept.
+    /// The most recent log request of each service. Logs are read repeatedly and every reading is a distinct query, so
+    /// storing them in `entries` would make that map grow without limit.
     postmortems: BTreeMap<ServiceId, AskedLog>,
     first_turn: Option<Time>,
     usage_round: Option<u64>,
@@ -190,8 +191,10 @@ impl Facts {
         self.entries.get(query)?.answer.as_ref()
     }
 
-    /// Returns the `repository:tag` references in `repository` that were looked up successfully, so their build times
-    /// may be known. The cost depends on the number of stored answers, not on the number of tags in the repository.
+    /// Returns the `repository:tag` references in `repository` whose lookup has succeeded. The build times of these
+    /// tags may be known.
+    ///
+    /// The cost depends on the number of stored answers, not on the number of tags in the repository.
     pub(crate) fn dated_in(&self, repository: &str) -> BTreeSet<&str> {
         let mut dated = BTreeSet::new();
         for kind in [FactQuery::Date, FactQuery::Image, FactQuery::Local] {
@@ -344,8 +347,8 @@ impl Facts {
         query
     }
 
-    /// Discards failures, and all answers that a refresh should read again. Pending queries are kept, except queries to
-    /// the cluster.
+    /// Discards failed lookups and the answers that may have changed, so that reloading the data reads them again.
+    /// Pending queries are kept, except queries to the cluster.
     pub fn expire_for_refresh(&mut self) {
         self.exhausted.clear();
         self.entries.retain(|query, entry| match (query.expiry(), &entry.answer) {
@@ -377,8 +380,8 @@ impl Facts {
         self.entries.retain(|query, entry| entry.answer.is_none() || query.expiry() != Expiry::AtNextPlan);
     }
 
-    /// Discards the database reports that were read to plan a change to `group`. For the group of nodes, the reports of
-    /// all groups are discarded, because a drain can affect any database.
+    /// Discards what Patroni or pgEdge's control plane reported for planning a change to `group`. For a change to
+    /// nodes, the reports of all groups are discarded, because a drain can affect any database.
     pub fn forget_databases(&mut self, group: &GroupKey) {
         self.entries.retain(|_, entry| {
             let Some(FactUpdate::Database(query, ..)) = &entry.answer else { return true };
@@ -546,13 +549,13 @@ impl Facts {
             .then(|| Some(SignatureQuery { image: image.by_digest(&self.digest(&image.text)?), rules }))?
     }
 
-    /// Counts the services whose logs were requested outside the routine rounds in the last few seconds.
+    /// Counts the services whose logs were requested in the last few seconds, not counting the background scan that
+    /// reads each service's logs in turn.
     pub(crate) fn recent_postmortems(&self, now: Time) -> usize {
         self.postmortems.values().filter(|asked| asked.routine_logs == 0 && now.since(asked.at) < PAUSE).count()
     }
 
-    /// Iterates over the routine log requests that were sent after `time`, and yields the number of task logs in each
-    /// request.
+    /// Yields the number of task logs in each request that the background scan of logs sent after `time`.
     pub(crate) fn turns_after(&self, time: Time) -> impl Iterator<Item = usize> {
         let turns = self.postmortems.values().filter(move |asked| asked.routine_logs > 0 && asked.at > time);
         turns.map(|asked| asked.routine_logs)

@@ -65,7 +65,8 @@ pub enum FactSource {
     Registry,
     /// The engine's `/distribution` endpoint.
     Engine,
-    /// A list that a person or a vendor maintains, read from a file, from a URL or from the built-in copy.
+    /// Data that a person or a vendor maintains, such as pgEdge's version manifest or the operator's stored
+    /// credentials.
     #[serde(rename = "written")]
     Curated,
 }

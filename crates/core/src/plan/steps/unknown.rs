@@ -8,7 +8,7 @@ use crate::text::sanitize::clean;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct UnknownStep {
-    /// The name of the unknown kind or gate.
+    /// The name of the step kind, or of the gate (a check around the step), that this version of pinnace does not know.
     pub kind: String,
     /// The step's complete JSON object, so that it can be written back unchanged.
     pub stored: Map<String, Value>,

@@ -53,8 +53,8 @@ pub(crate) struct OneWay {
 }
 
 impl OneWay {
-    /// Detects a one-way update from the service's current image, which a failed step would be rolled back to. Returns
-    /// `None` unless the update is known to be one-way.
+    /// Checks whether the update makes the data unusable for the service's current image. That image is the baseline,
+    /// because a failed step would be rolled back to it. Returns `None` unless the update is known to be one-way.
     pub(crate) fn of(case: &ImageCheckInput<'_>, service: &Service) -> Option<Self> {
         let comparison = ImageComparison::with(case, service, service.image())?;
         let product = comparison.common_product()?;
@@ -69,8 +69,8 @@ impl OneWay {
 }
 
 impl<'a> ImageComparison<'a> {
-    /// Creates a comparison with the last image that ran healthy. The image in the service's spec is unsuitable,
-    /// because it may never have started.
+    /// Compares the image being checked with the last image that ran healthy in the service. The image in the service's
+    /// spec would be a poor baseline, because it may never have started.
     pub(crate) fn with_last_healthy(case: &'a ImageCheckInput<'a>, service: &'a Service) -> Option<Self> {
         Self::with(case, service, &last_healthy(case.world, service)?)
     }
@@ -148,7 +148,7 @@ impl<'a> ImageComparison<'a> {
         Some(Crossing { product, step, old: step.series(&old), new: step.series(&new), skipped, is_bundled })
     }
 
-    /// True if the earlier image's server has started in this service, even if it never became healthy.
+    /// True if a task of this service has started with the earlier image, even if the task never became healthy.
     fn has_started(&self) -> bool {
         let mut tasks = self.case.world.tasks(&self.service.id).iter();
         tasks.any(|task| same(&self.before.text, &task.image) && has_started(&task.state, &task.error))
@@ -369,8 +369,8 @@ impl Crossing {
     }
 }
 
-/// Warns if the service's tag points to a new version that affects the data. The image in `case` must be the tag
-/// without a digest.
+/// Warns if the service's tag has moved to a version that affects the data, such as a new major version of PostgreSQL.
+/// The image in `case` must be the tag without a digest.
 pub(super) fn behind_moved_tag(case: &ImageCheckInput<'_>, service: &Service) -> Option<FindingWithoutSubject> {
     let Crossing { product, old, new, .. } = ImageComparison::with(case, service, service.image())?.crossing()?;
     let (tag, name) = (case.image.tag_or_latest(), product.name);

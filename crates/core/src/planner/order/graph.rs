@@ -27,7 +27,8 @@ impl Graph {
         }
     }
 
-    /// Adds low-priority edges, but skips any edge that would form a cycle and contradict the existing order.
+    /// Adds dependencies that have a lower priority than the existing ones. An edge is skipped if it both lies on a
+    /// cycle and contradicts the existing order.
     pub(super) fn add_weaker(&mut self, edges: Vec<Edge>) {
         let depths = self.depths();
         let mut with_all = self.clone();
@@ -40,8 +41,8 @@ impl Graph {
         );
     }
 
-    /// Returns a flag for each entry in the graph: true for `entries` and for everything that they depend on, directly
-    /// or indirectly.
+    /// Returns one flag for each entry in the graph. The flag is true for the given `entries`, and for every entry that
+    /// they depend on, directly or indirectly.
     pub(super) fn before(&self, entries: impl IntoIterator<Item = usize>) -> Vec<bool> {
         self.reach(entries, |at| self.outgoing[at].iter().map(|edge| edge.to))
     }

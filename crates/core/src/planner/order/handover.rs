@@ -5,7 +5,8 @@ use crate::plan::{ObjectStep, Step, StepKind};
 use crate::planner::{Draft, Inputs};
 use crate::swarm::Service;
 
-/// True if the plan gives the service named `taker` a port that `holder` currently publishes and `taker` does not.
+/// True if the plan moves a published port from the service `holder` to the service named `taker`. A port that `taker`
+/// already publishes does not count.
 pub(super) fn takes_port(input: &Inputs<'_>, draft: &Draft<'_>, taker: &str, holder: &Service) -> bool {
     let own = input.world.service_named(taker).map(Service::port_claims).unwrap_or_default();
     let mut claimed = draft.claimed_ports.get(taker).into_iter().flatten();

@@ -95,8 +95,8 @@ pub(crate) fn add_precautions(input: &Inputs<'_>, draft: &mut Draft<'_>) {
     draft.findings.extend(refusals.into_iter().map(|finding| Finding { severity, ..finding }.hint(hint)));
 }
 
-/// Returns the gate that pulls the new image before the step, or `None` if no pull is wanted. The error explains why a
-/// wanted pull is skipped.
+/// Decides on which nodes to pull the new image before the step starts. Returns `None` if the step does not call for
+/// such a pull. An error means that a pull is called for but has to be skipped, and explains why.
 pub(crate) fn pull(input: &Inputs<'_>, step: &Step, service: &Service) -> Result<Option<Pull>, &'static str> {
     let Some(image) = step.image() else { return Ok(None) };
     let chosen = input.options.care.pull_first;

@@ -15,7 +15,7 @@ const FIRST_IN_HOME: u64 = 18;
 pub(crate) struct Layout {
     /// The directories in which the database may store its data, the most likely first.
     pub directories: Vec<String>,
-    /// The volumes that the image is assumed to declare. Only filled in if the image could not be looked up.
+    /// A guess at the image's `VOLUME` paths, for an image that could not be looked up. Otherwise empty.
     pub volumes: Vec<String>,
 }
 

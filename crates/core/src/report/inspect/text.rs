@@ -39,7 +39,7 @@ pub struct LabelledLine {
 pub struct Section {
     /// The section's heading, such as `image` or `layers (linux/amd64)`.
     pub title: String,
-    /// A section always has at least one line.
+    /// The section's content, which is never empty.
     pub lines: Vec<LabelledLine>,
 }
 

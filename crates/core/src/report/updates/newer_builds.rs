@@ -73,8 +73,8 @@ impl Outdated {
         self.clears(subject, &offer.word(), &offer, Some(build)).then_some(offer)
     }
 
-    /// Offers the image that the service's node has rebuilt under the same tag, if any. Returns true if the service
-    /// uses a locally built image.
+    /// Adds an available update if the service's image was rebuilt on its node under the same tag. Returns true if the
+    /// service uses a locally built image, whether or not that image was rebuilt.
     pub(super) fn note_rebuilt(&mut self, subject: Subject<'_>) -> bool {
         let Subject { service, world, facts, .. } = subject;
         let Some(local) = local_name(service, world).and_then(|name| facts.local_build(&name.text)) else {

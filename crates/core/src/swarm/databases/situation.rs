@@ -14,12 +14,13 @@ pub struct Situation {
     pub has_failed: bool,
     /// True during a rollback, which may start even though the cluster is degraded.
     pub goes_back: bool,
-    /// True if the member will not start again after it stops.
+    /// True if the member will stay down after it stops, as in a drain, instead of restarting with a new spec.
     pub is_drain: bool,
     /// True if the member stops because its service is scaled to 0.
     pub is_scale: bool,
     /// True once a switchover was requested. The member may then be between two roles.
     pub has_switched: bool,
-    /// True once the change has waited long enough to rule out a brief disturbance, such as an election.
+    /// True once the change has waited long enough to know that a problem in the cluster is more than a brief
+    /// disturbance, such as an election.
     pub has_lasted: bool,
 }

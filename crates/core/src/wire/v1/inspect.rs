@@ -73,7 +73,7 @@ pub struct InspectBase {
     pub name: Option<String>,
     /// The digest that the base image's tag currently points to.
     pub digest: Option<Digest>,
-    /// The build time of the newer base image, if outdated and known.
+    /// When the current base image was built. `null` unless `state` is `outdated` and the time is known.
     pub since: Option<Time>,
     /// The reason why the state is unknown.
     pub why: Option<String>,
@@ -82,8 +82,8 @@ pub struct InspectBase {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct InspectContractResult {
     pub name: String,
-    /// True if the image satisfies the contract. `null` if some rules could not be checked and no rule is known to be
-    /// broken.
+    /// True if the image satisfies every rule in the contract file. `null` if some rules could not be checked and no
+    /// rule is known to be broken.
     pub kept: Option<bool>,
     pub violations: Vec<ContractViolation>,
 }

@@ -52,7 +52,8 @@ pub(crate) struct ServiceReading {
     pub revision: ServiceRevision,
     pub tasks: Vec<Task>,
     nodes: BTreeMap<NodeId, Node>,
-    /// The service's task template. Present only if the step edits the template or only watches the service.
+    /// The service's task template. It is extracted only for steps that edit the template, and for steps that watch the
+    /// service without changing it.
     template: Option<Arc<TemplateParts>>,
     /// The boot-clock time of the reading.
     pub now: Duration,
@@ -60,8 +61,8 @@ pub(crate) struct ServiceReading {
 }
 
 impl ServiceReading {
-    /// Reads a service with its tasks and the nodes. `Err(Some(_))` ends the watch, and `Err(None)` means that the
-    /// caller should try again.
+    /// Reads a service, its tasks and the swarm's nodes. `Err(Some(_))` gives the reason to stop waiting for the step,
+    /// such as a removed service. `Err(None)` means that the caller should try again.
     pub(crate) async fn take(run: &mut ChangeRun, watch: &Watch<'_>, id: &ServiceId) -> Result<Self, Option<WatchEnd>> {
         let docker = &run.cluster.docker;
         let (revision, mut tasks, nodes) = tokio::join!(docker.get_for_update(id), docker.tasks_of(id), docker.nodes());
@@ -154,8 +155,8 @@ impl ServiceReading {
 pub(crate) struct Aim<'a> {
     pub image: &'a str,
     pub scaling: Option<ReplicaChange<'a>>,
-    /// Tasks created from this time on belong to the update. `None` if this process posted the update; see
-    /// [`ServiceMemory::since`].
+    /// After a takeover, tasks created from this time on count as results of the update. `None` if this process sent
+    /// the update, because it then knows the ids of the old tasks. See [`ServiceMemory::since`].
     pub since: Option<Time>,
 }
 
@@ -171,10 +172,11 @@ pub(crate) struct ServiceMemory {
     pub(super) excused: excuses::Excused,
     /// The node of the first failed task, if that task failed to pull the image.
     without_image: Option<AssignedNode>,
-    /// How many times pinnace has resumed a rollout that Docker paused needlessly. The count restarts when a task
-    /// completes.
+    /// How many times pinnace has resumed a rollout that Docker paused although the image was not at fault. The count
+    /// is reset when a task completes, because Docker pauses once for each batch of a one-off service.
     continued: u32,
-    /// The highest number of completed tasks that have counted as up in one reading.
+    /// The highest number of successfully completed tasks seen at once. An increase shows that a one-off service is
+    /// making progress.
     completed: usize,
     /// The job's extra runs, if Docker has started the job more often than requested.
     surplus: Option<Surplus>,
@@ -185,8 +187,9 @@ impl ServiceMemory {
         Self { posted: known.is_some(), known: known.unwrap_or_default(), ..Self::default() }
     }
 
-    /// Returns the time from which tasks belong to an update that another process posted at about `posted`. Returns
-    /// `None` if this process posted the update.
+    /// After a takeover, returns the time from which new tasks count as results of the update that the previous owner
+    /// sent at about `posted`. Returns `None` if this process sent the update, because it then knows the ids of the old
+    /// tasks.
     ///
     /// The result includes some slack, because Docker records the start shortly before or after it creates the first
     /// task.
@@ -274,8 +277,8 @@ impl ServiceMemory {
         }
     }
 
-    /// Resumes a rollout that Docker paused although the image was not at fault, as a bare `docker service update`
-    /// would. Returns a failure if resuming has not helped several times.
+    /// Resumes a rollout that Docker paused although the image was not at fault. Like `docker service update` without
+    /// options, this sends the unchanged spec. Returns a failure once the rollout has been resumed `CONTINUED` times.
     async fn continue_rollout(
         &mut self,
         run: &mut ChangeRun,

@@ -32,7 +32,8 @@ impl HotfixRow {
     }
 }
 
-/// Draws the window. `is_terminal` is false for a frame that may be recorded.
+/// Draws the window. Pass false for `is_terminal` if the frame may be recorded, so that values that may be secret stay
+/// hidden.
 pub(crate) fn view(frame: &mut Frame<'_>, area: Rect, model: &Model, dialog: &VariablesDialog, is_terminal: bool) {
     let theme = model.theme();
     let rows = dialog.rows();

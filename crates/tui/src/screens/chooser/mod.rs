@@ -54,7 +54,8 @@ const LONG: usize = 100;
 #[derive(Clone, Debug)]
 pub struct ChooserState {
     request: ImageRequest,
-    /// The pin document used to check candidate images, reduced to the pin that is being chosen.
+    /// The group's pins (the images that it should run), reduced to the pin that is being chosen. Candidate images are
+    /// checked against this document.
     doc: PinDoc,
     line: LineInput,
     /// True if letter keys type into the input line, and false if they run actions. The chooser for a rollback target
@@ -73,7 +74,8 @@ pub struct ChooserState {
     rows: RowsAge,
     /// True if data has arrived that the rows do not show yet.
     pub(crate) has_news: bool,
-    /// When the cursor last moved, or the rows were built.
+    /// When the cursor last moved or the rows were last built. A long list is rebuilt for new data only after a pause
+    /// from this time.
     stirred_at: Time,
 }
 
@@ -81,9 +83,10 @@ pub struct ChooserState {
 enum RowsAge {
     /// The rows were built for a different input text.
     Outdated,
-    /// The rows were just built, and their build dates may still have to be requested.
+    /// The rows were just built, and the build dates of their images may not have been requested yet.
     New,
-    /// The build dates of a long list were requested, so they are not checked again on every key press.
+    /// The list is long, and the build dates of its images have been requested. Key presses therefore skip the search
+    /// for missing dates.
     Asked,
 }
 
@@ -93,7 +96,8 @@ enum TypedText {
     /// The text is the invalid pin that the chooser was opened with. The first typed letter replaces the text.
     Offered,
     Open,
-    /// The operator submitted the text before the registry had resolved it.
+    /// The operator submitted the text while the registry was still looking it up. The choice takes effect when the
+    /// answer arrives.
     Entered,
 }
 
@@ -143,8 +147,8 @@ impl ChooserState {
         &model.clusters[self.request.target.cluster]
     }
 
-    /// Returns the index of the row under the cursor. `None` if no row is a safe default and the operator has not moved
-    /// the cursor.
+    /// Returns the index of the row under the cursor. There is no cursor (`None`) if the operator has not moved it and
+    /// no image is safe to preselect.
     fn at(&self) -> Option<usize> {
         self.moved_to.as_deref().and_then(|id| self.choices.position(id)).or(self.choices.start)
     }
@@ -166,8 +170,8 @@ impl ChooserState {
         ListState { at: self.at().unwrap_or(0), top: self.top }
     }
 
-    /// Returns the areas of the input line and of the table below. The table keeps its height while tags arrive or are
-    /// filtered.
+    /// Returns the areas of the input line and of the table below. The table always gets its full height, so that the
+    /// layout stays still while tags arrive or are filtered.
     fn layout(model: &Model) -> (Rect, Panes) {
         let mut panes = model.panes(usize::MAX, 0);
         (panes.table.take_top(1), panes)
@@ -224,8 +228,8 @@ impl ChooserState {
             && self.chosen().is_some_and(|choice| matches!(choice.source, ChoiceSource::Typed))
     }
 
-    /// Resolves text that was submitted before the registry answered. Returns `None` if there is no such text, or the
-    /// answer is still missing.
+    /// Returns the action for an image that the operator submitted while the registry was still looking it up. Returns
+    /// `None` if nothing was submitted, or the registry has not answered yet.
     pub(crate) fn take_entered(&mut self, model: &Model) -> Option<Resolution> {
         if self.typed != TypedText::Entered || self.is_waiting() {
             return None;

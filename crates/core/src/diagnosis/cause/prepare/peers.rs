@@ -37,12 +37,12 @@ pub(in crate::diagnosis::cause) fn peer<'a>(
     }
 }
 
-/// Returns a time at which a service was not yet crashing: the time of a deploy that Docker completed, or the earliest
-/// possible start of the crash loop.
+/// Returns a time at which the failing service was not yet crashing: the time of a deploy that Docker completed, or the
+/// earliest possible start of the crash loop.
 ///
-/// The earliest start is estimated from Docker's version indexes, because each crash causes several writes to the
-/// managers' store. The index gap between the `used` service and the oldest known crash limits how many crashes Docker
-/// can have forgotten.
+/// Docker forgets old tasks, so the start of the loop has to be estimated. Each crash causes several writes to the
+/// managers' store, which raise the version index. The gap in indexes between the dependency `used` and the oldest
+/// known crash therefore limits how many crashes Docker can have forgotten.
 fn worked_at(trouble: &Trouble<'_>, used: &UsedService<'_>) -> Option<Time> {
     let completed = trouble.deploy.as_ref().filter(|_| trouble.passed_monitor()).map(|deploy| deploy.at);
     let Some((server, first)) = used.service.zip(trouble.failures.last()) else { return completed };
@@ -56,8 +56,8 @@ fn worked_at(trouble: &Trouble<'_>, used: &UsedService<'_>) -> Option<Time> {
     earliest.max().max(completed)
 }
 
-/// Lists the other clients of a service that was deployed or restarted. The list is empty if the service is down,
-/// because an outage is judged without regard to other clients.
+/// Lists the other services that depend on `used`, if `used` was deployed or restarted. The list is empty if `used` is
+/// down, because an outage is judged without regard to other clients.
 pub(in crate::diagnosis::cause) fn other_clients<'a>(
     complaint: &Complaint<'_, 'a>,
     used: &UsedService<'a>,

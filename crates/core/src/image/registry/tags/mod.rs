@@ -128,8 +128,8 @@ impl TagCandidate {
         is_same && ImageRef::parse(&self.text).is_ok_and(|own| own.same_repository(image))
     }
 
-    /// True if only the version manifest lists the image, and the repository being listed is not known to have the
-    /// image.
+    /// True if the image comes only from pgEdge's version manifest (its list of published images): the image is in
+    /// another repository, or the registry does not list its tag.
     pub fn is_upstream(&self) -> bool {
         self.is_elsewhere || self.listed == Some(false)
     }
@@ -234,7 +234,7 @@ impl CandidateInput<'_> {
         })
     }
 
-    /// True if the services have or had the tag of `image` with a digest other than `digest`.
+    /// True if the tag of `image` has moved: the services run or ran the same tag with a digest other than `digest`.
     fn has_moved(&self, image: &ImageRef, digest: Option<&Digest>) -> bool {
         let is_other = |other: &ImageRef| other.digest.as_ref().zip(digest).is_some_and(|(other, now)| other != now);
         let mut known = self.runs.iter().chain(self.ran).chain(self.failed);
@@ -311,8 +311,8 @@ pub struct ProposalInput<'a> {
     pub runs: Option<&'a ImageRef>,
 }
 
-/// Returns the manifest's image of a component for the requested version, then its stable images for newer
-/// versions of the same major, newest first.
+/// Returns the images that pgEdge's version manifest lists for a component, such as PostgreSQL. The image for the
+/// requested version comes first, followed by the stable images for newer versions of the same major, newest first.
 ///
 /// If the version is unknown, the result is empty: the manifest's default is never used instead.
 pub fn proposals(manifest: &VersionManifest, component: &str, wish: &ProposalInput<'_>) -> Vec<ProposedImage> {
@@ -382,17 +382,18 @@ impl ParsedTag {
 
 type NewestFirst<'a> = Reverse<(Option<Place>, NaturalOrder<'a>)>;
 
-/// The sort key for commit tags: the newest build first. Among tags without a build time, tags that the services had
-/// come first, then the tags that the registry lists last.
+/// The sort key for commit tags, which puts the newest build first. Among tags without a build time, those that the
+/// services have used come first. The rest follow in the reverse of the registry's order.
 type LatestBuilt = Reverse<(Option<Time>, bool, usize)>;
 
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 enum TagRank<'a> {
-    /// An image that the version manifest proposes, ordered by position among the proposals.
+    /// An image that pgEdge's version manifest recommends. The number is the image's position among the
+    /// recommendations.
     Proposed(usize),
     /// A tag that matches the repository's pattern in `[tag_patterns]`, newest first.
     Patterned(Reverse<Vec<u64>>),
-    /// A commit tag with the same form as the running tag, such as `sha-…`.
+    /// A tag that names a Git commit in the same way as the running tag does, such as `sha-…`.
     KinCommit(LatestBuilt),
     /// A tag with the same major version, variant and precision as the running tag, newest first. A release candidate
     /// counts as older than its release.
@@ -410,8 +411,8 @@ enum TagRank<'a> {
     Other(String, NewestFirst<'a>),
     /// Any other commit tag. These rank low because there may be thousands, which would bury every tag after them.
     Commit(LatestBuilt),
-    /// An image that the version manifest proposes but the repository does not have, ordered by position among the
-    /// proposals.
+    /// An image that pgEdge's version manifest recommends, but that the repository does not have. The number is the
+    /// image's position among the recommendations.
     Upstream(usize),
 }
 

@@ -3,8 +3,8 @@
 use crate::plan::{Note, ObjectStep, ProposedSite, Step, StepAction, StepKind};
 use crate::planner::Draft;
 
-/// Adds a step that verifies each site. If the deploy changes nothing, a site that has just responded correctly needs
-/// no step.
+/// Adds a step for each website that must work after the deploy. If the deploy changes nothing, a website that has just
+/// responded correctly needs no step.
 pub(super) fn add(draft: &mut Draft<'_>, sites: &[ProposedSite]) {
     let is_idle = draft.steps.iter().all(|step| step.action == StepAction::None);
     for site in sites.iter().filter(|site| !is_idle || site.fault.is_some()) {

@@ -25,8 +25,8 @@ pub struct MemberRule {
     pub cluster: Vec<MemberService>,
     /// True if the plan expects a switchover before the step.
     pub switches_over: bool,
-    /// True if Patroni responded when the plan was made. An operator may continue without Patroni only if this is
-    /// false.
+    /// True if Patroni responded when the plan was made. In that case, the operator cannot choose to continue without
+    /// Patroni later.
     #[serde(rename = "reached")]
     pub was_reached: bool,
     /// True if the plan warns that Patroni cannot be reached.
@@ -46,7 +46,7 @@ pub struct MemberRule {
 }
 
 impl MemberRule {
-    /// Returns the member's db node; `None` unless the member is a pgEdge instance.
+    /// Returns the name of the member's pgEdge db node, such as `n1`. `None` unless the member is a pgEdge instance.
     pub fn db_node(&self) -> Option<&str> {
         self.cluster.first()?.db_node.as_deref()
     }
@@ -97,11 +97,12 @@ impl PlannedRole {
 pub enum StopDecision {
     /// The member may stop. The text describes the consequence, if there is one.
     Clear(Option<&'static str>),
-    /// The step of this other member has to run first.
+    /// Another member, which this service runs, has to be updated first.
     First(ServiceId),
     /// A switchover has to happen first. Each service comes with its Patroni name, and the best candidate is first.
     SwitchOver { leader: (ServiceId, String), candidates: Vec<(ServiceId, String)> },
-    /// Wait to see whether the primary is crashing. If it is, the rollback has to start with the primary.
+    /// It is too early to tell whether the primary is crashing, so the step waits. If the primary is crashing, the
+    /// rollback has to start with the primary.
     Unsettled(&'static str),
     /// The member must not stop while this problem lasts.
     Blocked(Code, Problem),

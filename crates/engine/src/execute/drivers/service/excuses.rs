@@ -16,12 +16,12 @@ use crate::execute::watch::Watch;
 pub(crate) struct Excused {
     /// The most recent crash that the deploy tolerated.
     pub crash: Option<Problem>,
-    /// The index of the step that the last tolerated crash is attributed to: the crashed task may need that step's
-    /// service.
+    /// The index of the step whose service the crashed task may have been waiting for, as of the last tolerated crash.
     pub awaited: Option<usize>,
-    /// The boot-clock time from which the stuck limit counts. `None` means the start of the watch.
+    /// When the time limit for tolerating crashes started, as time since boot. `None` means that it started when
+    /// pinnace began to watch the step.
     since: Option<Duration>,
-    /// True once a crash could not be excused. Later crashes are then not excused either.
+    /// True once the deploy has met a crash that it cannot tolerate. No later crash is tolerated either.
     is_over: bool,
 }
 

@@ -181,7 +181,7 @@ fn dots(planned: &Step, step: &StepProgress) -> StyledText {
     }
 }
 
-/// Returns the sign and the text for a step's progress column.
+/// Returns the status symbol and the text for a step's progress column.
 fn status(seen: &ShownChange<'_>, at: usize, planned: &Step, is_going_on: bool) -> StepStatus {
     let (Some(plan), Some(step)) = (seen.plan, seen.progress.steps.get(at)) else {
         return StepStatus { sign: ("?", StyleRole::Unknown), text: Vec::new() };

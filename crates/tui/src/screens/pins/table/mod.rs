@@ -36,17 +36,19 @@ pub struct PinTable {
     pub(super) cluster: ClusterId,
     pub(super) drafts: BTreeMap<GroupKey, EditedPins>,
     pub(super) rows: Vec<PinRow>,
-    /// True on the refresh screen, where the table covers all groups.
+    /// True if the table covers all groups, as on the screen that updates many services at once (the console's
+    /// `pinnace refresh`).
     pub(super) is_of_all_groups: bool,
     pub(super) scroll: ListState,
     pub(super) survey: UpdateFinder,
     /// The available updates for each row, keyed by the row's first service.
     pub(super) newer: BTreeMap<ServiceId, Outdated>,
-    /// The reasons why a refresh would skip some services.
+    /// The reasons why `pinnace refresh` would skip some services.
     pub(super) remarks: Vec<Remark>,
     /// The largest kind of update that is offered by default, such as a patch release.
     usual_level: Level,
-    /// The kind of update that the operator chose for a service, overriding `usual_level`.
+    /// The size of update, such as minor or major, that the operator chose for individual services in place of
+    /// `usual_level`.
     levels: BTreeMap<ServiceId, Level>,
 }
 
@@ -95,15 +97,15 @@ impl PinTable {
         self.newer.get(row.services.first()?)
     }
 
-    /// Returns the most important reason why a refresh would skip the service with this name.
+    /// Returns the most important reason why `pinnace refresh` would skip the service with this name.
     pub(super) fn remark(&self, service: &str) -> Option<&Remark> {
         self.remarks
             .iter()
             .find(|remark| remark.kind != RemarkKind::Note && remark.services.iter().any(|name| name == service))
     }
 
-    /// Returns a row's selected update: the operator's choice, or else the newest update within the default level, or
-    /// else the smallest update.
+    /// Returns the update that is selected for a row. Unless the operator has chosen one, this is the newest update no
+    /// larger than `usual_level`, or else the smallest available update.
     pub(super) fn offer(&self, row: &PinRow) -> Option<&Offer> {
         let outdated = self.outdated(row)?;
         let chosen = self.levels.get(&outdated.service).and_then(|level| outdated.offer(*level));
@@ -129,7 +131,8 @@ impl PinTable {
         self.drafts.get(&row.group).is_some_and(|text| row.is_edited(text))
     }
 
-    /// Returns the goal that applies a group's draft, with each edited row named as an explicit pin.
+    /// Returns the goal that applies a group's edited pins. Each edited row is treated like a `--pin` option on the
+    /// command line.
     pub(super) fn goal(&self, world: &World, group: &GroupKey) -> Option<Goal> {
         let text = self.drafts.get(group)?;
         let edited = self.rows.iter().filter(|row| row.group == *group && row.is_edited(text));
@@ -154,8 +157,8 @@ impl PinTable {
         wants
     }
 
-    /// Returns the edits that pin the selected row's image on all rows that use the same repository. A database's nodes
-    /// and instances inherit the image instead of getting their own pins.
+    /// Returns the edits that pin the selected row's image on all rows that use the same repository. The rows of pgEdge
+    /// db nodes and instances have their pins cleared instead, so that they inherit the database's image.
     pub(super) fn same_tag_edits(&self, model: &Model) -> Vec<(PinScope, Option<String>)> {
         let world = &model.clusters[self.cluster].world;
         let Some((row, text)) = self.row().and_then(|row| Some((row, self.drafts.get(&row.group)?))) else {
@@ -239,8 +242,8 @@ impl PinTable {
 
     /// Sets or clears a row's pin.
     ///
-    /// Choosing an offered update counts as an edit even if the pin already names that image. The tag may have a new
-    /// digest, or a deploy may have replaced the image.
+    /// Choosing an offered update counts as an edit even if the pin already names that image, because the tag may have
+    /// a new digest, or a deploy may have replaced the image.
     pub(super) fn write(&mut self, model: &Model, row: &PinRow, image: Option<&str>) {
         let mut offers = self.outdated(row).into_iter().flat_map(|outdated| &outdated.offers);
         let is_pinned = self.drafts.get(&row.group).is_some_and(|text| row.own_pin(&text.in_force) == image);

@@ -21,7 +21,8 @@ pub struct PinRow {
     pub depth: usize,
     /// The scope under which a new pin for this row is written.
     pub key: PinScope,
-    /// All pin scopes that refer to this row, the strongest first. `above` has the scopes that the row inherits from.
+    /// The scopes under which a pin belongs to this row itself, in order of precedence. Inherited pins have the scopes
+    /// in `above`.
     own: Vec<PinScope>,
     above: Vec<PinScope>,
     pub services: Vec<ServiceId>,
@@ -105,7 +106,8 @@ impl PinRow {
         self.own.iter().find_map(|key| doc.pins.get(key)).map(String::as_str)
     }
 
-    /// True if the row's pin differs from the current pin, or has an edit that the text cannot show.
+    /// True if the operator has edited the row's pin. This includes edits that leave the TOML text unchanged, such as
+    /// moving to a new digest of the same tag.
     pub fn is_edited(&self, text: &EditedPins) -> bool {
         self.own_pin(&text.doc) != self.own_pin(&text.in_force) || self.own.iter().any(|key| text.named.contains(key))
     }
