@@ -283,8 +283,9 @@ impl Guard<'_> {
         self.settings.locked_by.clone().map(Need::Locked).or(is_read_only.then_some(Need::ReadOnly))
     }
 
-    /// Returns the unmet need for a journal write outside a change, such as a repair or the record of an external
-    /// deploy. `named` is the cluster name that the operator confirmed.
+    /// Checks a write to the journal that is not part of a change, such as repairing the journal or recording an
+    /// external deploy. Returns the requirement that prevents the write, if any. `named` is the cluster name that the
+    /// operator confirmed.
     ///
     /// A protected cluster requires no reason here, because such a write cannot store a reason.
     pub fn journal_need(self, named: Option<&str>) -> Option<Need> {

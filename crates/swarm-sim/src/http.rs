@@ -24,7 +24,7 @@ pub struct HttpRequest {
     pub path: String,
     /// The segments of the path, decoded.
     pub parts: Vec<String>,
-    /// The query parameters, decoded.
+    /// The query parameters, with their percent-encoding removed.
     pub query: BTreeMap<String, String>,
     pub headers: HeaderMap,
     pub body: Bytes,

@@ -172,16 +172,18 @@ pub fn not_taken_over(change: &str, refusal: TakeoverRefusal) -> Failure {
     Failure::new(Exit::Choice, why, hint)
 }
 
-/// Marks a run that takes over an unfinished change without `resume`, as the next deploy or refresh does.
+/// Indicates that a command other than `pinnace resume` is taking over an unfinished change, as the next deploy or
+/// `pinnace refresh` does.
 #[derive(Clone, Copy)]
 pub struct Rerun {
-    /// The version of the change's ticket at which its owner stopped showing signs of life. `None` if the owner was not
-    /// found silent.
+    /// The version index of the change's ticket (its progress in the journal) when the owner was found to be
+    /// unresponsive. `None` if the owner was not found to be unresponsive.
     silent_at: Option<u64>,
 }
 
 impl Rerun {
-    /// Prepares the takeover. `rested` is the unfinished change's ticket, as last read after waiting for its owner.
+    /// Prepares the takeover. `rested` is the unfinished change's progress in the journal, as last read after waiting
+    /// for the process that owns the change.
     pub fn after(rested: Option<&ChangeTicket>) -> Self {
         Self { silent_at: rested.filter(|ticket| ticket.labels.question().is_none()).map(|ticket| ticket.index) }
     }

@@ -83,7 +83,8 @@ pub(super) fn print(
     hints(session, status, world, only);
 }
 
-/// Prints the text output of `node ls`. Services appear only as a count, and only if they cause exit code 1.
+/// Prints the text output of `node ls`. If any services have problems that cause exit code 1, their number is printed
+/// too.
 pub(super) fn print_nodes(session: &Session, status: &StatusOutput, conditions: &[String], world: &World) {
     let mut document = Document::default();
     document.table(nodes(world, true));
@@ -325,8 +326,8 @@ fn add_symptom(
     lines
 }
 
-/// Prints hints about rolled-back revisions that are running again, drift, leftover canary holds and unfinished
-/// changes.
+/// Prints hints about rolled-back revisions that are running again, drift from the pins, update delays that a canary
+/// left behind, and unfinished changes.
 fn hints(session: &Session, status: &StatusOutput, world: &World, only: Option<&GroupKey>) {
     let out = &session.out;
 

@@ -8,7 +8,7 @@ use crate::text::command::Command;
 #[derive(Clone, Default, PartialEq, Eq, derive_more::Debug)]
 #[debug("..")]
 pub struct ServiceEffect {
-    /// How the change broke the service. `None` unless the service worked before and is harmed by the change.
+    /// How the change broke the service. `None` if the change did no harm, or if the service was already failing.
     pub harm: Option<Harm>,
     /// The indexes of the steps that did the harm.
     pub culprits: Vec<usize>,
@@ -18,7 +18,8 @@ pub struct ServiceEffect {
     pub repair: Option<Repair>,
     /// True if the revision that the deploy replaced was failing too, so a rollback would not help.
     pub follows_errors: bool,
-    /// True if the service stopped logging errors during the watch, although its tasks were not replaced.
+    /// True if the service stopped logging errors while pinnace watched the change's effects, although its tasks were
+    /// not replaced.
     pub has_gone_quiet: bool,
     /// Other problems and gaps in the evidence, such as a log that could not be read.
     pub warnings: Vec<String>,
@@ -109,7 +110,7 @@ impl ServiceEffect {
 pub struct NewError {
     pub text: String,
     pub count: usize,
-    /// True if the logs of the old tasks were read, and do not contain this error.
+    /// True if the error is confirmed to be new: the logs of the old tasks were read, and do not contain it.
     pub is_compared: bool,
     /// True if the change replaced the service's tasks.
     pub is_of_new_tasks: bool,
@@ -148,7 +149,7 @@ pub struct Repair {
 pub enum RepairEnd {
     Helped,
     Failed,
-    /// Too few requests or too little time have passed to tell, or the remaining errors are too few to flag the
-    /// service.
+    /// The evidence is inconclusive. For example, there has been too little time or traffic to tell, or the service
+    /// still logs errors, but too few to count as failing.
     Unknown,
 }

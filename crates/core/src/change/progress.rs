@@ -56,11 +56,12 @@ pub struct StepProgress {
     pub checked: Option<String>,
     /// How long the new tasks are watched. Set only if they replace tasks that were crashing.
     pub watch: Option<Duration>,
-    /// Why it is too early to tell whether the step has stopped the earlier crashes.
+    /// If the service was crashing before the step, explains why it is too early to say that the crashes have stopped.
     pub doubt: Option<String>,
     /// True if the step was done, but has been reopened and is being watched again.
     pub has_relapsed: bool,
-    /// The names of the services that this step broke, according to the final watch of the change.
+    /// The names of the services that this step broke. These are found at the end of the change, when pinnace checks
+    /// whether any service is worse off.
     pub(crate) harmed: BTreeSet<String>,
     pub marks: BTreeSet<StepMark>,
     /// The directions (update, rollback) in which a new task of this step was seen to crash.
@@ -91,8 +92,8 @@ impl StepProgress {
         self.state == StepState::Done && self.doubt.is_some()
     }
 
-    /// True if the step must not be shown as a success even when done. Either the step broke a service, or its new spec
-    /// only remains because the rollback failed.
+    /// True if the step must not be shown as a success, even if its state is done. Either the step broke a service, or
+    /// the step's rollback failed and the new spec was applied again.
     pub fn is_no_success(&self) -> bool {
         !self.harmed.is_empty() || self.has_returned()
     }
@@ -134,14 +135,14 @@ pub struct Progress {
     pub asking: Option<Question>,
     /// The question that was open when the change was detached.
     left_open: Option<Question>,
-    /// Why the change halted on its own. Cleared when an operator's command answers the question.
+    /// The question with which the change halted itself to wait for an operator. Cleared when an operator answers.
     pub halt: Option<OpenQuestion>,
     pub answered: BTreeSet<ChangeRisk>,
-    /// The index of a step that must run before all others.
+    /// The index of a step that should run next, ahead of the plan's order. Cleared when any step changes its state.
     pub(super) preferred: Option<usize>,
     /// The problem that delays the change; empty if there is none.
     pub trouble: String,
-    /// Describes what the final watch of the change is waiting for; empty if it is not waiting.
+    /// What the final check for harmed services is waiting for; empty if that check is not waiting.
     pub awaited: String,
     /// How the change has affected each watched service, by service name.
     pub effects: BTreeMap<String, ServiceEffect>,
@@ -149,7 +150,7 @@ pub struct Progress {
     pub lost: Option<String>,
     /// The outcome and its summary line; `None` before the end.
     pub ended: Option<(ChangeState, String)>,
-    /// The number of the release that was stored after the change.
+    /// The number of the release (a snapshot of the group's specs) that was stored after the change.
     pub release: Option<u64>,
     pub ordered_back: bool,
     /// True once all steps that have begun are to be rolled back.
@@ -160,7 +161,7 @@ pub struct Progress {
     given_up: Option<usize>,
     /// The indexes of the steps whose rollback failed.
     pub not_back: BTreeSet<usize>,
-    /// An operator's command that has not been carried out yet.
+    /// A command that an operator gave to the running change, such as stop, and that has not been carried out yet.
     pub order: Option<OperatorCommand>,
     /// True if a step has completed since the last question. Step mode pauses when this is set.
     pub stepped: bool,
@@ -197,7 +198,8 @@ impl Progress {
         self.steps.get(step).map_or(HoldState::None, |step| step.hold)
     }
 
-    /// True if a step other than the held one may have its new spec, so a rollback would undo more than the canary.
+    /// True if a rollback would undo more than the canary, because a step other than the canary's may have been applied
+    /// too.
     pub fn has_applied_more_than_canary(&self) -> bool {
         (0..self.steps.len()).any(|at| self.carries(at) && self.held() != Some(at))
     }
@@ -207,8 +209,8 @@ impl Progress {
         self.steps.iter().position(|step| step.hold.stands() && step.state == StepState::Updating)
     }
 
-    /// True if the change is rolling back, so that no step may go forward. False while a step is being applied again
-    /// after a failed rollback.
+    /// True if no step may be applied, because the change is rolling back. The exception is a step whose rollback
+    /// failed: while its new spec is being applied again, the result is false.
     pub fn stops_going_forward(&self) -> bool {
         let is_returning =
             |step: &StepProgress| step.has_returned() && step.direction == Direction::Forward && step.ended.is_none();
@@ -369,8 +371,8 @@ impl Progress {
         }
     }
 
-    /// Returns the change's start time if any step other than `own` has begun and may have made its service
-    /// unavailable. If the old tasks of step `own` crashed after that time, the change itself may be the cause.
+    /// Returns the change's start time if a step other than `own` has begun and may have interrupted a service. If the
+    /// old tasks of step `own` crashed after that time, that interruption may be the cause.
     pub fn disturbing_since(&self, plan: &Plan, own: usize) -> Option<Time> {
         let mut others = plan.active().filter(|(at, step)| *at != own && step.disturbs());
         self.begun.filter(|_| others.any(|(at, _)| self.state(at) != StepState::Untouched))
@@ -386,7 +388,8 @@ impl Progress {
         self.effects.iter().find(|(_, effect)| effect.is_unrepaired()).map(|(name, _)| name.as_str())
     }
 
-    /// True if a finished step was not watched long enough to prove that earlier crashes have stopped.
+    /// True if any step replaced crashing tasks and is done, but was not watched long enough to prove that the crashes
+    /// have stopped.
     pub fn is_too_early(&self) -> bool {
         self.steps.iter().any(StepProgress::is_too_early)
     }

@@ -19,7 +19,7 @@ pub struct ExternalDeploy {
     pub record: ChangeId,
     pub service_id: ServiceId,
     pub service: String,
-    /// The name of the group member that the service belonged to.
+    /// The service's name within its group, such as `api` for `shop_api`.
     pub member: String,
     /// The host names of the nodes that ran the service's tasks, joined by commas.
     pub node: String,
@@ -40,7 +40,7 @@ pub struct ExternalDeploy {
 }
 
 impl ExternalDeploy {
-    /// Converts the observation to the plan step that stores it in a record.
+    /// Converts the observation to a plan step that does nothing. The journal stores an external deploy in this form.
     pub(crate) fn unit(&self) -> Step {
         let image = SpecImage { image: self.editable_fields.image.clone(), digest: self.digest.clone() };
         let mut extra = UnknownKeys::new();

@@ -40,8 +40,8 @@ pub struct ChangeEntry {
 }
 
 impl ChangeEntry {
-    /// Creates the entry for a newly read ticket. If `old` is an entry for the same change, its record is kept. `now`
-    /// is `None` if the swarm leader's clock is unknown.
+    /// Creates the entry for a newly read ticket (a change's progress in the journal). If `old` is an entry for the
+    /// same change, its already loaded record is reused. `now` is `None` if the swarm leader's clock is unknown.
     fn new(ticket: ChangeTicket, old: Option<Self>, now: Option<Time>) -> Self {
         let old = old.filter(|old| old.ticket.change == ticket.change);
         let owner = match &old {
@@ -71,8 +71,8 @@ impl ChangeEntry {
         if self.ticket.is_foreign() { "newer" } else { self.ticket.labels.state.label() }
     }
 
-    /// Returns `none` if an unfinished change has no owner, and `unresponsive` if its owner shows no sign of life.
-    /// Returns `None` for all other changes.
+    /// Returns a word for why no process is carrying out an unfinished change: `"none"` if the change has no owner, or
+    /// `"unresponsive"` if the owner shows no sign of life. Returns `None` for all other changes.
     pub fn missing_owner(&self) -> Option<&'static str> {
         match self.owner {
             _ if self.ticket.is_foreign() || self.ticket.labels.state.is_terminal() => None,
@@ -87,13 +87,14 @@ impl ChangeEntry {
         matches!(self.ticket.labels.state, ChangeState::Failed | ChangeState::RolledBackByUser | ChangeState::Abandoned)
     }
 
-    /// Returns whether the step at this index caused the change to fail. Returns `None` if the record is unread, or if
-    /// the ticket does not mark failed steps, because the plan runs only one step at a time.
+    /// Returns whether the step at this index caused the change to fail. Returns `None` if the change's plan has not
+    /// been read, or if the plan runs one step at a time, in which case the journal does not mark failed steps.
     pub(crate) fn is_culprit(&self, step: usize) -> Option<bool> {
         self.record.as_ref()?.plan.names_culprits().then(|| self.ticket.labels.has_mark(step, StepMark::Culprit))
     }
 
-    /// True if the change has ended and may have rolled something back, judging by its ticket alone.
+    /// True if the change has ended and may have rolled something back. Uses only the change's ticket (its progress),
+    /// so the plan need not be read.
     pub(crate) fn may_have_gone_back(&self) -> bool {
         match self.ticket.labels.state {
             ChangeState::Failed | ChangeState::RolledBackByUser | ChangeState::Partial => true,
@@ -107,8 +108,8 @@ impl ChangeEntry {
         self.step_state(step) == StepState::RolledBack && !self.ticket.labels.is_refused(step)
     }
 
-    /// Returns a step's state, considering only which spec the service has. A rollback whose tasks failed counts as
-    /// rolled back, because the old spec was still restored.
+    /// Returns a step's state for callers that only need to know which spec the service has. A rollback whose tasks
+    /// failed counts as rolled back, because the old spec was still restored.
     pub(crate) fn spec_state(&self, step: usize) -> StepState {
         let has = |mark| self.ticket.labels.has_mark(step, mark);
         match self.step_state(step) {
@@ -151,16 +152,16 @@ pub struct UnreadableRecord {
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct GroupHistory {
     entries: BTreeMap<u64, ChangeEntry>,
-    /// The changes whose records do not exist. These records are not requested again.
+    /// The changes whose record (the stored plan) is missing from the journal. These records are not requested again.
     gone: BTreeSet<ChangeId>,
     /// The records that exist but cannot be read, by change id.
     unreadable: BTreeMap<ChangeId, UnreadableRecord>,
-    /// The tickets that point to a record of another change, by ticket number. Each value has the change id that the
-    /// ticket names.
+    /// The changes whose ticket points to the record (the stored plan) of a different change, by change number. Each
+    /// value includes the change id from the ticket.
     misplaced: BTreeMap<u64, (ChangeId, UnreadableRecord)>,
     /// The group's external deploys, newest first. `None` until they have been read.
     seen: Option<Vec<ExternalDeploy>>,
-    /// The images that each service has had, according to the local log.
+    /// The images that each service has had, according to the log that pinnace keeps on this machine.
     known_here: BTreeSet<(ServiceId, String)>,
 }
 
@@ -172,13 +173,14 @@ impl GroupHistory {
         step.is_some_and(|step| step.image.track_record.is_job) || seen.is_some_and(|seen| seen.is_job)
     }
 
-    /// Adds or replaces a ticket that was read at `now`. A record that is already known for the same change is kept.
+    /// Adds or updates a change from its ticket (its progress in the journal), which was read at `now`. The change's
+    /// record is kept if it is already loaded.
     pub(crate) fn learn_ticket(&mut self, ticket: ChangeTicket, now: Option<Time>) {
         let old = self.entries.remove(&ticket.seq);
         self.entries.insert(ticket.seq, ChangeEntry::new(ticket, old, now));
     }
 
-    /// Adds or replaces a ticket, and marks its owner as unresponsive.
+    /// Adds or updates a change from its ticket, and marks the process that owns the change, if any, as unresponsive.
     pub(crate) fn learn_silence(&mut self, ticket: ChangeTicket, now: Option<Time>) {
         let seq = ticket.seq;
         self.learn_ticket(ticket, now);
@@ -197,7 +199,8 @@ impl GroupHistory {
         }
     }
 
-    /// Replaces all of the group's tickets with those read at `now`. Changes that no longer have a ticket are dropped.
+    /// Replaces the list of changes with `tickets`, a complete listing from the journal that was read at `now`. Changes
+    /// that are not listed are dropped.
     pub(crate) fn learn_all(&mut self, tickets: Vec<ChangeTicket>, now: Option<Time>) {
         let mut old = std::mem::take(&mut self.entries);
         for ticket in tickets {
@@ -245,8 +248,9 @@ impl GroupHistory {
         self.unreadable.get(change).or_else(misplaced)
     }
 
-    /// Replaces the group's external deploys with `seen`, which must combine all sources. `known_here` lists the images
-    /// that each service has had, according to the local log.
+    /// Replaces the list of the group's deploys by other tools with `seen`, which must be the complete list.
+    /// `known_here` lists the images that each service has had, according to the log that pinnace keeps on this
+    /// machine.
     pub(crate) fn learn_sightings(&mut self, mut seen: Vec<ExternalDeploy>, known_here: BTreeSet<(ServiceId, String)>) {
         self.known_here = known_here;
         seen.sort_by(|one, other| (other.at, &other.record).cmp(&(one.at, &one.record)));
@@ -258,13 +262,13 @@ impl GroupHistory {
         self.seen.iter().flatten()
     }
 
-    /// Iterates over the images that each service has had, according to the local log. Empty until the log has been
-    /// read.
+    /// Iterates over the images that each service has had, according to the log that pinnace keeps on this machine.
+    /// Empty until that log has been read.
     pub(crate) fn known_here(&self) -> impl Iterator<Item = &(ServiceId, String)> {
         self.known_here.iter()
     }
 
-    /// True once the group's external deploys have been read.
+    /// True once the list of the group's deploys by other tools has been loaded.
     pub(crate) fn knows_sightings(&self) -> bool {
         self.seen.is_some()
     }
@@ -282,7 +286,8 @@ impl GroupHistory {
         self.entries.values().next_back()
     }
 
-    /// Returns the newest change that began and has ended. This change is rolled back if the operator names no other.
+    /// Returns the newest change that has ended, skipping changes that never began. This is the change that a rollback
+    /// undoes by default.
     pub fn newest_ended(&self) -> Option<&ChangeEntry> {
         self.newest_first().find(|entry| entry.ticket.labels.state.is_terminal() && !entry.ticket.is_unbegun())
     }

@@ -7,19 +7,22 @@ use crate::text::clean;
 const SUDO_BY: &str = "(sudo by ";
 const BEGUN_BY: &str = ", begun by ";
 
-/// Names a `user` whose rights `caller` obtained with `sudo`.
+/// Formats the operator's name for the journal when `caller` ran pinnace as `user` through `sudo`, such as
+/// `root (sudo by ann)`.
 pub fn operator_with_sudo(user: &str, caller: &str) -> String {
     format!("{user} {SUDO_BY}{caller})")
 }
 
-/// Names the operator `by` after a takeover, as in "bob, begun by alice". `before` is the ticket's previous text.
+/// Formats the operator's name for the journal after `by` has taken over a change, such as `bob, begun by alice`.
+/// `before` is the name that was stored until then.
 pub fn operator_after_takeover(by: &str, before: &str) -> String {
     let by = clean(by);
     let first = before.rsplit_once(BEGUN_BY).map_or(before, |(_, first)| first);
     if first == by || first.is_empty() { by } else { format!("{by}{BEGUN_BY}{first}") }
 }
 
-/// Shortens the text to a user name. The caller of `sudo` is preferred if there is one.
+/// Extracts the user name from the operator text `by` in the journal. With `sudo`, this is the invoking user:
+/// `root (sudo by ann)` gives `ann`.
 pub fn operator_name(by: &str) -> String {
     let caller = by.split_once(SUDO_BY).map(|(_, rest)| rest);
     clean(caller.unwrap_or(by).split([' ', ',', ')']).next().unwrap_or_default())

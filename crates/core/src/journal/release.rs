@@ -17,9 +17,9 @@ use crate::timeline::Workload;
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum SpecStanding {
-    /// The service was unhealthy, or its probe had not been run.
+    /// The service was unhealthy, or its labels define a probe that pinnace had not run.
     Unproven,
-    /// The service was scaled to 0, or none of its runs had ended yet.
+    /// The service was scaled to 0, or was a one-off or periodic service that had not completed a run yet.
     Idle,
     Worked,
 }
@@ -32,7 +32,7 @@ pub struct SpecOutline {
     pub name: String,
     /// The service's name without the stack prefix.
     pub short_name: String,
-    /// A fingerprint that is equal for specs that differ only in their replica count and forced restarts.
+    /// A fingerprint for comparing specs. It ignores the replica count and forced restarts.
     pub state: Fingerprint,
     pub editable_fields: EditableFields,
     /// The image as it was written in the stack file.
@@ -64,7 +64,7 @@ impl ReleasedService {
 pub struct Release {
     pub number: u64,
     pub stored: Option<Time>,
-    /// When the group most recently changed to the specs in this release, for example through a deploy or a rollback.
+    /// When the group last switched to this release's specs, for example through a deploy or a rollback.
     pub reached: Option<Time>,
     pub by: String,
     /// The release's services, sorted by name for binary search.
@@ -76,7 +76,8 @@ impl Release {
         self.services.binary_search_by_key(&name, |service| &service.spec.name).ok().map(|at| &self.services[at])
     }
 
-    /// Returns the standing that the release recorded for `spec`, or `None` if the release does not contain that spec.
+    /// Returns whether `spec` was known to work when this release was stored, or `None` if the release does not contain
+    /// that spec.
     pub(crate) fn standing_of(&self, spec: &SpecOutline) -> Option<SpecStanding> {
         self.service(&spec.name).filter(|own| own.spec.state == spec.state).map(|own| own.standing)
     }
@@ -147,7 +148,8 @@ impl GroupReleases {
         self.kept.iter().find(|release| release.number == number)
     }
 
-    /// Sets `crashed_later` on exactly the released services that `marks` lists.
+    /// Sets `crashed_later` for each service of a release that `marks` lists, and clears the flag for all other
+    /// services.
     pub fn mark(&mut self, marks: &BTreeSet<CrashMark>) {
         for release in &mut self.kept {
             for service in &mut release.services {
@@ -157,8 +159,8 @@ impl GroupReleases {
         }
     }
 
-    /// Returns the most recently active release that would restore a service in `scope`. Skips releases in which the
-    /// spec of any service in `scope` later went into a crash loop.
+    /// Returns the most recently active release that has a restorable spec for a service in `scope`. Skips releases in
+    /// which the spec of any service in `scope` later went into a crash loop.
     pub fn last_with(&self, scope: &Scope) -> Option<&Release> {
         self.kept.iter().find(|release| {
             let mut named =
@@ -204,7 +206,7 @@ impl GroupReleases {
         self.present.iter().find(|spec| spec.name == name)
     }
 
-    /// True if some release shows that the named service's current spec worked.
+    /// True if a stored release contains the named service's current spec as one that worked and has not crashed since.
     pub fn proves(&self, name: &str) -> bool {
         self.present(name).is_some_and(|present| self.worked(name).any(|(_, kept)| kept.state == present.state))
     }

@@ -225,7 +225,8 @@ impl DatabaseSpecReader<'_> {
         read
     }
 
-    /// Reports a db node whose `orchestrator_opts` have no image, and returns the pin `manifest` for the node.
+    /// Handles a pgEdge db node whose `orchestrator_opts` have no image. Adds a finding, and returns the special pin
+    /// `manifest`, which selects the image from pgEdge's list of versions.
     ///
     /// In pgEdge, a db node's options replace the database's options entirely, so the node does not inherit the
     /// database's image.

@@ -38,7 +38,7 @@ pub struct PruneRule {
     repositories: BTreeSet<String>,
     /// The digests, ids and tags of the images that must be kept.
     spared: BTreeSet<String>,
-    /// The repositories of the images in `spared`, which must be kept.
+    /// The repositories that the images in `spared` belong to.
     repositories_in_use: BTreeSet<String>,
     /// The digests and tags that any service is known to have used.
     earlier: BTreeSet<String>,
@@ -57,7 +57,8 @@ impl PruneRule {
         world.histories().flat_map(|history| unread(history, history.newest_first())).collect()
     }
 
-    /// Builds the rule from the swarm's tasks and journal. `kept` contains the images that `pinnace keep` lists.
+    /// Builds the rule for which images may be removed, from the swarm's tasks and journal. The images in `kept`, which
+    /// `pinnace keep` lists, are never removed.
     pub fn new<'a>(world: &'a World, kept: impl Iterator<Item = &'a str>) -> Self {
         let mut rule = Self::default();
         kept.for_each(|image| rule.spare(image));

@@ -71,7 +71,7 @@ impl From<HealthState> for Status {
 }
 
 impl Status {
-    /// The values of `word` that are not the label of a [`HealthState`].
+    /// The additional words that a status can show, besides the labels of [`HealthState`].
     pub const OTHER_WORDS: [&str; 9] =
         ["errors", "refusing", "silent", "at-limit", "disk-full", "moved", "off-spec", "held-back", "up-again"];
 
@@ -175,7 +175,7 @@ pub fn old_version(world: &World, service: &Service) -> Option<String> {
 
 struct OldVersion<'a> {
     image: &'a str,
-    /// The number of old tasks that are meant to keep running. Zero means that all old tasks were told to stop.
+    /// The number of tasks with the old image that Docker has not told to stop.
     serving: usize,
     /// The number of tasks that run the image of the spec.
     new: usize,

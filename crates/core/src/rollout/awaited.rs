@@ -35,12 +35,12 @@ pub enum AwaitedStatus {
 
 pub struct AwaitedDeploy {
     settle: Duration,
-    /// True if the operator chose the settle time. That time then also limits the longer watch of a service that was
-    /// crashing.
+    /// True if the operator chose how long new tasks must stay up. A service that was crashing is normally watched for
+    /// longer, but the operator's choice limits that time too.
     pub is_settle_chosen: bool,
     began: Time,
-    /// The time of the deploy's first service update. `None` if the deploy updated only one service, and so cannot have
-    /// restarted that service's dependencies.
+    /// When the deploy first updated a service. `None` if the deploy updated only one service, because the time only
+    /// serves to tell whether the deploy may have restarted a service's dependencies.
     first_write: Option<Time>,
     services: BTreeMap<ServiceId, AwaitedService>,
 }
@@ -49,8 +49,8 @@ struct AwaitedService {
     /// The ids of the tasks to ignore: they ended before the deploy, or the service recovered from them before the wait
     /// began.
     known: BTreeSet<String>,
-    /// The time of the service's last update, if that update was not part of this deploy. A rollback with this time
-    /// does not count as a failure of this deploy.
+    /// The time of the service's last update, if that update was not part of this deploy. It keeps an older rollback by
+    /// Docker from being counted as a failure of this deploy.
     earlier_rollback: Option<Time>,
     /// True while the service is still coming up, and no task has failed.
     is_starting: bool,

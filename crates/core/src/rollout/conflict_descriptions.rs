@@ -6,8 +6,8 @@ use crate::swarm::{COMPONENT, Node, STACK_IMAGE, Service, ServiceMode};
 /// The message for when another tool changed a service's spec but kept its image.
 pub const OTHER_REVISION: &str = "another tool changed the service's spec";
 
-/// Describes how another tool changed a service, when the fields that the step edits have neither their old nor their
-/// new values. `target` is the image that the service should have.
+/// Describes how another tool overwrote the fields that a step edits, so that they have neither their old nor their new
+/// values. `target` is the image that the service should have.
 pub fn overtaken(service: &Service, target: &str) -> String {
     let image = service.image();
     if image == target {
@@ -42,8 +42,8 @@ pub fn replicas_set(service: &Service) -> String {
     }
 }
 
-/// Describes another tool's edits of other fields in a service that has the step's new values. Set `engine_goes_back`
-/// if the service's update policy would roll back automatically.
+/// Describes a concurrent edit by another tool that changed other settings and left the step's new values intact. Set
+/// `engine_goes_back` if the service's update policy would roll back automatically.
 pub fn describe_other_edits(service: &Service, engine_goes_back: bool) -> String {
     let parts = match service.previous_differs.as_slice() {
         // pinnace's own posts for a canary hold change this field, and they have overwritten the spec from before the

@@ -172,7 +172,8 @@ fn outstanding(look: &ServiceObservation<'_>, state: Option<&UpdateState>) -> Op
     (look.steady < watch_time(policy)).then_some(Wait::MonitorPeriod)
 }
 
-/// Judges an update that Docker paused because `task` completed, while other slots have not run the new spec yet.
+/// Judges an update that Docker paused because `task` exited successfully, before the remaining slots had run the new
+/// spec.
 fn paused_by_its_end(look: &ServiceObservation<'_>, task: &Task) -> Convergence {
     let cause = look.describe(task);
     // Resuming Docker's own rollback counts as an update, which Docker would roll back in turn.

@@ -150,10 +150,10 @@ pub(crate) fn missing_bind_source(error: &str) -> Option<&str> {
     error.split_once(NO_BIND_SOURCE)?.1.strip_prefix(": ")
 }
 
-/// Phrases in the errors of failed pulls, in lower case.
+/// Phrases that identify a failed image pull in a task's error, in lower case.
 ///
-/// Up to Docker 29.5, a task only ever reports the first phrase. Later engines pass on the pull's own error, whose
-/// wording depends on the image store and the registry.
+/// Up to Docker 29.5, every failed pull is reported as `no such image`. Later engines pass on the pull's own error,
+/// whose wording depends on the image store and the registry.
 const FAILED_PULL: [&str; 31] = [
     "no such image",
     "manifest unknown",

@@ -26,6 +26,7 @@ pub struct SecretReference {
     pub id: String,
     /// The name that the secret or config had when the spec was written.
     pub name: String,
-    /// The file in the container, as options that follow the source in `--secret-add`: `,target=key,mode=0400`.
+    /// The file's settings in the container, in the syntax that follows the source in `--secret-add`, such as
+    /// `,target=key,mode=0400`.
     pub options: String,
 }

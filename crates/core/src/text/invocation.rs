@@ -19,7 +19,8 @@ pub struct Invocation {
     pub options: Vec<String>,
     /// The option that makes the Docker CLI connect to the same cluster.
     pub docker_option: Option<String>,
-    /// For each option that the operator's command does not accept, another command that accepts the option.
+    /// Maps each option that the typed command does not accept to a command that does, such as `--unverified` to
+    /// `apply`. A hint that suggests the option also names that command.
     pub foreign_flags: BTreeMap<String, String>,
     /// The prefix that pinnace was run with, such as `sudo`. Suggested commands repeat the prefix, because another user
     /// has different credentials.

@@ -200,10 +200,11 @@ impl<'a> Timeline<'a> {
     }
 }
 
-/// Decides for each crashed run in a slot whether it stayed up long enough to count as working, and sets its
-/// `has_lasted`.
+/// Sets `has_lasted` for each crashed task in a slot, depending on whether the task stayed up long enough to count as
+/// working.
 ///
-/// The other crashes are collected in `early`, which keeps the longest uptime for each revision and kind of crash.
+/// Tasks that crashed sooner are collected in `early`, which keeps the longest uptime for each revision and kind of
+/// crash.
 fn compare_crashes<'a>(slot: &mut [Run<'a>], timeline: &Timeline<'_>, early: &mut Vec<Run<'a>>) {
     for at in 0..slot.len() {
         let crash = slot[at];

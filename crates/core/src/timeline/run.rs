@@ -44,7 +44,8 @@ pub struct Run<'a> {
     pub is_current: bool,
     /// True if the task failed before its program started, or before its health check passed.
     pub never_came_up: bool,
-    /// True if the task completed, or stayed up for long enough to count as working, given the crashes of its revision.
+    /// True if the task completed, or stayed up for long enough to count as working. The required time depends on how
+    /// soon other tasks of the same revision crashed.
     pub has_lasted: bool,
     /// The longest time after which a task of the same revision is known to have crashed.
     pub crash_time: Duration,

@@ -8,8 +8,8 @@ use super::World;
 use crate::swarm::{Node, NodeId, REPLICAS, Role, Service, ServiceId, ServiceMode, SpecDifference};
 use crate::time::Time;
 
-/// The longest interval between two complete service lists that still counts as continuous observation. An edit seen
-/// within this interval is dated by the engine's last write, and a removal counts as having just happened.
+/// The longest gap between two complete service lists for which pinnace still counts as having watched continuously.
+/// Within this gap, an edit gets the time of the engine's last write, and a removal counts as having just happened.
 const LISTED: Duration = Duration::from_secs(120);
 /// How long a former service is kept. A short time is enough, because events are detected within seconds.
 const KEPT: Duration = Duration::from_secs(120);
@@ -162,9 +162,10 @@ pub(crate) struct NodeEdit {
     pub(crate) name: String,
     /// What was done: `promoted`, `demoted` or `labelled`.
     pub(crate) action: &'static str,
-    /// A hash of the node's new labels; `None` unless the edit changed the labels.
+    /// A hash of the node's new labels, or `None` if the edit did not change the labels.
     pub(crate) revision: Option<u64>,
-    /// When the managers last wrote the node or, if that is unknown, when the edit was observed.
+    /// The time of the edit, taken from the node's last update in the swarm. If that is unknown, the time at which
+    /// pinnace noticed the edit.
     pub(crate) at: Time,
     seen: Time,
 }

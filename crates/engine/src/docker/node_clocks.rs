@@ -84,8 +84,8 @@ impl UndatedTask {
         task.node.as_ref().filter(|_| is_from_node)
     }
 
-    /// True if the task's last update was its node's report of the current state. The leader has had no reason to
-    /// update the task since, unless the node reconnected.
+    /// True if the last write to the task was caused by its node reporting the current state. In these states, the
+    /// leader has no reason to write the task again, unless the node reconnects.
     fn is_unchanged_since_report(&self) -> bool {
         let Task { state, desired, .. } = &self.task;
         match state {
@@ -124,9 +124,10 @@ struct NodeClock {
     sampled: Option<SwarmTime>,
     /// True once any task has provided a sample of this node's clock.
     has_tasks: bool,
-    /// True if `lead` is only a bound, which the next exact sample replaces.
+    /// True if `lead` is only a rough estimate, which the next exact sample replaces.
     is_rough: bool,
-    /// True if the node's logs show that its clock was corrected after `lead` was estimated.
+    /// True if the node's logs show that its clock has been adjusted since `lead` was estimated, so that the estimate
+    /// is out of date.
     is_corrected: bool,
     /// The latest timestamp seen in any log from this node.
     newest_line: Option<SwarmTime>,
@@ -163,8 +164,8 @@ impl NodeClocks {
         self.nodes.get(node).filter(|clock| !clock.is_corrected).map_or(0, |clock| clock.lead)
     }
 
-    /// Returns how many milliseconds the connected manager's clock is ahead of the leader's. Until an event arrives,
-    /// the leader's time is derived from that manager's.
+    /// Returns how many milliseconds the connected manager's clock is ahead of the leader's. pinnace needs this to
+    /// derive the leader's time from that manager's time, until a Docker event provides a timestamp.
     pub(super) fn lead_of_connected_node(&self) -> i64 {
         self.connected_follower().map_or(0, |node| self.lead(node))
     }

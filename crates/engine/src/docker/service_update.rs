@@ -98,10 +98,10 @@ impl ServiceRevision {
         self.service.index
     }
 
-    /// Hashes the untouched part of the spec as it was before `edits`, whether or not the edits have been applied.
+    /// Hashes the spec without its editable fields, after undoing `edits`. The result is therefore the same before and
+    /// after the edits are applied, even if an edit changes a hashed field such as `/UpdateConfig`.
     ///
-    /// Compare the result with a plan's `rest`. The comparison works even if an edit changes a hashed field, such as
-    /// `/UpdateConfig`.
+    /// Compare the result with a plan's `rest` to detect edits by other tools.
     pub(crate) fn rest_before(&self, edits: &[SpecEdit]) -> UntouchedHash {
         spec_fields::rest_before(&self.spec, edits)
     }

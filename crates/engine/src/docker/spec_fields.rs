@@ -249,7 +249,8 @@ pub(super) fn entries<'a>(value: Option<&'a Value>, member: &str) -> Entries<'a>
     entries
 }
 
-/// Hashes the untouched part of a spec as it was before `edits`, whether or not the edits have been applied.
+/// Hashes a spec without its editable fields, after undoing `edits`. The result is therefore the same before and after
+/// the edits are applied.
 pub(super) fn rest_before(spec: &Value, edits: &[SpecEdit]) -> UntouchedHash {
     let mut spec = spec.clone();
     for edit in edits {

@@ -29,7 +29,8 @@ impl ChangeRun {
         }
     }
 
-    /// Returns the mark that blames a failed step in the ticket, or `None` if the step should not be blamed.
+    /// Returns the mark to store in the journal to blame a failed step. Returns `None` if no mark is needed, or if the
+    /// step may have failed only because a dependency was restarting.
     pub(super) async fn mark_of_failure(&self, turn: Turn<'_>) -> Option<StepMark> {
         let plan = &self.record.plan;
         let mark = match turn.direction {
@@ -41,7 +42,7 @@ impl ChangeRun {
     }
 
     /// True if a new task crashed with a connection error after the change had restarted another service. The task may
-    /// only be missing that service, in which case any other version would crash too.
+    /// have crashed only because that service was unavailable, in which case any other version would crash too.
     async fn may_only_lack_dependency(&self, at: usize) -> bool {
         let crashed = self.progress.steps[at].tasks.iter().find(|task| task.fresh && task.has_crashed());
         let Some(task) = crashed.filter(|_| self.progress.disturbing_since(&self.record.plan, at).is_some()) else {

@@ -169,7 +169,8 @@ async fn not_in_the_swarm(cluster: &Cluster, plan: &Plan) -> Result<(), StartRef
     }
 }
 
-/// Explains why a claim failed, given the ticket that already has the change number.
+/// Explains why this process could not claim the group's next change number. `ticket` is the journal entry that already
+/// has that number.
 fn taken(ticket: ChangeTicket, change: &ChangeId) -> StartRefusal {
     let (name, by) = (ticket.name(), ticket.labels.by);
     if ticket.change == *change {

@@ -22,7 +22,8 @@ use pinnace_core::change::{Decision, OnFailure, next};
 const LOOK: Duration = Duration::from_millis(250);
 /// The maximum number of tasks to list in one progress event.
 const SHOWN: usize = 12;
-/// The multiplier for the stuck limit when a wait may end without intervention, such as an image pull.
+/// A wait that may end by itself, such as an image pull, may take this many times longer than usual before the step
+/// counts as stuck.
 pub(crate) const BY_ITSELF: u32 = 5;
 
 pub(crate) enum WatchEnd {
@@ -32,7 +33,7 @@ pub(crate) enum WatchEnd {
     Superseded(Problem),
     /// An order from the operator interrupted the step.
     Interrupted,
-    /// The lease was lost, for example while a gate was writing the ticket.
+    /// This process no longer owns the change. A gate may notice this when it writes to the journal, for example.
     Lost(LeaseLost),
 }
 
@@ -43,13 +44,15 @@ pub(crate) struct Watch<'a> {
     pub settle: Duration,
     /// How long to wait before asking the operator about a problem that will not resolve by itself.
     pub patience: Duration,
-    /// Extra waiting time that the service's update policy accounts for. It is added to the stuck limit.
+    /// The waiting time that the service's update policy causes. The step may take this much longer before it counts as
+    /// stuck.
     pub policy_wait: Duration,
     /// The ids of the tasks that are up, and when that list last changed.
     pub up: Since<Vec<String>>,
     /// The ids of the tasks that were up when the step converged. `None` while the step has not converged.
     arrived: Option<Since<Vec<String>>>,
-    /// When Docker's monitor period became the only thing left to wait for. This time counts towards the settle time.
+    /// The time since which the step has been waiting only for Docker's monitor period. That wait counts towards
+    /// `settle`.
     monitored: Option<Duration>,
     /// A longer pause before the next reading. `None` uses the default interval.
     pub rest: Option<Duration>,
@@ -235,7 +238,8 @@ impl<'a> Watch<'a> {
         }
     }
 
-    /// True if the step had converged at the last reading.
+    /// True if the step's rollout was complete at the last reading, although the tasks may still have to stay up for
+    /// the settle time.
     pub(crate) fn has_arrived(&self) -> bool {
         self.arrived.is_some()
     }
@@ -286,7 +290,8 @@ impl<'a> Watch<'a> {
                 .is_ok_and(|now| now.behind(&run.policies).fields(self.turn) == EditedFieldsState::Target)
     }
 
-    /// Records what the step is waiting for. If that has changed, withdraws any question about the previous wait.
+    /// Records what the step is waiting for. If that has changed, cancels any question that the operator was asked
+    /// about the previous wait.
     pub(crate) fn moves_on(&mut self, run: &mut ChangeRun, wait: Option<Wait>, now: Duration) {
         if self.wait.set(wait, now) && std::mem::take(&mut self.asked) {
             run.emit(ChangeEventKind::Withdrawn);

@@ -27,7 +27,8 @@ impl Content {
         Self { manifest: manifest.to_string(), config, layer }
     }
 
-    /// True if `path` belongs to `request`, which is the request to be redirected.
+    /// True if `path` contains the pattern `request`, in which `CONFIG` and `LAYER` stand for the digests of those
+    /// blobs.
     fn is_at(&self, path: &str, request: &str) -> bool {
         let part = request.replace("CONFIG", &sha(self.config.as_bytes())).replace("LAYER", &sha(&self.layer));
         path.contains(&part)

@@ -9,7 +9,7 @@ use super::super::world::images::digest as digest_of;
 use super::manifests::body_of;
 use super::{error, header};
 
-/// The signature in redirect URLs to a blob store.
+/// The value of the `signature` parameter in a redirect to the simulated blob store. The store refuses any other value.
 pub(super) const SIGNED: &str = "1";
 
 /// Serves a blob from the store that a registry redirects to. The signature in the URL authorizes the request. Like

@@ -25,7 +25,7 @@ use crate::screens::commands;
 use crate::screens::fleet::rows::FleetRow;
 use crate::screens::fleet::{cluster_lists, marked_actions, visible};
 
-/// How often the version manifest is reloaded while a screen needs it.
+/// How often pgEdge's version manifest (its list of available images) is reloaded while a screen needs it.
 const VERSIONS: Duration = Duration::from_secs(3600);
 
 /// Emits the polling requests and queries that the current screen needs. Requests that were already sent are not
@@ -104,8 +104,8 @@ fn cause_queries(state: &State, cluster: ClusterId) -> BTreeSet<FactQuery> {
     watch_queries(world, &cluster_state.facts, unhealthy.take(most), state.model.now)
 }
 
-/// Returns the queries for the context that the diagnosis shows for the selected service. A healthy service is queried
-/// only if `at_keys` is true, which means that the operator pressed a key recently.
+/// Returns the queries for the background facts that are shown with the selected service's diagnosis, such as its logs.
+/// A healthy service is queried only if `at_keys` is true, which means that the operator pressed a key recently.
 fn circumstance_queries(state: &State, cluster: ClusterId, at_keys: bool) -> BTreeSet<FactQuery> {
     let (cluster_state, selection) = (&state.model.clusters[cluster], state.selection());
     let is_wanted =
@@ -201,8 +201,8 @@ fn ask(state: &mut State, cluster: ClusterId, wants: &BTreeSet<FactQuery>, effec
     }
 }
 
-/// Returns queries for the images of all services, if the filter or the palette is searching for something that only a
-/// registry knows.
+/// Returns the registry queries that a search needs for the images of all services. Empty unless the filter searches
+/// images or registry data, or the command palette has found nothing.
 fn searched(state: &State, cluster: ClusterId) -> BTreeSet<FactQuery> {
     let (cluster_state, filter) = (&state.model.clusters[cluster], &state.fleet.filter);
     let finds_nothing = matches!(&state.modal, Some(Dialog::Palette(palette)) if palette.finds_nothing());

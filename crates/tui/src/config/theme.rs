@@ -19,7 +19,8 @@ use super::source_text::{ConfigWarning, SourceText};
 
 /// The theme that other themes inherit from by default.
 pub(super) const ROOT: &str = "night";
-/// `AMBER` and `TEAL` replace the terminal's yellow and cyan in the default theme.
+/// The default theme uses `AMBER` and `TEAL` instead of the terminal's yellow and cyan, because they are readable on
+/// both black and white backgrounds.
 const AMBER: Color = Color::Indexed(136);
 const TEAL: Color = Color::Indexed(31);
 

@@ -30,7 +30,7 @@ pub(crate) fn brief(finding: &Finding) -> String {
     if finding.is(Code::FailedHere) { "had problems before".to_owned() } else { clean(&finding.code.replace('-', " ")) }
 }
 
-/// Identifies the checks that the image list displays specially.
+/// What a check is about, for the few checks that the image list treats differently from the others.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum CheckTopic {
     FailedHere,
@@ -82,8 +82,8 @@ impl ImageCheckItem {
         Self::new("…", StyleRole::Dim, "incomplete tag", "Keep typing, or choose a row.")
     }
 
-    /// Converts a finding to a check result. Only an error includes its hint, because the hints of warnings name keys
-    /// that work only in the plan.
+    /// Converts a plan's finding to an item in the list of checks. The hint is included only for an error, because the
+    /// hints of warnings mention keys that work only on the plan screen.
     pub(crate) fn of_finding(model: &Model, finding: &Finding, lookup: Option<&LookupError>) -> Self {
         let (sign, role) = finding::sign(finding);
         let brief = match lookup {

@@ -18,7 +18,7 @@ pub struct Symptom {
     pub brief: String,
     /// True if the service waits for something, false if something failed.
     pub waits: bool,
-    /// The time of the error, or the start of the wait, if known.
+    /// When the error occurred, or when the service began to wait, if known.
     pub at: Option<Time>,
 }
 
@@ -93,8 +93,8 @@ fn crashes(world: &World, health: &Health) -> Option<Symptom> {
     Some(Symptom { text, brief, waits: false, at })
 }
 
-/// Describes a service whose tasks left drained or down nodes, and are not running elsewhere yet. Returns `None` if the
-/// tasks are not running for some other reason.
+/// Describes a service that lacks tasks because their nodes were drained or went down, and the replacements are not
+/// running yet. Returns `None` if tasks are missing for another reason.
 fn left(world: &World, health: &Health) -> Option<Symptom> {
     let waits = health.waits.as_deref();
     // During an update, tasks are replaced regardless of what happened to their nodes.

@@ -39,7 +39,7 @@ struct NewTasks<'a> {
     /// What is blamed for the service's recurring error.
     attribution: Attribution<'a>,
     sum: Activity,
-    /// True if the service's recurring error has occurred again during the watch.
+    /// True if the service's recurring error has occurred again since pinnace began to watch the change's effects.
     is_confirmed: bool,
 }
 
@@ -54,14 +54,14 @@ impl NewTasks<'_> {
         self.attribution.blamed_job().is_some() || (self.attribution.came_with_deploy() && !self.look.change.is_restart)
     }
 
-    /// True if a confirmed repeat of the service's recurring error settles the verdict, so that the watch need not wait
-    /// any longer.
+    /// True if one more occurrence of the recurring error is enough to judge the change. That is the case if the change
+    /// was meant to fix an error, or if the new revision or a job is blamed for the error.
     fn is_recurring_error_decisive(&self) -> bool {
         self.error_to_end().is_some() || self.is_revision_blamed()
     }
 
-    /// Lists the steps that are blamed for an error that began with the new tasks, but is about another service or may
-    /// stop by itself. Such an error counts only if it outlasts the grace period.
+    /// Returns the indexes of the steps to blame if an error outlasts the grace period. This applies to an error that
+    /// began with the new tasks, but is about another service or may stop by itself.
     fn late_culprits(&self) -> Vec<usize> {
         let is_new =
             |error: &&LoggedError| ErrorOnset::of(error) == ErrorOnset::WithDeploy && self.look.is_current(error);

@@ -36,16 +36,17 @@ pub use events::{Happening, absences};
 pub struct Circumstances {
     /// The error that running tasks keep logging, with its rate.
     pub recurring_error: Option<String>,
-    /// The share of requests that fail, and what the previous revision logged.
+    /// Evidence about `recurring_error`: the share of requests that fail, and what the previous revision logged.
     pub error_evidence: Option<String>,
     /// What is blamed for the recurring error, and why.
     pub error_cause: Option<String>,
-    /// Other findings in the log: request counts, errors that are minor or have stopped, and work that has stopped.
+    /// Observations from the log besides `recurring_error`: request counts, errors that are minor or have ended, and
+    /// signs that the service has stopped doing its work.
     pub quiet: Vec<String>,
     /// One sentence for each fact about the hosts that the service's error names.
     pub hosts: Vec<String>,
-    /// The number of entries at the start of `hosts` that are about services. The activity chart already shows these
-    /// entries.
+    /// How many entries at the start of `hosts` describe other services. These entries are left out next to the
+    /// activity chart, which already shows the same information.
     #[serde(skip)]
     server_facts: usize,
     /// The nodes on which the service fails, and the nodes on which it works.
@@ -132,8 +133,8 @@ impl Circumstances {
         [&self.hosts[..], self.places.as_slice(), &self.facts].concat()
     }
 
-    /// Describes the recent events with their ages. A deploy that is already described as the cause gets a short line
-    /// if `with_cause` is true, and is otherwise left out.
+    /// Describes each recent event with its age, one per line. An event may be a deploy that the diagnosis already
+    /// names as the cause. Such an event is shortened if `with_cause` is true, and omitted otherwise.
     pub fn describe_events(&self, now: Time, with_cause: bool) -> Vec<String> {
         let shown = self.events.iter().filter(|event| with_cause || event.beside_cause.is_none());
         let mut lines: Vec<String> = shown
@@ -150,7 +151,8 @@ impl Circumstances {
         lines
     }
 
-    /// Returns the short form for a list of services: the hosts that the error names, and the two newest events.
+    /// Returns a short selection of labelled lines, for output that lists several services: the facts about the hosts
+    /// that the error names, and the two newest events.
     pub fn brief_lines(&self, now: Time) -> Vec<(&'static str, String)> {
         let newest = &self.events[self.events.len().saturating_sub(2)..];
         let events: Vec<String> = newest.iter().map(|event| event.describe(now)).collect();

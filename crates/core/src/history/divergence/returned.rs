@@ -28,9 +28,10 @@ const NAMED: usize = 3;
 /// Who rolled something back, when and why.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct RollbackDecision {
-    /// The id of the rollback, or of the change that an operator ordered to roll back.
+    /// The change that rolled back: either a rollback command, or a change that an operator ordered to undo itself.
     pub change: ChangeId,
-    /// The operator who rolled back, in the journal's long form. Empty if unknown.
+    /// The operator who rolled back, as stored in the journal, such as `ann from 10.0.0.7 on manager-1`. Empty if
+    /// unknown.
     pub by: String,
     pub at: Option<Time>,
     /// The reason that the operator gave, or empty if none was given.
@@ -51,23 +52,25 @@ impl RollbackDecision {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Returned {
     pub decision: RollbackDecision,
-    /// The rolled-back image that the service has again. `None` if only other spec parts returned.
+    /// The image that was rolled back and then deployed again. `None` if this happened only to other parts of the spec.
     pub image: Option<String>,
     /// The names of the spec parts that returned besides the image, such as `environment.DB_URL`.
     pub parts: Vec<String>,
-    /// The rolled-back revision that contains the returned spec parts. `None` if only the image returned.
+    /// The rolled-back revision whose spec parts were deployed again. `None` if only the image was deployed again.
     revision: Option<SpecCopy>,
-    /// A short description of what returned, such as `the change to DB_URL`.
+    /// A short description of what was deployed again, such as `the change to DB_URL`.
     what: String,
 }
 
 impl Returned {
-    /// Describes in one sentence what returned and who had rolled it back. `when` formats the time of the rollback.
+    /// Describes in one sentence what was deployed again, and who had rolled it back. `when` formats the time of the
+    /// rollback.
     pub fn describe(&self, when: impl FnOnce(Time) -> String) -> String {
         format!("{} is back, although {}", self.what, self.decision.describe(when))
     }
 
-    /// Builds the entry that a plan stores when an operator accepts the returned image or revision.
+    /// Builds the entry that a plan stores when an operator decides to keep the redeployed image or revision despite
+    /// the earlier rollback.
     pub(crate) fn acceptance(&self, service: &Service) -> Acceptance {
         Acceptance {
             service: service.id.clone(),
@@ -79,11 +82,12 @@ impl Returned {
     }
 }
 
-/// The rolled-back images and edits that a group's services have again, based on the records read so far.
+/// The services of a group in which a rolled-back image or edit has been deployed again, according to the journal
+/// records read so far.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct GroupReturns {
     pub services: BTreeMap<ServiceId, Returned>,
-    /// Queries for the records that must be read before the result is complete.
+    /// Queries for the journal records that must be read before `services` is complete.
     pub wants: BTreeSet<FactQuery>,
 }
 
@@ -92,12 +96,12 @@ pub struct GroupReturns {
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Restored {
     pub image: Option<String>,
-    /// Descriptions of the restored spec parts besides the image, one for each rollback.
+    /// For each rollback, a description of the spec parts that it restored besides the image.
     pub parts: Vec<String>,
 }
 
-/// A step that rolled a service back. It belongs to a rollback, to the restore of a release, or to a change that an
-/// operator ordered to roll back.
+/// A step that rolled a service back. The step's change is a rollback command, restores a stored release, or was undone
+/// on an operator's order.
 #[derive(Clone, Copy)]
 struct RollbackStep<'a> {
     history: &'a GroupHistory,
@@ -154,7 +158,8 @@ fn is_same_revision(one: &SpecCopy, other: &SpecCopy) -> bool {
 }
 
 impl<'a> RollbackStep<'a> {
-    /// Returns the rolled-back image and the image that replaced it. Returns `None` if the step kept the image.
+    /// Returns the image that was rolled back and the image that was restored, in that order. Returns `None` if the
+    /// step did not change the image.
     fn images(self) -> Option<(&'a str, &'a str)> {
         let (from, to) = (self.step.from.image.as_str(), self.step.to.image.as_str());
         (!is_same_build(from, to)).then(|| if is_ordered_back(self.entry) { (to, from) } else { (from, to) })
@@ -165,8 +170,8 @@ impl<'a> RollbackStep<'a> {
         if is_ordered_back(self.entry) { Vec::new() } else { self.step.other_parts() }
     }
 
-    /// Returns the rolled-back revision and the revision that replaced it. Returns `None` if only the image was rolled
-    /// back.
+    /// Returns the revision that was rolled back and the revision that was restored, in that order. Returns `None` if
+    /// only the image was rolled back.
     fn revisions(self) -> Option<[&'a SpecCopy; 2]> {
         if self.parts().is_empty() { None } else { self.step.revisions() }
     }
@@ -195,8 +200,9 @@ impl<'a> RollbackStep<'a> {
         self.history.newest_first().take_while(move |entry| entry.ticket.seq > self.entry.ticket.seq)
     }
 
-    /// True if a later change overrides this rollback. Such a change either applied a step to the service that
-    /// satisfies `brings`, or is done and has a plan that satisfies `accepts`.
+    /// True if a later change deliberately overrode this rollback. `brings` tests whether a step that was applied to
+    /// the service deployed the rolled-back version. `accepts` tests whether the plan of a successful change accepted
+    /// that version.
     fn is_revoked(self, brings: impl Fn(&ImageStep) -> bool, accepts: impl Fn(&Plan) -> bool) -> bool {
         self.later().any(|entry| {
             let Some(plan) = entry.record.as_ref().map(|record| &record.plan) else { return false };
@@ -234,8 +240,8 @@ impl<'a> RollbackStep<'a> {
         self.is_revoked(brings, |plan| plan.accepts.iter().any(accepts))
     }
 
-    /// Checks whether the service again has the image or spec parts that this step rolled back. Anything that a later
-    /// change deployed or accepted is left out, provided that the change's record was read.
+    /// Checks whether the image or spec parts that this step rolled back have been deployed again. Ignores anything
+    /// that a later pinnace change deployed or accepted, provided that the change's journal record has been read.
     fn returned(self, world: &World, service: &Service) -> Option<Returned> {
         let image = self.images().filter(|(out, restored)| {
             is_same_build(service.image(), out)
@@ -263,8 +269,8 @@ impl<'a> RollbackStep<'a> {
         })
     }
 
-    /// Returns the image and spec parts that this step restored. Each counts only if the service still has it, or if
-    /// the rolled-back version has been deployed again.
+    /// Returns the image and spec parts that this step restored, if they are still relevant: the service still has
+    /// them, or the rolled-back version has replaced them again.
     fn restored(self, world: &World, service: &Service) -> Option<Restored> {
         let returned = self.returned(world, service);
         let image = self.images().map(|(_, restored)| restored).filter(|restored| {
@@ -279,8 +285,8 @@ impl<'a> RollbackStep<'a> {
     }
 }
 
-/// Finds the rolled-back images and edits that a group's services have again. The cost grows with the number of
-/// rollbacks, not with the number of services.
+/// Finds the services of a group in which a rolled-back image or edit has been deployed again. The cost grows with the
+/// number of rollbacks, not with the number of services.
 pub fn in_group(world: &World, group: &GroupKey) -> GroupReturns {
     let history = world.history(group);
     if history.newest().is_none() || world.member_ids(group).is_empty() {
@@ -305,8 +311,8 @@ fn of_service<'a>(history: &'a GroupHistory, service: &'a Service) -> impl Itera
     rollback_steps(history).filter(|step| step.step.service == service.id)
 }
 
-/// Returns the rolled-back image or edit that one service has again. Returns `None` if nothing returned, or the records
-/// of later changes are still unread.
+/// Checks whether a rolled-back image or edit has been deployed to `service` again. Returns `None` until the journal
+/// records of all later changes are read, because one of those changes may have accepted it.
 pub fn of(world: &World, group: &GroupKey, service: &Service) -> Option<Returned> {
     let history = world.history(group);
     let is_known = |step: &RollbackStep<'_>| unread(history, step.later()).is_empty();
@@ -348,8 +354,8 @@ pub(crate) fn restored(world: &World, group: &GroupKey) -> BTreeMap<ServiceId, R
     all
 }
 
-/// Describes the rolled-back spec parts that a service would get again with the given image and spec. Returns `None` if
-/// there are none.
+/// Describes the rolled-back spec parts that deploying `image` and `spec` would bring back. Returns `None` if there are
+/// none.
 pub(crate) fn brought_back(
     world: &World,
     group: &GroupKey,

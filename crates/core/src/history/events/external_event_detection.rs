@@ -27,7 +27,8 @@ use crate::world::{FormerService, NodeEdit, Removal, World};
 pub(crate) struct EventSearch {
     /// The newly found events, oldest first.
     pub events: Vec<ExternalEvent>,
-    /// Queries for the records that show who made an update, and for the tasks that show what the update changed.
+    /// The queries that are still open. They request the journal records that show who made an update, and the tasks
+    /// that show what the update changed.
     pub queries: BTreeSet<FactQuery>,
 }
 
@@ -132,8 +133,8 @@ fn first_image<'a>(world: &'a World, service: &'a Service) -> Option<&'a str> {
     former.chain([service]).find(|reading| reading.previous.is_none() && reading.update.is_none()).map(Service::image)
 }
 
-/// Returns the unrecorded events that an earlier snapshot of a service shows: its update and, if the service is gone,
-/// its creation and removal.
+/// Derives events from the state that a service had before it was edited or removed: the update that led to that state
+/// and, if the service is gone, its creation and removal. Events in `known` are skipped.
 fn of_former(world: &World, known: &KnownEvents<'_>, former: &FormerService) -> Vec<ExternalEvent> {
     let service = &former.service;
     let group = GroupKey::of(service);

@@ -20,10 +20,10 @@ pub(in crate::history) const ROUNDING: Duration = Duration::from_millis(500);
 #[derive(Default)]
 pub(super) struct DeployEntry<'a> {
     pub deploy: Deploy<'a>,
-    /// The deploy happened between `earliest` and `latest`.
+    /// The earliest time at which the deploy can have happened. `latest` is the other bound.
     pub earliest: Time,
     pub latest: Time,
-    /// The task template of the preceding deploy, according to this deploy's write.
+    /// The task template that this deploy replaced. It helps to identify the preceding deploy.
     pub replaced_template: Template,
     pub replaced_sources: Vec<Source<'a>>,
 }
@@ -112,8 +112,8 @@ impl<'a> DeployEntry<'a> {
 pub(super) struct Order<'a>(pub Vec<DeployEntry<'a>>);
 
 impl<'a> Order<'a> {
-    /// Inserts a write, or merges it into the entry for the same deploy. The writes of one source must be added newest
-    /// first.
+    /// Adds a known write of the service's spec as a deploy, or merges the write into an existing entry for the same
+    /// deploy. Writes that are known from the same source must be added newest first.
     pub(crate) fn add_write(&mut self, write: DeployEntry<'a>) {
         let place = self.0.partition_point(|entry| entry.deploy.at <= write.deploy.at);
         let known = (0..self.0.len()).rev().find(|at| {
@@ -140,7 +140,8 @@ impl<'a> Order<'a> {
         })
     }
 
-    /// Inserts a deploy for a rollout that kept the image, and returns its index.
+    /// Inserts a deploy that is known only from a Docker rollout event, and returns its index. The deploy is assumed
+    /// not to have changed the image.
     pub(crate) fn add_rollout(&mut self, at: Time, present_image: &'a str) -> usize {
         let place = self.0.partition_point(|entry| entry.deploy.at <= at);
         let before = self.0[..place].last().map(|entry| entry.deploy.image);
@@ -159,8 +160,10 @@ impl<'a> Order<'a> {
         deploy.rollout = Some(state);
     }
 
-    /// Merges in the `sightings`, which show that the service had an image at some time, and returns the deploys,
-    /// newest first. `end` is a placeholder for a write that replaces the current spec, and is not returned.
+    /// Completes the list and returns the deploys, newest first. Each of the `sightings` is evidence that the service
+    /// had an image at some time.
+    ///
+    /// `end` is an imaginary deploy that replaces the current spec. It is not part of the result.
     pub fn finish(
         mut self,
         end: DeployEntry<'a>,
@@ -201,7 +204,8 @@ impl<'a> Order<'a> {
         deploys
     }
 
-    /// Adds the revisions that are only known from the writes that replaced them.
+    /// Fills gaps in the list: if a deploy replaced a revision that the preceding entry cannot have had, inserts a
+    /// deploy for that revision.
     fn add_replaced(&mut self) {
         for entry in std::mem::take(&mut self.0) {
             let before = self.0.last();

@@ -9,11 +9,13 @@ use crate::journal::{CrashMark, GroupReleases, Release, ReleaseFault, SpecStandi
 pub enum Keeping {
     /// There is nothing to store, because the group is not known to work yet.
     Nothing,
-    /// The latest release, which has this number, already covers everything that works.
+    /// No new release is needed, because the latest release already has every spec that works. The value is that
+    /// release's number.
     Unchanged(u64),
     /// The group has returned to the earlier release with this number.
     Returned(u64),
-    /// A new release is needed. The list has the standing of each spec in `GroupReleases::present`.
+    /// A new release is needed. For each spec in `GroupReleases::present`, the list says whether the spec is known to
+    /// work.
     New(Vec<SpecStanding>),
 }
 
@@ -45,8 +47,8 @@ impl Keeping {
     }
 }
 
-/// Returns the complete set of crash marks after a capture. A released spec is marked when it is in a crash loop, and
-/// loses its mark when it works again.
+/// Returns all marks for stored specs that worked and later went into a crash loop, updated with the services' health
+/// in `capture`. A spec loses its mark when it works again.
 pub fn crash_marks(capture: &Capture, releases: &GroupReleases) -> BTreeSet<CrashMark> {
     let mut marks = BTreeSet::new();
     for release in &releases.kept {
@@ -76,8 +78,8 @@ pub fn next_number(releases: &GroupReleases, dropped: u64) -> u64 {
     (highest.saturating_add(1)..u64::MAX).find(|number| !taken.contains(number)).unwrap_or(u64::MAX)
 }
 
-/// Returns the numbers of the releases to remove so that the last `count` distinct states remain. A release with the
-/// last good spec of an existing service is always kept.
+/// Returns the numbers of the releases to delete so that the last `count` releases with distinct contents remain. A
+/// release with the last good spec of an existing service is always kept.
 pub fn surplus(releases: &GroupReleases, count: usize) -> Vec<u64> {
     let mut states: Vec<&Release> = Vec::new();
     // Releases that a later release repeats do not count towards the limit. They stay as long as that release does,

@@ -47,12 +47,15 @@ pub struct RollbackCandidate {
 /// Whether Docker still has a copy of the revision that a rollback candidate ran with.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum EngineCopy {
-    /// The candidate is only an image, because revisions were not examined or the service never had the image.
+    /// No revision is associated with the candidate's image, because revisions were not looked up or the service never
+    /// had the image.
     Unknown,
-    /// No task or spec has the image any more. The image alone can still be restored.
+    /// No task or spec has the image any more, so Docker has no copy. A rollback can restore the image, but not the
+    /// rest of the spec.
     Gone,
     Kept(ListedRevision),
-    /// The revision was recorded while it ran, but only other revisions with the same image still have a copy.
+    /// pinnace saw this revision run, but Docker has no copy of it any more. Docker only has other revisions with the
+    /// same image.
     Lost(ListedRevision),
 }
 

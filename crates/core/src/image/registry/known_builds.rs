@@ -21,8 +21,8 @@ impl Build {
         read.cloned().or_else(|| facts.image_info(&whole).known().map(|about| Self::stated_by(about)))
     }
 
-    /// Returns the queries for the unknown builds of `references`, which must all be in one repository. Returns no
-    /// queries if the registry might count them as pulls.
+    /// Returns the queries for the build details of those `references` that have not been looked up yet. All references
+    /// must be in one repository. Returns no queries if the registry might count the lookups as pulls.
     pub fn queries<'a>(references: impl IntoIterator<Item = &'a str>, facts: &Facts) -> BTreeSet<FactQuery> {
         let mut references = references.into_iter().peekable();
         let Some(first) = references.peek().and_then(|text| ImageRef::parse(text).ok()) else { return BTreeSet::new() };
@@ -66,8 +66,8 @@ impl Facts {
 
     /// True if the failed lookup of `reference` suggests that no registry has the image.
     ///
-    /// A name without a registry is looked up at Docker Hub, which asks for a login if the name is unknown, and which
-    /// may not be reachable at all. So for Docker Hub those failures count too.
+    /// For Docker Hub, a denied login or a connection failure counts too. Names without a registry are looked up there,
+    /// and Docker Hub asks for a login for unknown names, or may not be reachable at all.
     fn is_in_no_registry(&self, reference: &str) -> bool {
         match self.image(reference).failed() {
             Some(LookupError::NotFound | LookupError::ImageId) => true,

@@ -17,11 +17,12 @@ use crate::timeline::limits::{
     SHORTEST_PAUSE, SMALL_SHARE,
 };
 
-/// The maximum number of error kinds that are judged individually. Warning kinds and failing routes each have the same
-/// limit.
+/// The maximum number of distinct errors that are evaluated. The limit applies separately to error lines, warning lines
+/// and failing routes.
 const JUDGED: usize = 12;
 
-/// Identifies the log events that are counted as one error: a kind of line, or failed requests.
+/// Defines which log entries count as occurrences of the same error: lines of one kind, or failed requests to certain
+/// routes.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum ErrorSign {
     Line(LogRecordClass),
@@ -61,14 +62,15 @@ pub(crate) enum Weight {
     Warning,
 }
 
-/// The latest series of occurrences of one error. The statistics cover the [`SPAN`] that ends with the last occurrence.
+/// An error that a service logs, described by its latest series of occurrences. The statistics cover the time window of
+/// length [`SPAN`] that ends with the last occurrence.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct LoggedError {
     pub(crate) sign: ErrorSign,
     /// The error's newest log line. For failed requests, the error line that accompanies the requests, if there is one.
     pub words: LastWords,
-    /// For failed requests that an error line explains: the event of that line, and the text of the newest failed
-    /// request.
+    /// Set if this error consists of failed requests and an error line in the log explains them. Holds the kind of that
+    /// line, and the text of the newest failed request.
     pub(crate) explained: Option<(LogRecordClass, String)>,
     pub(crate) weight: Weight,
     pub count: usize,
@@ -173,7 +175,7 @@ impl LoggedError {
 }
 
 impl Activity {
-    /// True if this activity contains `error` within the time window in which the error was counted.
+    /// True if this log has an occurrence of `error` at or after `error.first`.
     pub(crate) fn has(&self, error: &LoggedError) -> bool {
         self.total_of(Period::since(start_of_second(error.first)), |event| error.sign.is(event)) > 0
     }

@@ -50,7 +50,8 @@ impl Activity {
         refused.or_else(|| self.silent_since_deploy(working?, now)).or_else(|| self.fallen_silent(now))
     }
 
-    /// True if work may have stopped with the deploy, which only the logs of the replaced tasks can confirm.
+    /// True if the tasks have been idle since they started, or refuse a route that they are not known to have served.
+    /// Only the logs of the previous tasks can show whether the deploy caused that.
     pub(crate) fn may_have_stopped_with_deploy(&self, now: Time) -> bool {
         self.refusals(now).any(|refusals| refusals.last_served.is_none()) || self.silence_since_start(now).is_some()
     }

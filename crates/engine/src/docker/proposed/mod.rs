@@ -233,14 +233,15 @@ impl Docker {
         Ok(proposed)
     }
 
-    /// True if the client's memory has all the values that a step posts. Only the process that made the proposal has
-    /// them.
+    /// True if this client holds all the spec values that a step needs to send. These values exist only in the memory
+    /// of the process that planned the step.
     pub(crate) fn has_values(&self, step: &Step) -> bool {
         let specs = self.held().specs(&step.name);
         self.has_values_in(step, &specs)
     }
 
-    /// True if the most recent proposal has the same values as the step was planned with.
+    /// True if the most recently prepared spec for the step's target still has the values that the step was planned
+    /// with.
     pub fn proposes(&self, step: &Step) -> bool {
         let newest = self.held().specs(&step.name).pop();
         self.has_values_in(step, newest.as_slice())

@@ -22,8 +22,8 @@ const NAMES_PER_REQUEST: usize = 50;
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Ledger {
     group: GroupKey,
-    /// The group's highest release number. If that release is lost, the number stays until a command has reported the
-    /// loss.
+    /// The highest number among the group's stored releases. If that release goes missing, the number is kept until a
+    /// command has reported the loss to the operator.
     pub last: u64,
     pub crashed: BTreeSet<CrashMark>,
     #[serde(flatten)]
@@ -36,9 +36,10 @@ impl KeyService {
         stored.unwrap_or_else(|| Ledger { group: group.clone(), last: 0, crashed: BTreeSet::new(), extra: Map::new() })
     }
 
-    /// True if the ledger's last release is missing from `numbers`, and was not removed on purpose.
+    /// True if the group's last release is lost: the ledger names it, but it is not among the existing `numbers` and
+    /// was not removed on purpose.
     ///
-    /// A pinnace version without ledgers may have pruned that release, but only after storing a full set of newer
+    /// A pinnace version that keeps no ledger may have pruned that release, but only after storing a full set of newer
     /// releases.
     pub(super) fn misses_last(&self, ledger: &Ledger, numbers: &[u64]) -> bool {
         let later = numbers.iter().filter(|number| **number > ledger.last).count();
@@ -70,7 +71,8 @@ impl Docker {
         result
     }
 
-    /// Checks whether the release key or any releases have been lost. If `group` is `None`, checks all groups.
+    /// Checks whether any stored releases, or the key that encrypts them, have been deleted. If `group` is `None`,
+    /// checks all groups.
     pub async fn release_loss(&self, group: Option<&GroupKey>) -> Result<Option<ReleaseLoss>, DockerError> {
         // One request is enough for a swarm that never had releases.
         if !self.keeps_releases() && self.release_configs().await?.is_empty() {

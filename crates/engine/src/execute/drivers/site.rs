@@ -42,8 +42,8 @@ impl Driver for SiteDriver {
     }
 }
 
-/// Returns when the change last wrote labels that may affect the routing to a site. Creating a service also counts,
-/// because a new service may take over the route of a working site.
+/// Returns when the change last wrote labels that may affect how a proxy routes requests to the service of the step
+/// `site`. Creating a service also counts, because a new service may take over a working route.
 fn relabelled(run: &ChangeRun, site: &Step) -> Option<Time> {
     let changes_route = |step: &Step| {
         let mut changes = step.rewrite().into_iter().flat_map(|rewrite| &rewrite.changes);

@@ -87,8 +87,8 @@ impl<'a> ChangeView<'a> {
         charted_group(&self.model.clusters[self.screen.cluster].world, self.seen.plan?)
     }
 
-    /// Builds the pane and divides the screen. Tasks and logs only fill free lines, so that the borders do not move as
-    /// they change.
+    /// Builds the pane, and divides the screen between the pane and the other parts. Task and log lines only fill space
+    /// that is left over, so that the borders stay in place as those lines come and go.
     fn lay_out(&self, steps: &StepTable) -> (ChangePage, Pane<'a>) {
         let mut pane = Pane::new(self.model, self.pane_title());
         pane.lines.extend(self.verdict());

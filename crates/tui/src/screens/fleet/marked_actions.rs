@@ -24,8 +24,8 @@ use crate::screens::{Intent, Resolution, commands};
 /// The maximum number of names that a notice lists for one reason.
 const NAMED: usize = 3;
 
-/// The maximum number of groups that one action can change. The limit exists because every plan is compared with the
-/// swarm after each message.
+/// The maximum number of groups that one action can change. Each group has a plan, and the console rechecks every plan
+/// against the swarm after each input or update, so more plans would slow the console down.
 const MOST_GROUPS: usize = 50;
 
 /// True if the action leads to a plan that changes services, and so applies to all marked services.
@@ -237,7 +237,8 @@ fn pick_image(model: &Model, fleet: &FleetState) -> Resolution {
     Intent::update(targets, name)
 }
 
-/// Warns about clusters that the plans skip because another cluster has the same swarm id and the same marked services.
+/// Warns if services are marked in two clusters that appear to be the same swarm, because they have the same swarm id
+/// and marked services. Only one of those clusters gets a plan.
 pub(crate) fn warn_of_copies(model: &mut Model, fleet: &FleetState) {
     let repeated = if fleet.pane == FocusedPane::Services { marks::repeated(model, fleet) } else { BTreeMap::new() };
     if repeated.is_empty() {

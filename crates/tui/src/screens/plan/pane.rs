@@ -120,9 +120,9 @@ impl<'a> PlanPane<'a> {
     }
 }
 
-/// True if a finding is only a reminder that the change will be overwritten later. The change screen shows such
-/// reminders in place of the plan screen. A database's plan keeps the finding, because it helps the operator to choose
-/// between a direct change and the control plane.
+/// True if a finding only reminds the operator that the change will be overwritten later. Such reminders appear on the
+/// change screen instead of the plan screen. A database's plan keeps the finding, because it helps the operator to
+/// choose between a direct update and pgEdge's control plane.
 fn is_reminder(plan: &Plan, finding: &Finding) -> bool {
     finding.is(Code::WillBeOverwritten) && finding.severity == Severity::Info && plan.group.kind != GroupKind::Database
 }

@@ -50,7 +50,8 @@ fn obstacle_of(model: &Model, screen: &PlanState) -> Option<String> {
     of_cluster.map(|text| clean(&text)).or(need.map(|need| need.to_string()))
 }
 
-/// Asks admission for permission to apply one group's plan. The error is the reason why the plan cannot be applied now.
+/// Checks that one group's plan may be applied, and returns the proof that the executor requires. The error is the
+/// reason why the plan cannot be applied now.
 pub(crate) fn admitted(model: &Model, screen: &PlanState) -> Result<Admitted, String> {
     if let Some(why) = obstacle_of(model, screen) {
         return Err(why);
@@ -94,8 +95,8 @@ fn check_via(model: &Model, screen: &PlanState) -> Result<(), Unavailable> {
     }
 }
 
-/// Returns why the plan cannot switch between a direct update and the control plane, or `None` if it can. The answer
-/// comes from the hint of the `UpdateWay` finding.
+/// Returns why the plan cannot switch between updating the services directly and updating them through pgEdge's control
+/// plane, or `None` if it can. The answer comes from the hint of the `UpdateWay` finding.
 fn why_route_is_fixed(screen: &PlanState) -> Option<String> {
     let hint = &screen.shown.plan.findings.iter().find(|finding| finding.is(Code::UpdateWay))?.hint;
     if screen.is_delegated() {

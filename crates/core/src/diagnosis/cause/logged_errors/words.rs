@@ -6,7 +6,8 @@ use crate::text::clean;
 use crate::time::span;
 
 impl Attribution<'_> {
-    /// Appends the origin of the logged errors to `text`, if it is known. An example is `, since the last deploy`.
+    /// Appends to `text` a phrase about what caused the logged errors or when they began, such as
+    /// `, since the last deploy`. Appends nothing if neither is known.
     pub(crate) fn with_origin(&self, text: &str) -> String {
         let is_inherited = self.suspects.first().is_some_and(|first| first.link == Some(Link::Inherited));
         clean(&match self.cause() {

@@ -18,7 +18,7 @@ pub(in crate::diagnosis::cause) enum Client {
     LogsErrors,
     /// The client is running, and logs errors about its calls to another host.
     Complains,
-    /// The client has crashed since the server changed, with errors about its calls to another host.
+    /// The client has crashed since the suspected server changed, and its errors are about calls to another host.
     Broke,
 }
 
@@ -36,10 +36,10 @@ pub(in crate::diagnosis::cause) struct PeerFacts {
     /// True if the client's error names the server, or the first service on the way to the server. Otherwise, only the
     /// client's spec does.
     pub is_named: bool,
-    /// True if the client depends on the server through another service that is still up.
+    /// True if the client uses the suspected server only indirectly, through another service that is still up.
     pub is_behind_running: bool,
-    /// True if the client kept failing until the server got new tasks, and has had no failed start since those tasks
-    /// came up.
+    /// True if the client recovered together with the suspected server: the client kept failing until the server got
+    /// new tasks, and no start has failed since those tasks came up.
     pub has_returned: bool,
     /// True if the client has a working task that was created after the server changed.
     pub has_later_survivor: bool,
@@ -76,8 +76,8 @@ impl PeerFacts {
         Suspect { cause: Cause::Service(used), link: is_linked.then_some(link), objection }
     }
 
-    /// True if the client's failures may have begun with the dependency's event, such as a deploy. The client must not
-    /// be known to have worked well after the event.
+    /// True if the timing allows that an event in the dependency `used`, such as a deploy, started the client's
+    /// failures. The timing rules this out if the client is known to have still worked a while after the event.
     ///
     /// If Docker has forgotten the first failures, a much older event also counts, because Docker keeps only about the
     /// last minute of a crash loop.
@@ -90,14 +90,14 @@ impl PeerFacts {
         self.began.at.since(at) <= reach && self.worked_at <= Some(at.after(CLIENT_FOLLOWS))
     }
 
-    /// True if the dependency went down, unless the client's own deploy came more than `CLIENT_FOLLOWS` later. Such a
-    /// dependency is a suspect even if no error mentions it.
+    /// True if the dependency `used` went down, which makes it a suspect even if no error mentions it. An outage that
+    /// began more than `CLIENT_FOLLOWS` before the client's last deploy does not count.
     fn is_outage_after_own_deploy(&self, used: &UsedService<'_>) -> bool {
         !used.event.is_change() && used.at.is_none_or(|at| self.own_deploy <= Some(at.after(CLIENT_FOLLOWS)))
     }
 
-    /// True if the server's event is known to have come after the client's own deploy, and before the client's
-    /// failures.
+    /// True if the event in the dependency `used` is known to have come after the client's last deploy, and before the
+    /// client's failures.
     fn came_last(&self, used: &UsedService<'_>) -> bool {
         let is_before = used.at <= Some(self.began.at.after(SLACK));
         !self.began.is_forgotten && is_before && used.at > self.own_deploy.map(|at| at.after(CERTAIN_DEPLOY))

@@ -417,9 +417,11 @@ fn check_image(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Service, way
     }
 }
 
-/// True if rolling back to a revision that is not known to have run risks nothing, because the service has no healthy
-/// task and is not a database. Only applies if the target is the previous spec as a last resort, or if the service is
-/// periodic and between runs.
+/// True if it is safe to roll back to a revision that is not known to have run, because the service has no working task
+/// and is not a database.
+///
+/// This is allowed in only two cases: the target is Docker's previous spec because no working revision is left, or the
+/// service is periodic and between runs.
 fn has_nothing_to_lose(input: &Inputs<'_>, service: &Service, way: &RollbackTarget) -> bool {
     let is_unproven_turn = periodic::is_idle(input, service)
         && way.revision.as_ref().is_none_or(|revision| revision.verdict == RunVerdict::NotKnown);

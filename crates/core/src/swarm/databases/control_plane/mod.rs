@@ -165,7 +165,8 @@ impl ManagedDatabase {
         self.layout.pin(service).filter(|pin| !gives(pin, service.image()) && self.activity().is_none())
     }
 
-    /// True if the control plane supports images in a spec. Versions before 0.10 accept the field and ignore it.
+    /// True if the control plane obeys an image that is set in a database's spec. Versions before 0.10 accept the field
+    /// and ignore it.
     pub(crate) fn takes_images(&self) -> bool {
         is_at_least(&self.version, &[0, 10])
     }

@@ -49,7 +49,7 @@ pub(crate) trait SpecEditor: Sync {
     /// `is_before` is true if the edited fields still have the values that the plan saw.
     fn moved(&self, now: &Self::Revision, name: &str, is_before: bool) -> Option<String>;
 
-    /// Describes the value that another tool gave to the edited fields.
+    /// Describes the conflict when another tool has overwritten the fields that the step edits.
     fn overtaken(&self, now: &Self::Revision, direction: Direction) -> String;
 
     /// If the step removes its target, returns the reason why it cannot be rolled back. Otherwise returns `None`.
@@ -72,8 +72,8 @@ pub(crate) trait SpecEditor: Sync {
         Ok(Preparation::new(UpdateCredentials::Stored, BTreeSet::new()))
     }
 
-    /// Builds the update for the version that was just read. Returns `None` if posting the step's plain edits is
-    /// enough.
+    /// Builds a custom update from the spec that was just read, for example to add a temporary update policy. Returns
+    /// `None` if the step's edits can be sent as they are.
     fn compose(
         &self,
         _: &ChangeRun,
@@ -302,8 +302,8 @@ async fn post_until_applied<K: SpecEditor>(
     Ok(UpdateResult::Applied(ready.map(|ready| ready.known)))
 }
 
-/// Prepares one attempt to post, reusing `before` from the previous attempt after a short pause. Any temporary update
-/// policy is queued for the next ticket write.
+/// Prepares one attempt to send the update. On a retry, pauses briefly and reuses `before`, the previous attempt's
+/// preparation. Any temporary update policy is queued to be stored with the next write to the journal.
 async fn prepare<K: SpecEditor>(
     kind: &K,
     run: &mut ChangeRun,
