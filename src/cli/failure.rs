@@ -67,7 +67,7 @@ impl Failure {
         Self { hint: hint.into(), ..self }
     }
 
-    /// Reports that this failure kept a change from starting.
+    /// Converts this failure into a `StartFailure`, whose message says that the change was not started.
     pub(super) fn not_started(self) -> StartFailure {
         StartFailure { failure: Self { message: not_started(&self.message), ..self }, cause: self.message }
     }
@@ -92,7 +92,8 @@ impl From<NameMatchError> for Failure {
     }
 }
 
-/// A failure to start a change. A refresh lists the cause beside the update, where "not started" is said already.
+/// A failure to start a change. The bare cause is kept separately for `pinnace refresh`, whose list of updates already
+/// says "not started".
 #[derive(Debug)]
 pub struct StartFailure {
     pub failure: Failure,

@@ -61,8 +61,8 @@ impl FrameWriter {
         move || lock(&flow).answered(Instant::now())
     }
 
-    /// Stops waiting for answers to the frames already sent. Another program that had the terminal may have consumed
-    /// those answers.
+    /// Stops waiting for the terminal to acknowledge the frames already sent. Call this after another program has used
+    /// the terminal, because that program may have consumed the acknowledgements.
     pub fn forget_frames(&self) {
         lock(&self.flow).forget();
     }

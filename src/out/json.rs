@@ -5,7 +5,8 @@ use pinnace_core::text::json_object::ObjectMembers;
 use serde::{Serialize, Serializer};
 use serde_json::value::{RawValue, to_raw_value};
 
-/// Formats `value` with indentation, and completes the commands in every field named `hint` or `command`.
+/// Formats `value` as indented JSON. Suggested commands in fields named `hint` or `command` get the options of
+/// `invocation`, such as `--context prod`.
 pub(super) fn format(value: &impl Serialize, invocation: &Invocation) -> serde_json::Result<String> {
     if invocation.options.is_empty() {
         return serde_json::to_string_pretty(value);
@@ -15,7 +16,8 @@ pub(super) fn format(value: &impl Serialize, invocation: &Invocation) -> serde_j
     serde_json::to_string_pretty(&WithCompletedCommands { field: "", value: &to_raw_value(value)?, invocation })
 }
 
-/// A JSON value that is serialized with its suggested commands completed.
+/// A JSON value whose suggested commands get the options of `invocation`, such as `--context prod`, when the value is
+/// serialized.
 struct WithCompletedCommands<'a> {
     /// The name of the field that holds the value. Empty for the whole document, and for an item of an array.
     field: &'a str,

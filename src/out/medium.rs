@@ -48,7 +48,7 @@ pub struct Transcript {
 }
 
 impl Transcript {
-    /// Creates a transcript that imitates a colour terminal of this width.
+    /// Creates a `Transcript` that captures output as it would be written to a colour terminal of this width.
     pub fn terminal(columns: usize) -> Self {
         Self::new(Medium { columns: Some(columns), has_colour: true, is_live: true, is_ascii: false })
     }

@@ -80,8 +80,8 @@ impl ChangeWatcher {
         change.replaced().map(|name| (name.clone(), effect.clone())).collect()
     }
 
-    /// Polls the swarm and the logs once. Returns a description of what the watch is still waiting for, or `None` once
-    /// all services have a verdict.
+    /// Polls the swarm and the logs once, to see whether the change has harmed any service. Returns a description of
+    /// what is still being waited for, or `None` once every service has been judged.
     pub async fn look(&mut self) -> Option<String> {
         // An error is ignored: if the manager is briefly unavailable, the next poll catches up.
         if !std::mem::take(&mut self.is_fresh) {

@@ -55,8 +55,8 @@ impl Cluster {
         TaskLogReader { docker: &self.docker, task: &task.task, ended: task.ended, deadline }
     }
 
-    /// Reads further back in a task's log if its last lines (`end`) do not cover the chart. Returns the task's
-    /// activity, and true if lines are still missing.
+    /// Reads further back in a task's log if the lines read so far (`end`) do not reach the start of the chart. Returns
+    /// the task's activity, and a flag that is true if earlier lines are still missing.
     async fn complete(
         &self,
         task: &ChartedTask,

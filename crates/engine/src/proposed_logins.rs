@@ -53,8 +53,10 @@ impl Cluster {
         Ok(())
     }
 
-    /// Builds the proposal that restores a release. A service that is created again, or returns to another registry,
-    /// gets the operator's registry credentials unless its image is known to be public.
+    /// Works out what restoring a release (a snapshot of a group's specs) would change.
+    ///
+    /// A service that would be recreated, or whose image would come from a different registry, gets the operator's
+    /// registry credentials unless the image is known to be public.
     pub async fn propose_release(&self, choice: &ReleaseChoice) -> Result<Proposal, NotRestorable> {
         let mut proposal = Box::pin(self.docker.propose_release(choice)).await?;
         for proposed in &mut proposal.services {

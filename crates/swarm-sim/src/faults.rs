@@ -142,7 +142,7 @@ pub struct PlannedFault {
 pub enum SwarmMembership {
     Worker,
     Inactive,
-    /// A manager of a locked swarm.
+    /// The engine is a manager, but reports that the swarm needs `docker swarm unlock`.
     Locked,
 }
 
@@ -174,8 +174,8 @@ pub struct Faults {
     pub cuts: u64,
     /// The misbehaving registries by host, each with the response delay that applies if the registry is slow.
     pub registries: BTreeMap<String, (Misbehaviour, Nanos)>,
-    /// The time at which the pending DNS lookup of an unresolvable name ends. Until then, older engines block all other
-    /// lookups.
+    /// When the pending DNS lookup of an unresolvable registry times out. On older engines, all other lookups wait
+    /// until then.
     pub blocked_until: Nanos,
     /// The swarm membership that a fault forces on the engine. `None` if no such fault is active.
     pub part: Option<SwarmMembership>,

@@ -108,7 +108,8 @@ pub enum Msg {
         service: ServiceId,
         result: Result<Arc<Proposal>, Problem>,
     },
-    /// The changes that restoring a release would make to its group.
+    /// The changes that restoring a release (a snapshot of a group's specs) would make, or the reason why they cannot
+    /// be determined.
     ReleaseProposed {
         cluster: ClusterId,
         group: GroupKey,
@@ -177,7 +178,7 @@ pub enum Msg {
 /// A request for the event loop to do something. Any result comes back as a [`Msg`].
 #[derive(Clone, Debug, PartialEq)]
 pub enum Effect {
-    /// Sets which services and which node are polled closely, and how often the cluster is polled.
+    /// Tells the cluster's observer what the operator is looking at, which determines what is polled and how often.
     Poll {
         cluster: ClusterId,
         /// The services that are visible on the screen.
@@ -251,7 +252,8 @@ pub enum Effect {
         service: ServiceId,
         edits: Vec<Hotfix>,
     },
-    /// Compares a release with the swarm; answered by [`Msg::ReleaseProposed`].
+    /// Works out what restoring a release (a snapshot of a group's specs) would change. Answered by
+    /// [`Msg::ReleaseProposed`].
     ProposeRelease {
         cluster: ClusterId,
         choice: ReleaseChoice,
@@ -279,7 +281,7 @@ pub enum Effect {
     },
     /// Cancels [`Effect::ReadFiles`].
     StopFiles,
-    /// Loads the draft of a group's pins; answered by [`Msg::Draft`].
+    /// Loads the edits to a group's pins that the operator saved without applying them. Answered by [`Msg::Draft`].
     LoadDraft {
         cluster: ClusterId,
         group: GroupKey,
@@ -322,7 +324,8 @@ pub enum Effect {
         /// The password or an access token.
         password: Redacted,
     },
-    /// Records on this machine what happened in a cluster, or the fact that the cluster is being watched.
+    /// Stores history about a cluster, such as its events, deploys by other tools, or the time during which this
+    /// console watched the cluster.
     Record {
         cluster: ClusterId,
         recording: Recording,

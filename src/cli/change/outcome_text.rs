@@ -59,8 +59,8 @@ pub fn print(session: &Session, result: &ChangeResult<'_>, json: bool) {
     }
 }
 
-/// Returns a reminder that the control plane's database spec will restore the previous image. Applies only to a
-/// database that was changed directly, and whose plan had that finding.
+/// Repeats the plan's warning that pgEdge's control plane will restore the previous image, because the change bypassed
+/// the database spec. Returns `None` if the plan has no such warning, or is not for a database.
 fn undone_by_control_plane(result: &ChangeResult<'_>) -> Option<Hint> {
     let plan = &result.plan;
     let finding = plan.findings.iter().find(|finding| finding.is(Code::WillBeOverwritten))?;

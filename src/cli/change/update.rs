@@ -14,7 +14,8 @@ use crate::cli::args::{PlanArgs, UpdateLevel};
 use crate::cli::connect::session::Session;
 use crate::cli::images::outdated::survey;
 
-/// Plans the updates up to `level`, such as patch or minor. The plan's findings list the skipped updates.
+/// Plans to update services to newer images, with version steps no larger than `level`, such as patch or minor. The
+/// plan's findings list the skipped updates.
 pub(super) async fn plan(
     session: &Session,
     world: &mut World,

@@ -32,7 +32,8 @@ pub fn query_for_limits(session: &Session, world: &World, ids: &[ServiceId]) -> 
     query(session, world, with_servers(world, &services).into_iter().filter(|service| service.has_limit()))
 }
 
-/// Measures usage through the engines that can be reached directly, and stores the result in `world`.
+/// Measures the CPU and memory usage of tasks by asking the Docker Engines that pinnace can reach, without starting the
+/// sampler service. Stores the result in `world`.
 pub async fn by_engines(session: &Session, world: &mut World, query: &UsageQuery) {
     if !query.containers.is_empty() {
         let report = Box::pin(session.cluster.usage(query)).await;

@@ -14,7 +14,8 @@ use crate::cli::connect::session::Session;
 
 /// The maximum number of journal records that are read to find out who drained a node.
 const RECORDS: usize = 20;
-/// The maximum number of nodes whose task history is read. A later task proves that a node has been active again.
+/// The maximum number of nodes whose task history is read. The history shows whether a node has been active again since
+/// its recorded drain or pause.
 const NODES: usize = 20;
 
 /// Returns the conditions of each node that is down, drained or paused. A condition includes its origin if the journal

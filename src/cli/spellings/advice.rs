@@ -105,8 +105,8 @@ fn takes_several(command: &Command, verb: &[String]) -> bool {
         .is_some_and(|first| matches!(first.get_action(), ArgAction::Append))
 }
 
-/// Builds command lines by substituting names and values into the `chosen` patterns. Edits that one command can make
-/// together are merged.
+/// Builds the pinnace commands to suggest. `chosen` pairs command patterns with values. In a pattern, `%` stands for
+/// the value, and `@` for each of the `names`. Commands that can be combined are merged into one.
 fn command_lines(command: &Command, chosen: &[(&str, &str)], names: &[&str]) -> Vec<Vec<String>> {
     let mut lines: Vec<Vec<String>> = Vec::new();
     for name in names {

@@ -15,7 +15,8 @@ pub struct ChangeRecord {
     pub v: u32,
     pub change: ChangeId,
     pub plan: Plan,
-    /// Keys that this version may not understand, kept exactly as stored. The policy is one of these keys.
+    /// All other JSON keys, kept exactly as stored because a newer pinnace may have written them. The operator's
+    /// `PolicyChoice` is stored here too.
     #[serde(flatten)]
     pub extra: UnknownKeys,
 }
@@ -32,7 +33,8 @@ impl ChangeRecord {
         Self { v: plan.v, change, plan, extra }
     }
 
-    /// Returns the operator's policy overrides; `None` if they include a setting that only a newer pinnace knows.
+    /// Returns the operator's overrides of the failure policy and the time limits. Returns `None` if they include a
+    /// setting that only a newer pinnace knows.
     pub fn policy(&self) -> Option<PolicyChoice> {
         self.extra.get(POLICY).map_or(Some(PolicyChoice::default()), |stored| PolicyChoice::deserialize(stored).ok())
     }

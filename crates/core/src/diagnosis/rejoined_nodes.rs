@@ -21,8 +21,8 @@ pub(super) fn has_rejoined(world: &World, node: &Node) -> bool {
     successor(world, &node.id).is_some()
 }
 
-/// Finds the node under which a down or removed node has rejoined the swarm. Returns `None` unless exactly one ready
-/// node has the same host name.
+/// Finds the new node that a machine became by rejoining the swarm. `id` is the machine's old node, which is down or
+/// removed. Returns `None` unless exactly one ready node has the same host name.
 pub(super) fn successor<'w>(world: &'w World, id: &NodeId) -> Option<&'w Node> {
     if world.nodes.get(id).is_some_and(|node| node.state != NodeState::Down) {
         return None;

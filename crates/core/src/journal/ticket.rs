@@ -123,8 +123,8 @@ impl TicketContent {
 
 /// The ticket label that lists the temporary update policies as JSON. It is absent if there are none.
 const POLICIES: &str = "pinnace.policies";
-/// The ticket label that stores the update policy of an ended canary hold. Docker keeps that policy in the service's
-/// previous spec, so a rollback by Docker can bring the hold back.
+/// The ticket label that stores the update policy with which a canary paused the rollout, once that pause has ended.
+/// Docker keeps the policy in the service's previous spec, so a rollback by Docker can bring the pause back.
 const FORMER_HOLD: &str = "pinnace.former-hold";
 
 /// The ticket label that names the change's helper job. It is written before the job is created.
@@ -132,8 +132,8 @@ const JOB: &str = "pinnace.job";
 /// The ticket label that names a Patroni switchover. It is set before the request is sent, and removed after the
 /// answer.
 const SWITCHOVER: &str = "pinnace.switchover";
-/// The ticket label with the policy that an operator chose at a takeover, as JSON. It overrides the policy in the
-/// record.
+/// The ticket label with the `PolicyChoice`, as JSON, of an operator who took the change over. It overrides the choice
+/// that was stored with the plan.
 const EXECUTION: &str = "pinnace.execution";
 const KIND: &str = "pinnace.kind";
 /// The ticket label that explains why the first failed step failed.
@@ -159,7 +159,8 @@ impl TicketContent {
         self.extra.get(KIND).map(String::as_str)
     }
 
-    /// Stores the kind of change in the ticket, such as `rollback` or `drain`, so that readers do not need the record.
+    /// Stores the kind of change, such as `rollback` or `drain`, in the ticket. Readers can then show the kind without
+    /// fetching the config that holds the plan.
     pub fn set_kind(&mut self, plan: &Plan) {
         let drains = plan.active().any(|(_, step)| step.node_action() == Some(NodeAction::Drain));
         let kind = if plan.restored_release().is_some() { PlanKind::Rollback } else { plan.kind };
@@ -309,7 +310,8 @@ impl ChangeTicket {
         if self.labels.extra.contains_key(EXECUTION) { self.labels.json(EXECUTION) } else { Some(recorded) }
     }
 
-    /// True if the change never posted anything: all steps are untouched, and no update is announced.
+    /// True if the change has not sent any update to Docker: all steps are untouched, and the ticket lists no pending
+    /// update request.
     pub fn is_unbegun(&self) -> bool {
         self.labels.post.is_none() && self.labels.units.iter().all(|step| *step == StepState::Untouched)
     }
@@ -334,21 +336,21 @@ impl ChangeTicket {
 
 /// The ticket label that lists the most recent operator orders.
 const LABEL: &str = "pinnace.orders";
-/// The maximum number of operator orders that a ticket keeps.
+/// The maximum number of operator commands, such as `roll back`, that a ticket keeps.
 const MOST: usize = 8;
 /// The maximum number of characters stored for an operator's name in an order.
 const NAME: usize = 80;
-/// The order that is stored when an operator takes a change over.
+/// The text that a ticket lists among its operator commands when an operator takes the change over.
 pub const TAKEOVER: &str = "take over";
 
 /// An order that an operator gave to a running change, as stored in its ticket.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct OperatorCommandEntry {
-    /// When the order was given, by the clock of the operator's machine.
+    /// When the operator gave the command, by the clock of the operator's machine.
     pub at: Time,
     /// The order as the console labels it, such as `roll back`, or `take over` for a takeover.
     pub order: String,
-    /// The operator who gave the order.
+    /// The name of the operator, or of the signal, that gave the command.
     pub by: String,
 }
 
@@ -363,7 +365,7 @@ impl TicketContent {
         self.extra.get(LABEL).into_iter().flat_map(|text| text.split('|')).filter_map(read).collect()
     }
 
-    /// Appends an operator's order, and drops the oldest order if the ticket has too many.
+    /// Appends an operator's command to the ticket's list, and drops the oldest command if the list is full.
     pub fn add_order(&mut self, order: OperatorCommandEntry) {
         let mut all = self.orders();
         all.push(order);
@@ -378,8 +380,8 @@ impl TicketContent {
 
 /// If a ticket is not written for this long, its owner counts as unresponsive.
 pub const OWNER_SILENCE_LIMIT: Duration = Duration::from_secs(30);
-/// The longest response time for a ticket read to count towards the idle time. A slower or failed read restarts the
-/// wait.
+/// The longest time that a read of a ticket may take, and still count as evidence that the ticket's owner is silent. A
+/// slower or failed read restarts the `TicketIdleTimer`.
 pub(crate) const PROMPT: Duration = Duration::from_secs(2);
 
 /// Measures how long a ticket's version index has stayed the same. Only time between promptly answered reads counts.
@@ -415,7 +417,7 @@ impl TicketIdleTimer {
         self.since.map_or(Duration::ZERO, |since| asked.saturating_sub(since))
     }
 
-    /// Records a failed read of the ticket, which restarts the wait.
+    /// Restarts the timer after a failed read, which proves nothing about the ticket's owner.
     pub fn failed(&mut self) {
         self.since = None;
     }

@@ -73,7 +73,7 @@ pub struct PinOptions {
     pub floating: Option<bool>,
     /// The base image to check for updates, if the image's metadata does not name a base.
     pub base: Option<String>,
-    /// The name of the contract that the image must satisfy.
+    /// The name of a contract, which is a file of rules that the image must meet, such as a maximum size.
     pub contract: Option<String>,
 }
 
@@ -119,7 +119,8 @@ impl PinDoc {
 
     /// Returns the pin options for a service. For each option, the most specific scope wins.
     ///
-    /// Group-wide options apply to every service of the group, including services that a group-wide pin does not cover.
+    /// Options at the top of the document apply to every service of the group, even to a service that the top-level
+    /// `image` does not apply to.
     pub fn rules_for(&self, group: &GroupKey, service: &Service) -> PinOptions {
         let mut options = PinOptions::default();
         if self.rules.is_empty() {
@@ -167,7 +168,7 @@ pub fn keys_of(group: &GroupKey, service: &Service) -> Vec<PinScope> {
     keys
 }
 
-/// Returns the scopes that are alternative names for a service's own pin, highest precedence first.
+/// Returns every scope under which this service's own pin can be written, highest precedence first.
 ///
 /// For example, `shop_api` and `api` name the same pin in the stack `shop`. A standalone service and its group also
 /// share one pin.
@@ -199,8 +200,8 @@ pub fn covers(key: &PinScope, group: &GroupKey, service: &Service) -> bool {
     }
 }
 
-/// Returns the pin scope for `service`. `name` is the name that the operator used, either of the service or of its db
-/// node.
+/// Returns the scope under which to write a pin for `service`. `name` is what the operator typed, which is either the
+/// service's name or the name of its pgEdge db node.
 pub(crate) fn key_by(group: &GroupKey, service: &Service, name: &str) -> PinScope {
     match group.kind {
         GroupKind::Database if is_postgres(service) && service.name != name => PinScope::Member(name.to_owned()),

@@ -5,12 +5,14 @@ use serde::{Deserialize, Serialize};
 use crate::swarm::id::ChangeId;
 use crate::text::sanitize::clean;
 
-/// An earlier change that is still held after its canary. The plan ends that change before running its own first step.
+/// An earlier change whose rollout is still paused after its canary tasks. A new plan ends that change before running
+/// its own first step.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct EndedHold {
     pub change: ChangeId,
     pub service: String,
-    /// True if the hold is still in the service's spec; false if another tool has overwritten it.
+    /// True if the service's spec still has the update policy that pauses the rollout. False if another tool has
+    /// overwritten the policy.
     pub stands: bool,
 }
 

@@ -38,11 +38,11 @@ pub fn moved(old: &Plan, new: &Plan, world: &World) -> Option<String> {
     Some(if same { "the plan changed".to_owned() } else { "the pins have changed".to_owned() })
 }
 
-/// Returns the id that a saved pin or redeploy plan would have if its rollback steps were labelled as updates. `None`
-/// if the plan has no such step.
+/// Returns the id that a saved pin or redeploy plan would have if its rollback steps were labelled as updates. Returns
+/// `None` if the plan has no rollback step.
 ///
-/// A saved plan may label a step as a rollback only because the image ran before. The step has the same effect under
-/// either label.
+/// Such a plan may call a step a rollback merely because the image ran before. The step has the same effect under
+/// either label, so the label alone must not make the plan stale.
 fn id_as_update(plan: &Plan) -> Option<String> {
     let is_misnamed = |step: &Step| step.action == StepAction::Rollback;
     if !matches!(plan.kind, PlanKind::Pin | PlanKind::Redeploy) || !plan.steps.iter().any(is_misnamed) {

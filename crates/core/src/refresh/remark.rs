@@ -7,19 +7,21 @@ use crate::text::grouped_as_met;
 use crate::text::hash::hex;
 use crate::text::hint::Hint;
 
-/// The category of a remark in a refresh. Remarks are listed in the order of these variants.
+/// The category of a remark, which is a message of `pinnace refresh` about some services. Remarks are listed in the
+/// order of these variants.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum RemarkKind {
-    /// The service is failing, and its last change was an earlier refresh.
+    /// The service is failing, and was last changed by an earlier `pinnace refresh`.
     Down,
     /// A registry has not answered, so an update may have been missed.
     Failed,
     /// The update was skipped, and needs either the operator's decision or a different image.
     LeftOut,
-    /// A service label forbids updates, or forbids an update this large.
+    /// A label on the service forbids all updates, or allows only smaller updates than the available one.
     Held,
-    /// The update is postponed, and a later refresh may apply it.
+    /// The update is postponed, for example because the build is too recent. A later `pinnace refresh` may apply the
+    /// update.
     Waits,
     /// The base image has a newer build, so the service's image should be rebuilt.
     Base,
@@ -39,11 +41,12 @@ pub struct Remark {
     pub services: Vec<String>,
     pub text: String,
     pub hint: Hint,
-    /// True if the remark is only a reminder that a build was rolled back in these services.
+    /// True if the remark only says that an update is skipped because the same build was rolled back earlier.
+    /// `pinnace refresh --quiet` never prints such a remark.
     pub(super) is_reminder: bool,
 }
 
-/// How often a quiet refresh mentions a remark.
+/// How often repeated runs of `pinnace refresh --quiet` print the same remark.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum RemarkFrequency {
     Never,
@@ -63,7 +66,8 @@ impl Remark {
         }
     }
 
-    /// Returns a short hash of the text and the hint, which identifies the same remark in a later refresh.
+    /// Returns a short hash of the text and the hint, by which a later `pinnace refresh` recognizes a remark that it
+    /// has already printed.
     pub fn hash(&self) -> String {
         hex(&Sha256::digest(format!("{}\n{}", self.text, self.hint))[..8])
     }

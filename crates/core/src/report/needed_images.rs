@@ -29,8 +29,10 @@ pub fn needed_image_queries(world: &World, services: &[&Service]) -> BTreeSet<Fa
     all.filter(|query| query.is_for_cluster() && !matches!(query, FactQuery::Releases { .. })).collect()
 }
 
-/// Returns the images to keep, keyed by `repository@digest`, or by the reference as written if no digest is known.
-/// Images that a service used earlier are included unless they never worked.
+/// Returns the images that `services` and the `released` specs run or could be rolled back to, and that a cleanup must
+/// therefore keep. Earlier images are included unless they never worked.
+///
+/// The key is `repository@digest`, or the reference as written if no digest is known.
 pub fn needed_images(world: &World, services: &[&Service], released: &[SpecOutline]) -> BTreeMap<String, NeededImage> {
     let mut all: BTreeMap<String, NeededImage> = BTreeMap::new();
     for service in services {

@@ -30,7 +30,7 @@ pub struct CommandContext<'a> {
     /// The indexes of the steps whose services contradict the state in the journal. Filled only if no process is
     /// applying the change.
     pub contradicted: &'a BTreeSet<usize>,
-    /// The index of a stuck step that the change would stop waiting for if it continues.
+    /// The index of a stuck step that the command "continue" would skip, if there is one.
     pub past: Option<usize>,
     /// True if the operator can be asked questions while the command is carried out. False in the CLI.
     pub asks: bool,
@@ -38,8 +38,9 @@ pub struct CommandContext<'a> {
     pub offset: i32,
 }
 
-/// Describes how a step's service or node contradicts the journal, such as
-/// `api has 1.0 again: the update was reverted`. Use this only if no process is applying the change.
+/// Describes how the live service or node differs from the step's `state` in the journal, such as
+/// `api has 1.0 again: the update was reverted`. Use this only if no process is applying the change, because the two
+/// may briefly differ while the change runs.
 pub fn contradiction_note(step: &Step, state: StepState) -> String {
     let (name, Values { from, to }) = (step.short_name(), step.values(image_at));
     match state {
@@ -142,8 +143,8 @@ pub fn offer(order: OperatorCommand, offered: CommandContext<'_>) -> String {
     }
 }
 
-/// Returns the steps that continuing would apply, and a description of what happens on reaching a service that another
-/// tool changed.
+/// Returns the steps that the command "continue" would apply. If another tool has changed the service of a remaining
+/// step, also returns a description of what happens at that step.
 fn to_continue(offered: CommandContext<'_>) -> (Vec<&Step>, Option<String>) {
     let CommandContext { plan, progress, edited, contradicted, past, .. } = offered;
     let stops = |at: usize| edited.contains(&at) && !contradicted.contains(&at);
@@ -234,8 +235,8 @@ fn listed(direction: Direction, steps: &[&Step], offered: CommandContext<'_>) ->
     moves.into_iter().chain(restarts).collect::<Vec<_>>().join(", and ")
 }
 
-/// Describes the target of a step that restores or rewrites parts, such as `the earlier environment DB_URL`; `None` for
-/// any other step.
+/// Describes the result of a step that changes more than the image, such as `the earlier environment DB_URL` or
+/// `the new spec`. Returns `None` for any other step.
 fn revision(step: &ImageStep, direction: Direction) -> Option<String> {
     if step.rewrite.is_some() {
         return Some(if direction == Direction::Forward { "the new spec" } else { "the previous spec" }.to_owned());
@@ -249,11 +250,10 @@ fn revision(step: &ImageStep, direction: Direction) -> Option<String> {
     })
 }
 
-/// Describes the track record of `image` in a service, such as `ran at least 9d` or `failed 03:12`; `None` if it is not
-/// known.
+/// Describes how `image` did when it last ran in a service, such as `ran at least 9d` or `failed 03:12`. Returns `None`
+/// if that is not known.
 ///
-/// The record comes from the changes before number `before` that deployed the image. The newest of those changes
-/// decides.
+/// Only changes with a number below `before` count, and the newest of them that deployed the image decides.
 fn describe_track_record(
     history: &GroupHistory,
     before: u64,

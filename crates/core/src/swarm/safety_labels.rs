@@ -25,7 +25,8 @@ pub(super) const SHARED: &str = "shared";
 pub(crate) const WORKLOAD_LABEL: &str = "pinnace.workload";
 const WORKLOADS: [&str; 3] = ["server", "job", "periodic"];
 
-/// The label that limits a service's automatic updates in a refresh: `hold`, `digest`, `patch` or `minor`.
+/// The label that limits which updates `pinnace refresh` applies to a service: `hold` (none), `digest`, `patch` or
+/// `minor`.
 pub(crate) const UPDATE_LABEL: &str = "pinnace.update";
 pub(crate) const MIN_AGE_LABEL: &str = "pinnace.min-age";
 pub(crate) const HOLD: &str = "hold";

@@ -25,8 +25,8 @@ const THROTTLED: u64 = 25;
 const MEMORY_FULL: u64 = 90;
 const DISK_FULL: u64 = 95;
 
-/// A request to measure tasks through the Docker Engines on their nodes. If a usage sampler is running, the answer
-/// covers all other tasks too.
+/// A request to measure the resource usage of tasks through the Docker Engines on their nodes. If pinnace's temporary
+/// sampler service is running on the nodes, the answer covers all other tasks too.
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct UsageQuery {
     /// The short ids of the containers to measure, by node.
@@ -138,8 +138,8 @@ impl TaskUsage {
         Gauge { text: bytes_of(Share { used, total }), is_at_limit: needed.percent() >= MEMORY_FULL }
     }
 
-    /// Combines the higher CPU usage and the higher memory usage of two tasks. Limits apply to each task, so a sum
-    /// would hide a task that is at its limit.
+    /// Returns the higher CPU usage and the higher memory usage of two tasks, which need not come from the same task.
+    /// Limits apply to each task, so a sum would hide a task that is at its limit.
     pub(crate) fn busier(self, other: Self) -> Self {
         let by_cpu = std::cmp::max_by_key(self, other, |usage| usage.nano_cpus);
         let by_memory = std::cmp::max_by_key(self, other, |usage| usage.memory_bytes);

@@ -65,7 +65,8 @@ impl Degradation {
         }
     }
 
-    /// Returns the engine's error for a failed write. Empty for the other states, whose description is complete.
+    /// Returns Docker's error message for `WriteFailed`. The other variants have no underlying error, and give an empty
+    /// string.
     pub fn cause(&self) -> &str {
         if let Self::WriteFailed(write) = self { &write.why } else { "" }
     }

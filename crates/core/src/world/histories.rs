@@ -9,7 +9,8 @@ use crate::journal::GroupHistory;
 #[derive(Clone, Debug, Default)]
 pub(super) struct Histories {
     all: BTreeMap<String, GroupHistory>,
-    /// The hashes of the groups that have an unfinished change or an unread record.
+    /// The hashes of the groups that have an unfinished change, or a change whose plan has not been read from the
+    /// journal yet.
     open: BTreeSet<String>,
 }
 

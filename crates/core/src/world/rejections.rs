@@ -110,7 +110,8 @@ impl<'a> Rejections<'a> {
 }
 
 impl Rejection<'_> {
-    /// True if the spec `target` with this `image` still needs what the node lacked.
+    /// True if the node would also reject a task with the spec `target` and this `image`, for the same reason as
+    /// before.
     fn applies_to(&self, target: &Service, image: &str) -> bool {
         match self.lack {
             Lack::Image | Lack::Platform => same(&self.task.image, image),

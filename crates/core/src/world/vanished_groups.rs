@@ -12,7 +12,8 @@ use crate::world::World;
 #[derive(Clone, Debug)]
 pub struct VanishedGroup {
     pub group: GroupKey,
-    /// The group's unfinished changes. The caller must keep the whole group if one of these tickets has a live owner.
+    /// The group's unfinished changes. If a process is still running one of them, the caller must not remove any of the
+    /// group's entries.
     pub unfinished: Vec<ChangeTicket>,
     /// The journal entries in the order of removal: tickets first, from oldest to newest. With this order, an
     /// interrupted removal never leaves a ticket without its record, and never puts older pins back in force.

@@ -46,7 +46,8 @@ pub(crate) trait VersionedSpec: Sized + Send + Sync {
 
     fn state(&self, step: &Step) -> SpecEditState;
 
-    /// Returns the hash of the fields that `edits` do not touch, as they were before the edits.
+    /// Returns a hash of the spec's remaining fields, those that `edits` do not touch. The hash is the same whether or
+    /// not the edits have been applied.
     fn rest_before(&self, edits: &[SpecEdit]) -> UntouchedHash;
 
     fn object(&self) -> EditedObject<'_>;
@@ -130,8 +131,8 @@ pub(crate) struct Preparation {
     pub known: BTreeSet<String>,
     /// The earlier spec that the step restores, if the step restores one.
     pub source: Option<SourceSpec>,
-    /// The update that the driver built for the most recently read version. If `None`, the step's plain edits are
-    /// posted.
+    /// The complete update request, built from the most recently read version of the service. If `None`, the request is
+    /// built by applying the step's edits to the spec.
     pub update: Option<PacedUpdate>,
 }
 

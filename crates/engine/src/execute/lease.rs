@@ -152,7 +152,8 @@ impl TicketWriterTask {
         }
     }
 
-    /// Writes the labels, retrying until the stored ticket shows the result.
+    /// Stores `labels` in the change's ticket, and retries until the write is confirmed. Meanwhile, `hangs_since` shows
+    /// when the write began.
     async fn swap(&mut self, labels: TicketContent) -> Result<(), LeaseLost> {
         let began = self.journal.clock().boottime();
         self.show.send_modify(|shown| shown.hangs_since = Some(began));

@@ -58,11 +58,13 @@ pub(super) enum Told {
 /// The state of the change watch, which checks the group's services for harm at the end of a change.
 #[derive(Default)]
 pub(super) struct WatchMemory {
-    /// The background task that reads logs during the settle time. Dropping the change aborts the task.
+    /// The background task that reads logs in advance, while the change waits to see whether its new tasks stay up.
+    /// Dropping the change aborts the task.
     pub ahead: JoinSet<Option<World>>,
-    /// The step states when the change watch last ran. The watch runs again only after they change.
+    /// The states of the steps when the services were last checked for harm. The check is repeated only if a state has
+    /// changed since.
     pub watched_states: Vec<StepState>,
-    /// When the change watch failed steps for harming a service. `None` if that has not happened.
+    /// When steps were marked as failed because the change had harmed a service. `None` if that has not happened.
     pub harm_found: Option<Time>,
 }
 
@@ -73,25 +75,29 @@ pub(crate) struct ChangeRun {
     pub(super) keeper: TicketWriter,
     pub(super) orders: mpsc::UnboundedReceiver<SentCommand>,
     pub(super) progress: Progress,
-    /// When the change was first claimed. After a takeover, this is earlier than the start of this run.
+    /// When the change was first started and stored in the journal. If this process took the change over, that was
+    /// before this process began to run it.
     pub(super) claimed: Time,
     pub(super) watch: WatchMemory,
     pub(super) doubt: Option<UpdateIntent>,
-    /// The temporary update policies that may currently replace the services' own. Every ticket write lists them.
+    /// The temporary update policies that may still be in service specs. Every ticket write stores the list, so that
+    /// any process can restore the original policies.
     pub(super) policies: Vec<TemporaryPolicy>,
     /// True if the operator acknowledged the risks of a takeover, such as losing Docker's copy of the previous spec.
     pub(super) is_acknowledged: bool,
-    /// The orders that came from an operator or a signal, as opposed to those that the executor gave itself.
+    /// The commands, such as stop or roll back, that came from an operator or a signal. Commands that the executor gave
+    /// itself are not included.
     pub(super) obeyed: BTreeSet<OperatorCommand>,
     pub(super) told: BTreeSet<Told>,
     pub(super) crashed: CrashedSteps,
-    /// The boot-clock time at which the rollback first waited for a service to finish starting.
+    /// When the rollback first waited for a starting task, to avoid interrupting that task. The time is from the boot
+    /// clock, and is used to limit the total wait.
     pub(super) sparing_since: Option<Duration>,
-    /// True once nobody is left to answer questions.
+    /// True once no more operator commands can arrive, so that a question would never be answered.
     pub(super) is_unattended: bool,
-    /// Orders that have not been written to the ticket yet.
+    /// The operator's commands that have not been stored in the change's ticket yet.
     pressed: Vec<OperatorCommandEntry>,
-    /// Step marks that have not been written to the ticket yet.
+    /// The observations about steps, each with the step's index, that have not been stored in the change's ticket yet.
     marks: Vec<(usize, StepMark)>,
     events: mpsc::UnboundedSender<ChangeEvent>,
     pub(super) log: Vec<ChangeEvent>,
@@ -130,7 +136,8 @@ impl ChangeRun {
         }
     }
 
-    /// Applies an order. The next ticket write records the order, along with the operator or signal that gave it.
+    /// Applies an operator's command, such as stop or roll back. The next ticket write stores the command, along with
+    /// the operator or signal that gave it.
     pub(super) fn obey(&mut self, order: SentCommand) {
         let by = order.signal.map_or_else(|| clean(&self.options.by), str::to_owned);
         self.is_unattended |= order.is_last;
@@ -153,7 +160,8 @@ impl ChangeRun {
         let _ = self.events.send(event);
     }
 
-    /// Writes the ticket if the question stored there differs from the currently open question.
+    /// Stores the current question for the operator in the change's ticket, so that other processes can show it. Writes
+    /// nothing if the ticket is up to date.
     pub(super) async fn write_question(&mut self) -> Result<(), LeaseLost> {
         if self.keeper.stored().question() == self.progress.open_question(&self.record.plan) {
             return Ok(());
@@ -161,8 +169,8 @@ impl ChangeRun {
         self.write(|_| ()).await
     }
 
-    /// Stops the change before a step, with `text` as the reason. If the operator continues, `concern` counts as
-    /// accepted.
+    /// Stops the change before the step `at`, and shows `text` as the reason. If the operator chooses to continue, the
+    /// risk in `concern` counts as accepted.
     pub(super) fn stop_for(&mut self, at: usize, concern: Option<ChangeRisk>, text: String) {
         let open = OpenQuestion::new(Question::Stopped, concern, &text);
         self.note(at, text);
@@ -175,14 +183,15 @@ impl ChangeRun {
         self.emit(ChangeEventKind::Ordered { order });
     }
 
-    /// Applies all queued orders without waiting for more.
+    /// Applies all operator commands that have arrived, without waiting for more.
     pub(super) fn take_orders(&mut self) {
         while let Ok(order) = self.orders.try_recv() {
             self.obey(order);
         }
     }
 
-    /// Sleeps for `pause`, then returns true if an order or a rollback has cancelled the step that is waiting to start.
+    /// Sleeps for `pause` while a step waits to start. Returns true if the step must no longer start, because of an
+    /// operator's command or because the change is being rolled back.
     pub(super) async fn is_called_off_after(
         &mut self,
         pause: Duration,
@@ -228,7 +237,8 @@ impl ChangeRun {
         }
     }
 
-    /// Tells the operator when ticket writes start or stop hanging. Returns an error once the lease is lost.
+    /// Tells the operator when writes to the journal start or stop hanging. Returns an error once this process no
+    /// longer owns the change.
     pub(super) async fn report_slow_ticket(&mut self) -> Result<(), LeaseLost> {
         if let Some(lost) = self.keeper.lost() {
             return Err(lost);
@@ -262,7 +272,8 @@ impl ChangeRun {
         self.trouble(&text);
     }
 
-    /// Reports what a gate is waiting for before a step, if that has changed. `None` clears the wait.
+    /// Reports the condition that the step with index `unit` is waiting for before it can start. `None` means that the
+    /// wait is over. Reports nothing if the condition is unchanged.
     pub(super) fn show_wait(&mut self, unit: usize, wait: Option<GateWait>, tasks: Vec<TaskLine>) {
         let wait = wait.map(Wait::Gate);
         if self.progress.steps[unit].wait != wait {
@@ -298,14 +309,15 @@ impl ChangeRun {
         self.emit(ChangeEventKind::Failed { unit: at, why, hint, obstacle });
     }
 
-    /// Adds a mark to a step. The mark reaches the ticket with the next write, which also stores the step's new state.
+    /// Records an observation about a step, such as that its new tasks stayed up. The next ticket write stores the
+    /// observation, together with the step's new state.
     pub(super) fn add_mark(&mut self, unit: usize, mark: StepMark) {
         self.marks.push((unit, mark));
         self.emit(ChangeEventKind::Marked { unit, mark });
     }
 
-    /// Writes a step's state to the ticket, then reports the state. `post` is the update to announce, or `None` to
-    /// clear the announcement.
+    /// Writes a step's state to the change's ticket, then reports the state. `post` is the update request that is about
+    /// to be sent, which the ticket must list first. `None` means that no request is pending.
     pub(super) async fn mark(
         &mut self,
         unit: usize,
@@ -349,8 +361,8 @@ impl ChangeRun {
         Ok(())
     }
 
-    /// Writes the ticket with `edit` applied, along with any pending orders, marks and question. Tells the operator if
-    /// the write hangs.
+    /// Applies `edit` to the change's ticket and writes the ticket. The write also stores any new operator commands,
+    /// observations about steps, and the open question. Tells the operator if the write hangs.
     pub(super) async fn write(
         &mut self,
         edit: impl FnOnce(&mut TicketContent) + Send + 'static,

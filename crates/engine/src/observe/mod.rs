@@ -281,10 +281,11 @@ impl Cluster {
         Ok(world)
     }
 
-    /// Returns the deploys that other tools made to a group, from both the journal and the local log, along with the
-    /// local log's events.
+    /// Reads the deploys that other tools made to a group, as recorded in the swarm's journal and in this machine's
+    /// local log. The result also includes the other events in the local log.
     ///
     /// # Errors
+    ///
     /// Fails if the journal cannot be read. An unreadable local log is skipped.
     pub async fn sightings(&self, group: &GroupKey, swarm: &str) -> Result<Vec<Observation>, DockerError> {
         let mut sightings = self.journal.sightings(group).await?;

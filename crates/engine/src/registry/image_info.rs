@@ -121,7 +121,7 @@ fn name_missing_manifest(why: LookupError, digest: &Digest) -> LookupError {
     }
 }
 
-/// The kind of an index entry that holds attestations.
+/// The value that marks an entry of an image index as an attestation manifest, as opposed to a runnable image.
 const ATTESTATION: &str = "attestation-manifest";
 /// The annotation key and value that mark an attestation's layer as an SPDX package list.
 const PREDICATE: (&str, &str) = ("in-toto.io/predicate-type", "https://spdx.dev/Document");

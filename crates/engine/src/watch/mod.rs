@@ -64,14 +64,16 @@ pub struct ClusterWatch {
     attention: watch::Sender<OperatorAttention>,
     /// The swarm's id, or `None` until Docker has reported it.
     swarm: watch::Receiver<Option<String>>,
-    /// Maps the config id of each ticket with a silent owner to the version index at which the silence was observed.
+    /// The changes whose owning process seems unresponsive. The key is the config id of the change's ticket, and the
+    /// value is the ticket's version index at that time.
     silent: Arc<Mutex<BTreeMap<String, u64>>>,
     pings: Mutex<Option<JoinHandle<()>>>,
     log_turns: Arc<LogTurns>,
 }
 
 impl ClusterWatch {
-    /// Starts watching a cluster, and passes all news to `tell`. The connection is opened only once `turn` completes.
+    /// Starts observing a cluster in the background, and calls `tell` with every observation and result. The caller can
+    /// delay the connection, which is opened only after the future `turn` completes.
     pub fn start(
         handle: Handle,
         cluster: Cluster,
@@ -106,7 +108,7 @@ impl ClusterWatch {
         self.attention.send_modify(change);
     }
 
-    /// Reloads the swarm immediately, and discards the cached version manifest.
+    /// Reloads the swarm's state immediately, and discards the cached copy of pgEdge's version manifest.
     pub fn refresh(&self) {
         self.cluster.versions.forget();
         self.attend(|attention| attention.ask += 1);
@@ -163,8 +165,8 @@ impl ClusterWatch {
         }
     }
 
-    /// Stores events, releases or other tools' deploys in the background, unless another process has already stored
-    /// them.
+    /// Stores a `Recording` in the background, such as swarm events, snapshots of specs, or deploys by other tools.
+    /// Anything that another process has already stored is skipped.
     pub fn record(&self, recording: Recording) {
         let (cluster, tell, swarm) = (self.cluster.clone(), Arc::clone(&self.tell), self.swarm());
         self.handle.spawn(async move {
@@ -201,12 +203,13 @@ impl ClusterWatch {
         });
     }
 
-    /// True if a ticket's owner was found to be unresponsive, and the ticket has not changed since.
+    /// True if the process that owns this change was found to be unresponsive, and has not written the ticket since.
     pub fn is_silent(&self, ticket: &ChangeTicket) -> bool {
         lock(&self.silent).get(&ticket.config) == Some(&ticket.index)
     }
 
-    /// Removes the service that samples resource usage, and records that the cluster is no longer being watched.
+    /// Cleans up before the observation ends. Removes the temporary service that measures resource usage, and logs the
+    /// time at which this process stopped watching the cluster.
     pub async fn end(&self) {
         if let Err(error) = self.cluster.stop_sampler().await {
             tracing::warn!(%error, "cannot remove the sampler");

@@ -52,11 +52,12 @@ pub struct DirtyFlags {
     pub(super) rows: bool,
     /// True if new data about the swarm or its images has arrived.
     pub(super) knowledge: bool,
-    /// True if a message other than operator input has arrived.
+    /// True if a message other than a key, a paste or a mouse event has arrived since the last `follow_up`.
     news: bool,
     /// True if the image details screen may need an update.
     pub(super) image: bool,
-    /// True if work was postponed until after the frame that the operator is waiting for.
+    /// True if `follow_up` skipped some work in order to draw the response to a key press sooner. That work is still to
+    /// be done.
     is_put_off: bool,
 }
 
@@ -289,7 +290,8 @@ pub enum TickRate {
     Chart,
     /// Every second, for example while a change is running or new events wait to be compared with the history.
     Seconds,
-    /// Every 150 ms, while an edit waits for a pause in typing or a new plan waits for its reading time.
+    /// Every 150 ms, while a short delay is running. For example, an edit is processed after a pause in typing, and a
+    /// new plan cannot be confirmed until the operator has had time to read it.
     Quiet,
 }
 

@@ -54,8 +54,8 @@ impl Model {
         self.lists_width() > 0
     }
 
-    /// Returns the width that decides which columns a table shows and how far names are shortened. This width never
-    /// shrinks as the terminal grows.
+    /// Returns the width for which a table chooses its columns and shortens its names. Unlike the table's real width,
+    /// this value does not drop when a wider terminal makes the cluster and node lists appear.
     pub(crate) fn assured_width(&self) -> u16 {
         self.lists().map_or(self.size.width, |lists| lists.assured_in(self.size))
     }

@@ -11,8 +11,10 @@ use crate::cli::connect::session::Session;
 
 const LARGEST_FILE: u64 = 1 << 20;
 
-/// Returns the remarks that a quiet refresh should print, and remembers them for the next run. The stored entries of
-/// services outside `checked` are kept, because another scheduled refresh may have other targets.
+/// Returns the remarks that `pinnace refresh --quiet` should print, and stores which remarks must not be repeated.
+///
+/// `checked` names the services that this run covered. Stored entries for other services are kept, because another
+/// scheduled refresh may cover those.
 pub(super) fn news(session: &Session, swarm: &str, checked: &BTreeSet<&str>, remarks: &[Remark]) -> Vec<Remark> {
     let folder = session.state.as_ref().map(|state| state.join("refresh"));
     let file = folder.as_ref().map(|folder| folder.join(safe_name(swarm)));

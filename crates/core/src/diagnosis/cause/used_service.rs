@@ -11,7 +11,7 @@ use crate::world::Undo;
 #[derive(Clone)]
 pub(super) struct UsedService<'a> {
     pub name: &'a str,
-    /// `None` if the service was removed or never existed.
+    /// The service named `name`, or `None` if that service was removed or never existed.
     pub service: Option<&'a Service>,
     pub event: DependencyEvent<'a>,
     pub at: Option<Time>,
@@ -19,7 +19,8 @@ pub(super) struct UsedService<'a> {
     pub through: Vec<&'a str>,
     /// True if another client of this service is failing too.
     pub fails_others: bool,
-    /// True if the event is a deploy that was made while this service was failing.
+    /// True if `event` is a deploy of this service at a time when the service was failing. Undoing such a deploy would
+    /// bring the failure back.
     pub is_repair: bool,
     pub undo: Option<Undo>,
 }
@@ -68,7 +69,7 @@ impl<'a> UsedService<'a> {
 pub(super) enum DependencyEvent<'a> {
     Changed(Box<Deploy<'a>>),
     Restarted,
-    /// The service restarted while its client was failing, which may have ended the client's failures.
+    /// The service has restarted since its client began to fail, so the client may recover without help.
     Returned,
     Fails,
     ScaledToZero,

@@ -39,8 +39,8 @@ pub struct ChangeWatch {
     change: WatchedChange,
     began: Time,
     open: Vec<ServiceWatch>,
-    /// True if a changed service or one of its clients was failing before the change. A repair or rollback is then
-    /// expected to fix only those services, and not other failing services nearby.
+    /// True if a changed service or one of its clients was already failing before the change. In that case, a repair or
+    /// rollback has to fix only those services. Other failing services do not count against it.
     has_own_trouble: bool,
     effects: BTreeMap<String, ServiceEffect>,
 }
@@ -49,11 +49,12 @@ pub struct ChangeWatch {
 struct ServiceWatch {
     id: ServiceId,
     has_new_tasks: bool,
-    /// The indexes of the plan's steps that changed a service that this service uses.
+    /// The indexes of the plan's steps that changed one of this service's dependencies.
     uses: Vec<usize>,
     /// The error that the service was logging when the change began.
     former: Option<LoggedError>,
-    /// The service's recurring error, as it was when the watch first saw it.
+    /// The first sighting of the service's recurring error. Later readings are compared with this sighting to confirm
+    /// that the error continues.
     sighted: Option<LoggedError>,
 }
 
@@ -93,8 +94,8 @@ impl ChangeWatch {
         self.each(world).filter_map(query).collect()
     }
 
-    /// Lists the watched services that may have crashed, and whose task histories are therefore needed. The sign of a
-    /// crash is a missing task, or a task that is newer than the change.
+    /// Lists the watched services that may have crashed, so that the caller can read their task histories. A service
+    /// may have crashed if a task is missing, or is newer than the change.
     pub fn restarted(&self, world: &World) -> Vec<ServiceId> {
         let has_restarted = |service: &Service| {
             let since = self.change.touched.get(&service.name).map_or(self.change.began, |touched| touched.done_at);
@@ -103,8 +104,8 @@ impl ChangeWatch {
         self.each(world).filter(|(_, service)| has_restarted(service)).map(|(watch, _)| watch.id.clone()).collect()
     }
 
-    /// Lists the watched services that need a diagnosis, because their failures may be new or the change was meant to
-    /// fix them.
+    /// Lists the watched services that need a diagnosis: those whose errors or crashes may be new, and those that still
+    /// crash after a repair or rollback.
     pub fn suspects(&self, world: &World) -> Vec<ServiceId> {
         let is_suspect = |(watch, service): &(&ServiceWatch, &Service)| {
             let error = world.recurring_error(&service.id);

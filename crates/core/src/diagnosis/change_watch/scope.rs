@@ -15,16 +15,17 @@ use crate::world::World;
 /// The maximum number of services that are watched in addition to the changed services. Clients have priority.
 const UNTOUCHED: usize = 60;
 
-/// What the watch at the end of a change is willing to wait for. Each level includes the previous levels.
+/// How long the change watch may wait before it decides whether a change harmed any service. Each level also waits for
+/// everything that the previous levels wait for.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Patience {
-    /// The watch looks only once, so it never blames the change.
+    /// Check the services once, without waiting. A single check is never enough to blame the change.
     None,
-    /// The watch waits until the other services have recovered from a change that was rolled back.
+    /// After a change was rolled back, wait until the other services have recovered.
     ForRecovery,
-    /// The watch waits only while there is a sign of a problem, so a healthy change takes no extra time.
+    /// Wait only while there is a sign of a problem, so that a healthy change takes no extra time.
     ForTrouble,
-    /// The watch also waits until the new tasks get the requests that the old tasks used to get.
+    /// Also wait until the new tasks receive the kinds of requests that the old tasks served.
     #[default]
     ForRequests,
 }
@@ -34,11 +35,11 @@ pub enum Patience {
 pub(super) enum Purpose {
     #[default]
     Routine,
-    /// A restart, a hotfix, or an update of a failing service. It is meant to fix the changed services and their
-    /// clients or, if none of them was failing, a proxy.
+    /// A restart, a hotfix, or an update of a failing service. The change is expected to fix the changed services and
+    /// their clients. If none of those was failing, the change is expected to fix a proxy.
     Repair,
-    /// A rollback is always meant to fix something: the changed services and their clients or, if none of them was
-    /// failing, any failing service in the group.
+    /// A rollback is always expected to fix something. That is normally the changed services and their clients. If none
+    /// of those was failing, it is any failing service in the group.
     Rollback,
 }
 
@@ -59,7 +60,7 @@ pub struct WatchedChange {
     pub(super) is_restart: bool,
     /// True if the change ran a job, which may have broken any service in the group.
     pub(super) has_run_job: bool,
-    /// The group whose other services are watched too, or `None` if only the changed services are watched.
+    /// The group whose unchanged services are also checked for harm. `None` if only the changed services are checked.
     group: Option<GroupKey>,
     pub(super) touched: BTreeMap<String, TouchedService>,
     /// The names of the services whose tasks were failing when the change began.
@@ -70,20 +71,19 @@ pub struct WatchedChange {
 pub(super) struct TouchedService {
     /// The index of the plan's step for this service, or `None` if another tool made the change.
     pub step: Option<usize>,
-    /// True if the step may have disturbed the service's clients.
+    /// True if the step changes a service other than a job, and may therefore cause errors in that service's clients.
     pub disturbs: bool,
     /// True if the service's tasks were replaced, and the new logs still have to be compared with the old logs.
     pub has_new_tasks: bool,
-    /// True if the service worked before the change, and its step is done. A later crash then counts against the
-    /// change.
+    /// True if the service worked before the change, and its step has finished. If the service crashes afterwards, the
+    /// change is blamed.
     pub may_relapse: bool,
     pub done_at: Option<Time>,
 }
 
 pub(super) struct WatchedService<'a> {
     pub service: &'a Service,
-    /// The indexes of the steps that may have disturbed a service that this service uses, directly or through other
-    /// services.
+    /// The indexes of the steps that changed one of this service's direct or indirect dependencies.
     pub uses: Vec<usize>,
 }
 
@@ -144,15 +144,15 @@ impl WatchedChange {
         }
     }
 
-    /// Adapts the scope to watch the rollback of this change. The rollback began at `since`, and is meant to fix the
-    /// `broken` services.
+    /// Returns the settings for watching the rollback of this change. The rollback began at `since`, and is expected to
+    /// fix the `broken` services.
     #[must_use]
     pub fn undone_for(mut self, broken: impl Iterator<Item = String>, since: Time) -> Self {
         self.failing.extend(broken);
         Self { began: Some(since), purpose: Purpose::Repair, ..self }
     }
 
-    /// Restricts the watch to the services that the change touched.
+    /// Limits the checks for harm to the changed services, leaving out their clients and the rest of the group.
     #[must_use]
     pub fn without_neighbours(self) -> Self {
         Self { group: None, ..self }
@@ -220,10 +220,11 @@ fn purpose(plan: &Plan) -> Purpose {
     }
 }
 
-/// Returns how long the failures of clients are tolerated after a plan's new tasks are up.
+/// Returns how long the failures of clients are tolerated after a plan's new tasks are up. `stuck` is the time after
+/// which a step counts as stuck.
 ///
-/// Without a health check, nothing shows when a service is ready. An update of such a service gets the whole `stuck`
-/// time, like a deploy, because a wrong verdict would roll the update back.
+/// Without a health check, nothing shows when a service is ready. An update of such a service therefore gets the whole
+/// `stuck` time, as a deploy does, because blaming the update by mistake would roll it back.
 fn grace(plan: &Plan, stuck: Duration) -> Duration {
     let steps = || plan.active().map(|(_, step)| step);
     let is_unchecked =

@@ -14,8 +14,8 @@ use crate::swarm::{Service, UpdateState};
 use crate::timeline::limits::WRITE_TOLERANCE;
 use crate::world::{ServiceEvent, ServiceEventKind, World};
 
-/// Returns the removals and scalings in Docker's event log that pinnace did not cause, and that are in neither `known`
-/// nor `found`.
+/// Finds the services that other tools removed or scaled, according to Docker's recent events. Events that are already
+/// in `known` or `found` are left out.
 pub(super) fn unlogged_removals_and_scalings(
     world: &World,
     known: &KnownEvents<'_>,
@@ -87,10 +87,10 @@ pub(super) fn unlogged_removals_and_scalings(
     events
 }
 
-/// Returns the deploys by other tools that the specs no longer show, because a later write overwrote them.
+/// Finds the deploys by other tools that only Docker's events still show, because a later update overwrote the spec.
 ///
-/// A deploy is returned only once its service's tasks have been read, since they show what else changed. Until then,
-/// the task query is added to `queries`.
+/// A deploy is returned only after its service's tasks have been read, since the tasks show what else changed. Until
+/// then, the task query is added to `queries`.
 pub(super) fn overwritten_deploys(
     world: &World,
     found: &[ExternalEvent],
@@ -167,10 +167,11 @@ fn has_edit(event: &ExternalEvent, edit: &SpecDifference) -> bool {
     matches!(&event.what, ExternalEventKind::Service { edits, .. } | ExternalEventKind::Deployed { edits, .. } if edits.contains(edit))
 }
 
-/// True if the recorded event `told` matches Docker's `event` in time. `again` is the next identical edit in Docker's
-/// events.
+/// True if the times of the `recorded` event and Docker's `event` allow them to be the same edit. `again` is the next
+/// identical edit in Docker's events.
 ///
-/// If `told` only has the time at which pinnace noticed it, `told` matches the last identical edit before that time.
+/// If `recorded` has only the time at which pinnace noticed the edit, it matches the last identical edit before that
+/// time.
 fn is_same_time(recorded: &ExternalEvent, event: &ServiceEvent, again: Option<&ServiceEvent>) -> bool {
     event.is_near(recorded.at)
         || (recorded.is_seen_time && event.at <= recorded.at && again.is_none_or(|again| recorded.at < again.at))

@@ -38,8 +38,8 @@ impl Clues<'_> {
         }
     }
 
-    /// Returns the time up to which the image's failures do not count against it. This is the end of a rollback from
-    /// the image whose plan warned that something else had caused the failures.
+    /// Returns the time up to which failures are not blamed on the image. If a plan rolled the image back, but warned
+    /// that the failures had another cause, this is the time at which that rollback ended.
     pub(super) fn excused_until(&self) -> Option<Time> {
         let service = self.past.service;
         let mut changes = self.past.history().image_steps_of(&service.id);
@@ -49,8 +49,10 @@ impl Clues<'_> {
         excuse?.entry.ticket.written
     }
 
-    /// Returns the time from which the image ran together with an unrelated spec edit, according to a warning in an
-    /// unsuccessful change. Only the journal shows the edit, because the change overwrote Docker's previous spec.
+    /// Returns the time from which failures may be due to an unrelated spec edit instead of the image.
+    ///
+    /// The evidence is a warning about that edit in an unsuccessful change. Only the journal still shows the edit,
+    /// because the change overwrote Docker's previous spec.
     pub(super) fn edited_since(&self) -> Option<Time> {
         let Past { world, service, .. } = *self.past;
         if same(self.image, service.image()) && world.has_warned_of_edit(service) {
@@ -101,8 +103,8 @@ impl Clues<'_> {
     }
 }
 
-/// False if an operator ended the change's watch early. A step is then marked as done without proving that the image
-/// works.
+/// True unless an operator told the change to stop watching its services early. In that case, a step is marked as done
+/// without proof that the image works.
 fn was_watched(entry: &ChangeEntry) -> bool {
     entry.ticket.labels.orders().iter().all(|order| order.order != OperatorCommand::EndWatch.code())
 }
@@ -121,7 +123,8 @@ fn created_with(past: &Past<'_>, text: &str) -> Option<Clue> {
     is_proof.then(|| Clue::seen(entry.ticket.created))
 }
 
-/// Returns the clue from the newest change that deployed the image and had a conclusive result.
+/// Returns evidence of whether the image `text` worked in this service. The evidence comes from the newest change that
+/// deployed the image and had a conclusive result.
 fn journal_says(past: &Past<'_>, timeline: &Timeline<'_>, text: &str) -> Option<Clue> {
     let service = past.service;
     let mut lacked = None;
@@ -147,7 +150,8 @@ fn journal_says(past: &Past<'_>, timeline: &Timeline<'_>, text: &str) -> Option<
     lacked
 }
 
-/// Returns a failure clue if the image also failed when a change rolled back to it after a failed update.
+/// Returns evidence against the image `text` if a failed update was rolled back to that image, and the rollback's tasks
+/// failed too.
 fn failed_in_rollback(past: &Past<'_>, timeline: &Timeline<'_>, text: &str) -> Option<Clue> {
     let change =
         past.history().updates_of(&past.service.id).filter(|change| !change.image.keeps_image()).find(|change| {

@@ -81,8 +81,8 @@ fn rows_of(image: RollbackCandidate, all: &[Revision], past: &Past<'_>) -> Vec<R
     own.iter().map(row).collect()
 }
 
-/// Returns a row for a recorded revision that no longer has a copy. Returns `None` if the revision is already listed,
-/// or if the row of its image already shows that no copy is left.
+/// Returns a row for a revision that pinnace saw another tool deploy, but whose spec Docker no longer has. Returns
+/// `None` if the revision is already listed, or if the image's own row already shows that the spec is gone.
 fn lost_row(seen: &ExternalDeploy, all: &[Revision], rows: &[RollbackCandidate]) -> Option<RollbackCandidate> {
     let hash = seen.template.as_ref().filter(|_| !all.iter().any(|revision| revision.is_seen_in(seen)))?;
     let id =
@@ -108,8 +108,10 @@ fn lost_row(seen: &ExternalDeploy, all: &[Revision], rows: &[RollbackCandidate])
     })
 }
 
-/// Converts a revision's verdict to an outcome. Set `is_alone` if the image ran with no other revision. The image's
-/// more detailed outcome is then used, unless it contradicts the verdict.
+/// Returns the outcome to show for a revision, given the `verdict` on whether the revision worked.
+///
+/// Set `is_alone` if this is the only revision with its image. The image's more detailed outcome is then used, unless
+/// it contradicts the verdict.
 fn outcome(verdict: RunVerdict, image: &RollbackCandidate, is_alone: bool) -> ImageRunOutcome {
     match (verdict, image.run_outcome) {
         (_, ImageRunOutcome::Runs) if image.is_now => ImageRunOutcome::Runs,
@@ -125,8 +127,8 @@ fn outcome(verdict: RunVerdict, image: &RollbackCandidate, is_alone: bool) -> Im
     }
 }
 
-/// True if a rollback that keeps the service's image has other spec parts to offer. The check is cheap if the template
-/// never changed, so it can run on every cursor move.
+/// True if a rollback could restore earlier settings, such as environment variables, while keeping the service's image.
+/// The check is cheap if the task template never changed, so it can run on every cursor move.
 pub fn offers_parts(world: &World, service: &Service) -> bool {
     let is_other = |task: &Task| task.rest.as_deref().is_some_and(|text| *text != service.template);
     (service.compared.is_some() || world.tasks(&service.id).iter().any(is_other))

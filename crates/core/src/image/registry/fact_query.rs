@@ -18,8 +18,8 @@ pub enum FactQuery {
     Signature(super::signature::SignatureQuery),
     /// Reads the manifest and configuration of the image `repository@digest`.
     ImageInfo(String),
-    /// Reads the build time and commit of a listed image. This query runs in the background, and only at registries
-    /// that do not count it as a pull.
+    /// Reads the build time and commit of an image, for display in a list of tags or images. This query runs in the
+    /// background, and only at registries that do not count it as a pull.
     Date(String),
     /// Reads the package list of the image `repository@digest`.
     Packages(String),
@@ -48,7 +48,7 @@ pub enum FactQuery {
     Database(crate::swarm::databases::DatabaseQuery),
     /// Checks whether the operator has credentials for this registry host.
     Login(String),
-    /// Compares the new tasks of a service with the old tasks while the rollout is held.
+    /// Compares a service's canary tasks with its old tasks, while the rollout is paused after the canary.
     Comparison(crate::swarm::ComparisonQuery),
     /// Measures the CPU, memory and disk usage of tasks and nodes.
     Usage(Box<crate::swarm::usage::UsageQuery>),
@@ -111,7 +111,7 @@ impl FactQuery {
         }
     }
 
-    /// True if a registry answers this query and the query does not run in the background.
+    /// True for the registry queries that the operator has to wait for, as opposed to those that run in the background.
     pub(super) fn is_awaited_from_registry(&self) -> bool {
         matches!(self, Self::Image(_) | Self::Digest(_) | Self::ImageInfo(_) | Self::Packages(_) | Self::Tags(_))
     }
@@ -161,6 +161,7 @@ pub(super) enum Expiry {
     AtNextPlan,
     /// The query is repeated every few seconds. The previous answer stays until the next answer arrives.
     AfterPause,
-    /// The `World` stores the answer and tracks whether the answer is current.
+    /// The answer is stored in the `World` instead of in `Facts`, so the `World` decides when the answer is out of
+    /// date.
     WithWorld,
 }

@@ -74,7 +74,8 @@ impl PermanentFix {
     }
 }
 
-/// Builds the permanent fix for the pins in `doc`, and for anything that rollbacks restored in the group.
+/// Builds the text, such as stack file lines, that makes the pins in `doc` permanent. The text also covers anything
+/// that rollbacks restored in the group.
 ///
 /// `before` is the current pin document, which differs from `doc` during an edit. Returns `None` if there is nothing to
 /// make permanent.
@@ -83,7 +84,8 @@ pub fn of_pins(group: &GroupKey, doc: &PinDoc, before: &PinDoc, world: &World, f
     FixInput { group, scope: &Scope::Group, doc, before, units: &[], restored, world, facts }.fix()
 }
 
-/// Builds the permanent fix for the current pins and rollbacks, limited to the services in the given scope.
+/// Builds the text, such as stack file lines, that makes the current pins and rollbacks permanent. Only the services in
+/// the given scope are covered.
 pub fn of_scope(of: (&GroupKey, &Scope), doc: &PinDoc, world: &World, facts: &Facts) -> Option<PermanentFix> {
     FixInput::in_force(of, doc, world, facts).fix()
 }
@@ -129,8 +131,8 @@ pub(crate) fn temporary<'a>(group: &'a GroupKey, world: &'a World) -> Vec<(&'a S
     world.members(group).filter_map(temporary).collect()
 }
 
-/// Builds the permanent fix for the result of a plan, whether or not the plan has been applied. Returns `None` if there
-/// is nothing to make permanent.
+/// Builds the text, such as stack file lines, that makes the result of a plan permanent. The plan need not have been
+/// applied. Returns `None` if there is nothing to make permanent.
 pub fn of_plan(plan: &Plan, world: &World, facts: &Facts) -> Option<PermanentFix> {
     if plan.deploys_file() {
         return None;
@@ -159,7 +161,7 @@ pub fn of_plan(plan: &Plan, world: &World, facts: &Facts) -> Option<PermanentFix
         .fix()
 }
 
-/// The data from which a permanent fix is built. `units` holds a plan's steps, and is empty if the fix is not for a
+/// The data from which a `PermanentFix` is built. `units` holds a plan's steps, and is empty if the fix is not for a
 /// plan.
 struct FixInput<'a> {
     group: &'a GroupKey,
@@ -179,12 +181,13 @@ struct ExportedService<'a> {
     service: &'a Service,
     /// The image, with its digest if known.
     image: ImageRef,
-    /// True if the image comes from the version manifest instead of being written in a pin.
+    /// True if no pin names the image, and pgEdge's version manifest (its list of images for each PostgreSQL version)
+    /// supplies it.
     by_manifest: bool,
 }
 
-/// Why a service is not in the permanent fix: either no pin applies (`Unwished`), or the service is skipped for the
-/// given reason (`Out`).
+/// Why a `PermanentFix` leaves a service out. `Unwished` means that no pin, step or rollback sets the service's image.
+/// `Out` holds any other reason, as text for the operator.
 enum Omission {
     Unwished,
     Out(&'static str),
@@ -289,7 +292,7 @@ impl<'a> FixInput<'a> {
             .collect()
     }
 
-    /// Returns the image that the permanent fix sets for a service, or the reason for omitting the service.
+    /// Returns the image that the `PermanentFix` sets for a service, or the reason for omitting the service.
     fn kept(&self, service: &'a Service) -> Result<ExportedService<'a>, Omission> {
         let step = self.units.iter().find(|step| step.is_on(&service.id));
         if step.is_some_and(|step| step.action == StepAction::Blocked) {

@@ -33,8 +33,8 @@ const PLACES: [(&str, &str); 18] = [
 /// The first `NAMED` keys in [`PLACES`] hold named entries, such as `NAME=value`.
 const NAMED: usize = 3;
 
-/// The information that Docker discards from stack files, indexed by each service's name within the stack. A later file
-/// overrides earlier files.
+/// The parts of stack files that never reach the service specs: `depends_on`, and the uses of unset variables. They are
+/// indexed by each service's name within the stack, and a later file overrides earlier files.
 #[derive(Clone, Debug, Default)]
 pub struct DroppedParts(BTreeMap<String, OfService>);
 

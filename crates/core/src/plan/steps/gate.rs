@@ -33,7 +33,8 @@ pub enum PlannedGate {
     Backup(Backup),
     /// Checks the Patroni cluster of a member that the step stops. A step has one such gate for each member.
     Patroni(MemberRule),
-    /// Delays the start of a member of a stopped Patroni cluster until the last leader leads again.
+    /// When a stopped Patroni cluster is started, delays this member until the former leader has become the leader
+    /// again.
     Leader {
         leader: MemberService,
     },
@@ -45,8 +46,8 @@ pub enum PlannedGate {
     /// Waits for the replication of a pgEdge instance that the step restarts. Planned only if the control plane
     /// responds.
     Replication(ReplicationRule),
-    /// Cancels the control plane's running task. Otherwise the control plane would mistake a rollback for success, and
-    /// go on to the next db node.
+    /// Cancels the update that pgEdge's control plane is running. Otherwise the control plane would mistake a rollback
+    /// for success, and go on to update the next db node.
     Cancel(OpenTask),
     Probe(Probe),
     Canary(Canary),
@@ -209,7 +210,8 @@ pub enum GateWait {
     Switchover { from: String, to: String },
     #[display("watching the new primary {member} for {}", span(*time))]
     NewPrimary { member: String, time: Duration },
-    /// A probe has not passed on a new task. `is_undecided` is true if the old tasks give the same answer.
+    /// A probe (an HTTP check) has not passed on a new task. `is_undecided` is true if the old tasks give the same
+    /// answer, so that the answer is no evidence against the new task.
     #[display("probe {probe} on a new task: {answer}")]
     Probe { probe: Probe, answer: ProbeAnswer, is_undecided: bool },
     #[display("the probe cannot run: {error}")]

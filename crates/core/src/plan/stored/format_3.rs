@@ -33,8 +33,8 @@ pub(super) fn prefixed(kind: &str, step: &Step) -> Option<String> {
     }
 }
 
-/// Returns the precautions that no pinnace version may skip (a required pull, a canary, a probe), in the form that the
-/// plan's id hashes.
+/// Returns the step's required pull, canary and probe as JSON, to be hashed into the plan's id. No pinnace version may
+/// skip these precautions. Returns `None` if the step has none of them.
 pub(super) fn binding_care(step: &Step) -> Option<Value> {
     let pulls = step.pull().is_some_and(|pull| pull.is_required);
     (pulls || step.canary().is_some() || step.probe().is_some()).then(|| json!([pulls, step.canary(), step.probe()]))
@@ -49,7 +49,8 @@ pub(super) struct Care {
     pub canary: Option<Canary>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub probe: Option<Probe>,
-    /// Whether the new tasks have a health check. This is not a gate, and is stored here in every format.
+    /// Whether the new tasks have a health check. Unlike the gates beside it, this field is stored here in later
+    /// journal formats too.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub health_check: Option<bool>,
 }

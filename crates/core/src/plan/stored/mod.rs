@@ -198,8 +198,8 @@ fn unknown(kind: String, stored: UnknownKeys) -> Step {
     Step { member, hosts, notes, ..Step::new(&name, action, kind) }
 }
 
-/// Returns the step's contribution to the plan's id: everything that determines what the step does, and nothing that
-/// only changes with time. The result is the same in every format.
+/// Returns the fields of a step that are hashed into the plan's id. These include everything that determines what the
+/// step does, but no value that changes merely because time passes. The result is the same in every journal format.
 pub(super) fn identity(step: &Step) -> Value {
     let Unit { service_id, action, from, to, edits, rest, credentials, tasks, parts, pace, .. } = Unit::from(step);
     let mut all =

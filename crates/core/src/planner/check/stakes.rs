@@ -39,8 +39,8 @@ pub fn data_queries(world: &World, facts: &Facts, service: &Service) -> Vec<Fact
     wants
 }
 
-/// Reports data that a newly created database could lose in a later restart. The finding needs no acknowledgement,
-/// because there is no data yet.
+/// Reports that a database which is about to be created could lose its data in a later restart. The finding is only
+/// informational, because there is no data yet.
 pub fn data_at_stake_later(world: &World, service: &Service) -> Option<Finding> {
     let exposure = Exposure::of(world, service);
     if let Some(loss) = exposure.data_loss(None) {

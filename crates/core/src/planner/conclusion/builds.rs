@@ -66,8 +66,8 @@ pub(super) fn notes(input: &Inputs<'_>, draft: &mut Draft<'_>, step: &ImageStep,
     notes
 }
 
-/// Returns a note if `to` is the newest commit tag among those whose build date was read, while other tags remain
-/// unread.
+/// Returns a note that `to` is only the newest of the tags that were checked. Tags that name a commit can be ordered
+/// only by build date, and the dates of some tags may not have been read.
 fn newest_of_sample(input: &Inputs<'_>, from: &ImageRef, to: &ImageRef) -> Option<Note> {
     let listed = input.facts.tags(from.repository()).known().filter(|_| from.same_repository(to))?;
     let commits = CommitTags::of(from, &listed.names, input.facts);

@@ -217,8 +217,8 @@ fn last_number(entry: &ChangeEntry, service: &Service) -> Option<u64> {
     })
 }
 
-/// Counts the tasks that start, end and stay when a service is scaled from `now` to `to` replicas. `running` is the
-/// number of running tasks; if it is 0, no task ends or stays.
+/// Counts the tasks that start, stop and keep running when a service's replica count changes from `now` to `to`.
+/// `running` is the number of tasks that are actually running.
 fn impact(running: u64, now: u64, to: u64) -> TaskImpact {
     TaskImpact {
         stays: running.min(to),

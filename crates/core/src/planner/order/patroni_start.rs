@@ -77,8 +77,8 @@ fn taken_steps<'a>(input: &Inputs<'a>, draft: &mut Draft<'_>) -> Vec<Taken<'a>> 
     taken
 }
 
-/// Finds the last primary of a stopped cluster in the journal: the member that was stopped last. `None` if a member has
-/// been started since, or if the member that was stopped last was not the primary.
+/// Searches the journal for the last primary of a stopped Patroni cluster, which is the member that was stopped last.
+/// Returns `None` if a member has been started since, or if that member is known not to have been the primary.
 fn last_leader(input: &Inputs<'_>, cluster: &[&MemberService], taken: &[Taken<'_>]) -> Option<LastLeader> {
     let is_member = |taken: &&Taken<'_>| cluster.iter().any(|member| taken.step.is_on(&member.id));
     let stop = taken.iter().filter(is_member).find(|taken| taken.is_done && taken.step.replicas().is_some())?;
@@ -157,9 +157,10 @@ fn order_around_members(input: &Inputs<'_>, draft: &mut Draft<'_>) {
     });
 }
 
-/// Returns the members of the Patroni cluster that the service `id` belongs to. These are the services that earlier
-/// changes recorded in the same cluster, plus any service that certainly runs Patroni and that no change recorded.
-/// Empty if the service itself is not among them.
+/// Returns the members of the Patroni cluster that the service `id` belongs to.
+///
+/// The steps of earlier changes (`taken`) show which services form a cluster. A service that none of those steps
+/// mentions is included if it certainly runs Patroni. The result is empty if `id` itself does not qualify.
 fn cluster_of<'m>(id: &ServiceId, candidates: &'m [MemberService], taken: &[Taken<'_>]) -> Vec<&'m MemberService> {
     // Maps each service that a change recorded to one member that represents its cluster.
     let mut named: BTreeMap<&ServiceId, &ServiceId> = BTreeMap::new();

@@ -225,9 +225,9 @@ pub(super) fn failures<'a>(
     events
 }
 
-/// Chooses which of a service's errors the chart lists: the recurring error that counts against the service, and errors
-/// that began or ended during the chart's period. Errors that began earlier are included if a client's error names the
-/// service.
+/// Chooses which of a service's logged errors the chart lists. These are the service's current recurring error, and
+/// errors that began or ended during the chart's period. Older errors are listed too if a client's error message names
+/// this service.
 fn telling_errors<'a>(
     world: &'a World,
     service: &'a Service,

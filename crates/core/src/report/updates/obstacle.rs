@@ -12,7 +12,7 @@ use crate::swarm::{Node, Service, ServiceMode, admits};
 use crate::time::age;
 use crate::world::World;
 
-/// A service, with the context needed to decide whether an image is offered to the service.
+/// A service, with the context needed to decide whether a newer image may be suggested as its update.
 #[derive(Clone, Copy)]
 pub(super) struct Subject<'a> {
     pub service: &'a Service,
@@ -40,7 +40,8 @@ pub struct PassedOver {
 }
 
 impl Outdated {
-    /// True if nothing prevents the offer. Otherwise records the obstacle, in a note that begins with `name`.
+    /// True if the newer image in `offer` may be suggested as an update. Otherwise adds a note that gives the obstacle,
+    /// and that begins with `name`.
     pub(super) fn clears(&mut self, subject: Subject<'_>, name: &str, offer: &Offer, build: Option<&Build>) -> bool {
         let Some((obstacle, why)) = self.obstacle(subject, offer, build) else { return true };
         if obstacle == Obstacle::WentBack && offer.digest.is_none() {
@@ -88,7 +89,8 @@ impl Outdated {
         unfit.map(|why| (Obstacle::Unfit, why)).or_else(|| Some((Obstacle::Young, youth(&self.rule, offer, world)?)))
     }
 
-    /// Returns a message if a label requires a minimum age and the offer's build time is unknown.
+    /// Returns a message if the service's label `pinnace.min-age` cannot be checked, because the build time of the
+    /// newer image in `offer` is unknown.
     pub fn lacks_age(&self, offer: &Offer) -> Option<String> {
         let least = self.rule.min_age.filter(|_| offer.built.is_none())?;
         let least = in_unit_of(least, least);

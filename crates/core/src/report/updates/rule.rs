@@ -50,7 +50,8 @@ impl UpdateRule {
         }
     }
 
-    /// Returns the reason why the rule blocks all updates. `None` if some updates are allowed.
+    /// Returns why the service's labels block all updates: a label either forbids updates, or cannot be understood.
+    /// Returns `None` if some updates are allowed.
     pub fn hold(&self) -> Option<Problem> {
         let by_label = |label| Problem::new(format!("the label `{label}` blocks updates"), "");
         self.mistakes.first().cloned().or_else(|| self.holding_label.as_ref().map(by_label))

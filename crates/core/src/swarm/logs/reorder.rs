@@ -9,8 +9,8 @@ use crate::time::Time;
 /// How long a log line waits for earlier lines from other tasks.
 pub const WINDOW: Duration = Duration::from_secs(2);
 
-/// True if a line with the time `at` arrived too late to be put in order, because a line with the much later time
-/// `newest` has already arrived.
+/// True if a log line with the timestamp `at` came too late to be put in order. That is the case if the line is more
+/// than `WINDOW` older than `newest`, the latest timestamp so far.
 pub fn is_late(at: Time, newest: Time) -> bool {
     newest.since(at) > WINDOW
 }

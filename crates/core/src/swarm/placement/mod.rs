@@ -298,9 +298,9 @@ fn lacks(node: &Node, (kind, name): &EnginePlugin) -> bool {
 
 /// A resource, port or per-node limit that other tasks can use up until a task no longer fits on a node.
 struct Scarcity {
-    /// The total amount that the competing tasks take.
+    /// How much of the resource, port or limit all competing tasks need together.
     demand: u128,
-    /// For each node, the smallest amount that other tasks have to take to keep the task off that node.
+    /// For each node, how much the competing tasks must use there before the new task no longer fits.
     blocks: Vec<u128>,
 }
 

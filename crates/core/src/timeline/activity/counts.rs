@@ -35,7 +35,7 @@ pub(super) fn start_of_second(time: Time) -> Time {
     Time(time.0 - time.0.rem_euclid(1000))
 }
 
-/// The number of times that an event happened within one second.
+/// How often something, such as a request or an error, was logged within one second.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Second {
     /// The time of the first occurrence within the second.

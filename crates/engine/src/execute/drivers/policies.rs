@@ -16,8 +16,8 @@ use crate::execute::lease::LeaseLost;
 use crate::execute::run::ChangeRun;
 
 impl ChangeRun {
-    /// Records an update's temporary policy so that the next ticket write lists it. Returns true if the policy was not
-    /// listed yet.
+    /// Remembers the temporary update policy that `update` would set, so that the next write stores the policy in the
+    /// journal. Returns true if there is such a policy, and it was not yet known.
     pub(in crate::execute) fn add_policy(&mut self, update: &PacedUpdate) -> bool {
         let Some(policy) = update.policy.as_ref().filter(|policy| !self.policies.contains(policy)) else {
             return false;
@@ -43,8 +43,8 @@ impl ChangeRun {
         Ok(())
     }
 
-    /// Restores all original update policies before a change ends. If that would be harmful, detaches the change so
-    /// that an operator can decide.
+    /// Restores the services' original update policies before a change ends. If restoring one would do harm, leaves the
+    /// change unfinished (detached), so that an operator can decide.
     pub(in crate::execute) async fn restore_policies_or_detach(&mut self) -> Result<(), LeaseLost> {
         let mut obstacle = None;
         for (at, step) in self.paced_steps() {
@@ -108,8 +108,8 @@ impl ChangeRun {
         Ok(is_last_copy.then_some("would drop Docker's copy of the previous revision"))
     }
 
-    /// Restores a service's original update policy, then removes the temporary policy from the ticket. If safe, posts
-    /// again so that Docker's previous spec has the original policy too.
+    /// Restores a service's original update policy, then removes the temporary policy from the journal. If it is safe,
+    /// the update is sent a second time, so that Docker's `PreviousSpec` has the original policy too.
     async fn restore_policy(&mut self, step: &ImageStep) -> Result<(), LeaseLost> {
         let hold = self.policies.iter().find(|policy| policy.service == step.service && policy.is_hold()).cloned();
         let mut may_return = false;

@@ -60,8 +60,8 @@ pub struct Database {
     /// The PostgreSQL version and image that each instance got from the version manifest. The manifest is consulted
     /// again only when the version changes.
     resolved: BTreeMap<String, (String, String)>,
-    /// The services on which a control plane task has failed, each with the image that was being deployed. Cleared when
-    /// a task completes.
+    /// The services that the control plane has failed to update, each with the image that it was deploying. Cleared
+    /// when a control plane task completes.
     failed: BTreeMap<String, String>,
 }
 

@@ -121,8 +121,8 @@ impl ChangeScreenState {
         }
     }
 
-    /// Returns the admission request for taking the change over, or `None` unless the change is unfinished and its plan
-    /// is known.
+    /// Builds the request for permission to take over an unfinished change with the command `order`. Returns `None` if
+    /// the change has ended, runs in this console, or its plan has not been read.
     pub(crate) fn takeover<'a>(&'a self, seen: &'a ShownChange<'a>, order: OperatorCommand) -> Option<Request<'a>> {
         let ChangeKey::Change(change) = &self.id else { return None };
         seen.is_left_open().then_some(Request::TakeOver { change, plan: seen.plan?, progress: &seen.progress, order })
@@ -134,8 +134,8 @@ impl ChangeScreenState {
         Consent { warnings: true, cluster: self.named.clone(), reason: self.why.clone(), ..Consent::default() }
     }
 
-    /// Resolves an operator's command to the change. A command needs confirmation if it skips a failure, takes the
-    /// change over, undoes a rollback or may lose data.
+    /// Decides whether an operator's command is sent to the change at once, needs confirmation, or is unavailable. A
+    /// command needs confirmation if it skips a failure, takes the change over, undoes a rollback or may lose data.
     fn resolve_order(&self, model: &Model, action: Action, order: OperatorCommand) -> Resolution {
         if action != Action::ResumeRollBack {
             check_order(model, self, order)?;
@@ -157,8 +157,8 @@ impl ChangeScreenState {
         Ok(if is_asked { Intent::Confirm(ActionToConfirm::OperatorCommand(order)) } else { Intent::Order(order) })
     }
 
-    /// Returns the start time of the refresh that this change belongs to. Returns `None` unless the change has ended
-    /// and the screen shows several updates, so also for a single update that was opened from the history.
+    /// Returns when the batch of updates (a refresh) that includes this change began. Returns `None` while the change
+    /// is running, and if the screen shows only one update, such as one that was opened from the history.
     fn finished_refresh(&self, seen: &ShownChange<'_>) -> Option<Time> {
         seen.plan.filter(|plan| plan.refresh && self.batch.len() > 1 && seen.has_ended()).map(refresh::began)
     }
@@ -199,7 +199,8 @@ pub struct ShownChange<'a> {
     pub offset: i32,
     /// The indexes of the steps whose services another tool edited, either before the step began or after it ended.
     pub edited: BTreeSet<usize>,
-    /// The indexes of the steps whose services contradict the journal. Empty unless the change was abandoned.
+    /// The indexes of the steps whose live services differ from the state in the journal. Empty while a process is
+    /// running the change, because the observed services may then be older than the journal.
     pub contradicted: BTreeSet<usize>,
     /// Details that are not in the journal. `None` unless this console ran the change.
     pub local: Option<&'a LocalChange>,
@@ -252,16 +253,17 @@ impl ShownChange<'_> {
         self.plan?.active().find(is_rolling).map(|(_, step)| step)
     }
 
-    /// True if the change can still be made permanent in the control plane's spec. False if the control plane carried
-    /// out the whole change itself, or if the plan found that the control plane would refuse.
+    /// True if it is worth telling the operator how to put this change into the database spec of pgEdge's control
+    /// plane. False if the control plane carried out the whole change itself, or if the plan found that the control
+    /// plane would refuse.
     pub(crate) fn may_go_into_spec(&self) -> bool {
         let is_done = matches!(self.progress.ended, Some((ChangeState::Done, _)));
         let has_no_remedy = |finding: &Finding| finding.is(Code::WillBeOverwritten) && finding.hint.is_empty();
         !self.plan.is_some_and(|plan| (is_done && plan.is_delegated()) || plan.findings.iter().any(has_no_remedy))
     }
 
-    /// True if the stop key is useful: a stop would prevent further work, or a stop was already requested and the key
-    /// now detaches.
+    /// True if pressing the stop key would have an effect. The first press prevents the remaining work, if there is
+    /// any. A second press detaches this console from the change.
     fn is_stop_useful(&self) -> bool {
         let is_left = |(at, _): (usize, &Step)| {
             self.progress.steps.get(at).is_some_and(|step| step.state == StepState::Untouched)
@@ -288,8 +290,8 @@ impl ShownChange<'_> {
         self.plan.is_some_and(Plan::is_rollback)
     }
 
-    /// True if the change is a rollback that returns at least one service to an earlier state. Not every rollback plan
-    /// does: a plan may only undo an earlier rollback, or deploy an image that never ran.
+    /// True if the change returns at least one service to an earlier state. A rollback plan does not always do that,
+    /// because it may only undo an earlier rollback, or deploy an image that never ran.
     pub(crate) fn returns(&self) -> bool {
         self.plan.is_some_and(|plan| plan.is_rollback() && returns(plan))
     }
@@ -306,7 +308,7 @@ impl ShownChange<'_> {
         })
     }
 
-    /// True if the change is over, so that only a new plan can roll it back.
+    /// True if the change is over. From then on, the change accepts no commands, and undoing it takes a new plan.
     pub(crate) fn has_ended(&self) -> bool {
         self.entry.is_some_and(|entry| entry.ticket.labels.state.is_terminal())
             && (self.progress.ended.is_some()
@@ -329,8 +331,8 @@ fn returns(plan: &Plan) -> bool {
     plan.active().any(|(_, step)| step.action == StepAction::Rollback && !step.undoes_rollback())
 }
 
-/// True if a command is worth offering as an answer. With nothing left to update or roll back, "continue" and "roll
-/// back" would only end the change, and "keep as is" already does that.
+/// True if the command should be listed among the operator's choices. For example, "continue" and "roll back" are
+/// hidden if no step is left for them, because they would then do the same as "keep as is".
 pub(crate) fn is_offered(order: OperatorCommand, shown: &ShownChange<'_>) -> bool {
     match order {
         _ if shown.is_newer() => false,
@@ -658,7 +660,8 @@ pub(crate) fn question(model: &Model, screen: &ChangeScreenState, order: Operato
     Some(Confirmation { what: ActionToConfirm::OperatorCommand(order), title, lines })
 }
 
-/// Returns the previously failed images that undoing this rollback would bring back.
+/// Returns the images that this rollback replaced and that are known to have failed. Undoing the rollback would deploy
+/// them again.
 fn failed_images(model: &Model, screen: &ChangeScreenState, seen: &ShownChange<'_>) -> BTreeSet<String> {
     let world = &model.clusters[screen.cluster].world;
     let steps = seen.plan.into_iter().flat_map(|plan| plan.active().filter_map(|(_, step)| step.service()));

@@ -58,8 +58,10 @@ pub(crate) fn by_group<'a>(model: &'a Model, fleet: &'a FleetState) -> MarkedGro
     groups
 }
 
-/// Maps each cluster whose marks are skipped as duplicates to the cluster in which the same services are marked. The
-/// two clusters may still be different swarms, because a restored or copied swarm keeps the original's id.
+/// Finds the clusters whose marked services are ignored, because the same services are marked in an earlier cluster
+/// with the same swarm id. Maps each such cluster to that earlier cluster.
+///
+/// The two clusters may still be different swarms, because a restored or copied swarm keeps the original's id.
 pub(crate) fn repeated(model: &Model, fleet: &FleetState) -> BTreeMap<ClusterId, ClusterId> {
     marked(model, fleet).filter_map(|(cluster, _, first)| Some((cluster, first?))).collect()
 }

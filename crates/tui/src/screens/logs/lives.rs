@@ -21,7 +21,8 @@ fn all<'a>(world: &'a World, logs: &LogsState) -> impl Iterator<Item = &'a Task>
     logs.subject.services.iter().flat_map(|service| world.tasks(service))
 }
 
-/// Marks the labels of ended tasks. A label stays marked after Docker removes the task.
+/// Sets `has_ended` on the labels that identify ended tasks beside their log lines. The flag stays set after Docker
+/// removes the task.
 pub(crate) fn mark_ended(world: &World, logs: &mut LogsState) {
     for task in logs.subject.services.iter().flat_map(|service| world.tasks(service)) {
         if task.state.is_over()

@@ -71,7 +71,7 @@ impl PlanState {
         steps.get(self.at).into_iter().chain(steps).find(|step| step.parts().iter().any(|part| !part.is_image()))
     }
 
-    /// True if the plan rolls back a service whose tasks may all be replaced at once.
+    /// True if the option to replace all tasks at once is available for at least one service that the plan rolls back.
     fn can_hurry(&self, model: &Model) -> bool {
         let world = &model.clusters[self.cluster].world;
         let choice = PaceChoice { all_at_once: true, start_first: None };
@@ -84,7 +84,8 @@ impl PlanState {
     }
 }
 
-/// Checks that an action on a rollback's parts or options is possible.
+/// Returns an error with the reason if `action` is unavailable for this plan. This covers the actions that choose which
+/// settings a rollback restores, and how the rollback runs.
 pub(super) fn check(model: &Model, screen: &PlanState, action: Action) -> Result<(), Unavailable> {
     let options = &screen.options.rollback;
     let names_others = |plan: &PlanState| plan.shown.plan.findings.iter().any(|finding| finding.is(Code::SameDeploy));

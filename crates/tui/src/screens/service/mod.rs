@@ -49,7 +49,7 @@ pub enum ServiceTab {
     Tasks,
     /// The labels, constraints and update policy.
     Settings,
-    /// The changes that edited the service.
+    /// The history of changes to the service.
     Changes,
     /// The nodes, each with the reasons why it cannot run a task of the service.
     Placement,

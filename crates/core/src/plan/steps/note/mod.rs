@@ -46,7 +46,8 @@ pub struct StepNote {
 pub(crate) enum Note {
     // Why a step is carried out.
     Pinned(PinScope),
-    /// The pin selects an image from the version manifest. The string is the version.
+    /// The pin takes its image from pgEdge's version manifest, which lists an image for each PostgreSQL version. The
+    /// string is the version.
     PinnedToManifest(PinScope, String),
     FallsBackToManifest(String),
     Unpinned,
@@ -56,11 +57,12 @@ pub(crate) enum Note {
     InvalidImage,
     Redeploys(RedeployedBuild),
     ControlPlaneMayRestart,
-    /// The step ends a canary hold that an earlier change left in the spec.
+    /// An earlier change left the service's rollout paused after its canary tasks, and this step ends that pause.
     EndsHold {
         keeps_canary: bool,
     },
-    /// The string describes what the history knows about the rollback's target.
+    /// The step is a rollback. The string describes the earlier version that it restores, based on the service's
+    /// history.
     RollbackTarget(String),
     PartsStay(String),
     PortsStay,
@@ -140,7 +142,8 @@ pub(crate) enum Note {
         address: String,
         is_back: bool,
     },
-    /// The image was rebuilt on its node. The string is the image's tag.
+    /// A local image was rebuilt under the same tag on the service's node, so the step deploys the new build by image
+    /// id. The string is the tag.
     Rebuilt(String),
     /// A local build is kept under an extra tag. The string is that tag.
     KeepsBuild(String),
@@ -336,7 +339,7 @@ pub(crate) struct FailurePolicy {
     pub parallelism: u64,
     pub action: FailureAction,
     pub is_default: bool,
-    /// How many tasks may be down before Docker notices a failure.
+    /// How many tasks a broken image can take down before Docker pauses or rolls back the update.
     pub lost: Option<u64>,
 }
 
@@ -349,7 +352,7 @@ pub(crate) enum EarlyEnd {
     IsContinued,
 }
 
-/// Why the image that a failed step would be rolled back to may not work.
+/// The reason to doubt that rolling back a failed step would restore a working image.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum TargetDoubt {
     Failed,
@@ -507,7 +510,8 @@ impl Step {
         self.effects().map(|note| note.text.as_str()).collect()
     }
 
-    /// Iterates over the step's notes, except those of rank `Reason`.
+    /// Iterates over the notes about what the step does, leaving out those that explain why the step is or is not
+    /// carried out.
     pub fn effects(&self) -> impl Iterator<Item = &StepNote> {
         self.notes.iter().filter(|note| note.rank != Rank::Reason)
     }

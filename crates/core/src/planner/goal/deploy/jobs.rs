@@ -54,8 +54,8 @@ pub(super) fn warn_if_maybe_job(service: &Service) -> Option<Finding> {
     })
 }
 
-/// True if the proposed version of a job has already completed, and a newer version has completed or started since.
-/// Running an old migration on a newer schema would fail.
+/// True if deploying a stack file would run an old version of a job again: the `proposed` spec has already completed,
+/// and another spec has run since. For example, an old migration would fail on the newer schema.
 pub(super) fn is_outdated(input: &Inputs<'_>, service: &Service, proposed: &ProposedService) -> bool {
     let template = PartsHash::of(&proposed.content.template.parts);
     let is_proposed = |image: &str, parts: &PartsHash| same(image, proposed.after.image()) && *parts == template;

@@ -28,8 +28,8 @@ pub(super) fn is_idle(input: &Inputs<'_>, service: &Service) -> bool {
     }
 }
 
-/// Returns the rollback target that undoes an idle periodic service's last deploy. The target does not have to be known
-/// to have run, because a deploy removes the earlier tasks, which are the only evidence.
+/// Returns the version that a periodic service had before its last deploy, if the service is between runs. No proof is
+/// required that this version worked, because a deploy removes the earlier tasks, which are the only evidence.
 pub(super) fn earlier_target(input: &Inputs<'_>, service: &Service) -> Option<RollbackTarget> {
     let past = input.past(service);
     if !is_idle(input, service) || past.has_gone_back() {
@@ -41,8 +41,8 @@ pub(super) fn earlier_target(input: &Inputs<'_>, service: &Service) -> Option<Ro
     (!failed_here(input.world, service, earlier.image)).then_some(target)
 }
 
-/// Reports the scheduled services that are not rolled back, although the deploy that is being undone may have changed
-/// them too. Only applies to a deploy by another tool.
+/// Adds a finding for each scheduled service that a rollback must leave out, because Docker no longer has the service's
+/// earlier spec. This applies only when undoing another tool's deploy, which may have changed those services too.
 pub(super) fn name_unknown(input: &Inputs<'_>, draft: &mut Draft<'_>, ways: &RollbackTargets) {
     let world = input.world;
     let deployed =
@@ -67,8 +67,10 @@ pub(super) fn name_unknown(input: &Inputs<'_>, draft: &mut Draft<'_>, ways: &Rol
     }
 }
 
-/// Rolls back an idle periodic service and sets its replicas to 0, as in its stack file, so that no run starts. A
-/// scheduler leaves the replicas raised after a run, and raises them again for the next run.
+/// Rolls back a periodic service that is between runs, and sets its replicas to 0 as in its stack file.
+///
+/// The external scheduler scales the service up for each run, and leaves it scaled up afterwards. With that replica
+/// count, the rollback itself would start a run.
 pub(super) fn roll_back(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Service, way: &RollbackTarget) {
     let parked = Service { mode: ServiceMode::Replicated(0), ..service.clone() };
     super::roll_back(input, draft, &parked, way);

@@ -112,7 +112,7 @@ impl DatabaseSpec {
         self
     }
 
-    /// Moves a db node to the front of the spec, so that the control plane updates it first.
+    /// Moves a pgEdge db node to the front of the spec, so that the control plane updates that db node first.
     #[must_use]
     pub fn with_first(self, db_node: Option<&str>) -> Self {
         self.sorted_by(|name| Some(name.as_str()) != db_node)
@@ -123,8 +123,8 @@ impl DatabaseSpec {
         self.clone().sorted_by(|name| name).rest_in_order()
     }
 
-    /// True if `hash` matches this spec, ignoring images and versions. Also accepts the hashes of plans before format
-    /// 10, which include the order of the db nodes.
+    /// True if `hash` matches this spec, ignoring images and versions. Plans older than journal format 10 also hashed
+    /// the order of the db nodes, and such a hash is accepted too.
     pub fn has_rest(&self, hash: &str) -> bool {
         self.rest() == hash || self.rest_in_order() == hash
     }
@@ -140,7 +140,7 @@ impl DatabaseSpec {
         sorted_hash(&self.clone().request(&bare))
     }
 
-    /// Returns the body of the update request that gives the database this layout.
+    /// Returns the body of the control plane request that sets the database's images and versions to those in `layout`.
     pub fn request(mut self, layout: &ImageLayout) -> Value {
         let shared = self.spec[OPTIONS].clone();
         set_image(&mut self.spec, layout.image.as_deref());
