@@ -50,7 +50,8 @@ pub struct ConsoleTerminal {
     /// A second screen for `--record`. Its frames are drawn separately, so that the recording never contains values
     /// that only the operator may see.
     recorded: Option<Terminal<FrameBackend<io::Sink>>>,
-    /// The values of a rollback's spec parts, which are shown while their dialog is open.
+    /// The spec values, such as environment variables, that a rollback's dialog reveals. They stay in memory only while
+    /// the dialog is open.
     pub(super) values: ScreenValues,
     outlet: FrameWriter,
     /// The window title that was last set, to avoid sending the same title again.
@@ -159,7 +160,7 @@ impl ConsoleTerminal {
         self.outlet.answers()
     }
 
-    /// Draws a frame, at the size that the state was laid out for.
+    /// Draws a frame, using the screen size stored in `state` rather than the terminal's current size.
     pub fn draw(&mut self, state: &State) -> io::Result<()> {
         let size = state.model.size;
         if let Some(recorded) = &mut self.recorded {

@@ -51,7 +51,8 @@ impl Tone {
         Text(vec![Span { tone: self, text: clean(text.as_ref()) }])
     }
 
-    /// Gives one of pinnace's own sentences this tone, and styles the parts in backquotes as commands.
+    /// Styles a sentence in this tone, and its parts in backquotes as commands. Use this only for text that pinnace
+    /// wrote.
     pub fn prose(self, text: impl AsRef<str>) -> Text {
         let mut prose = Text::default();
         for fragment in markup::fragments(text.as_ref()) {

@@ -16,11 +16,10 @@ const LONGEST: usize = 4096;
 /// The maximum number of entries that are read from any list or map in the configuration.
 const MANY: usize = 1000;
 
-/// An image configuration. The platform and the layer digests are separate fields, because they complete the image's
-/// manifest.
+/// An image's configuration blob. The platform and the layer digests are kept outside `config`, because they are used
+/// to fill in details that the image's manifest lacks.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct ParsedImageConfig {
-    /// `None` if the image configuration does not name a platform.
     pub platform: Option<Platform>,
     /// The digests of the uncompressed layers, base layer first. An entry is `None` if its digest algorithm is unknown.
     pub diff_ids: Vec<Option<Digest>>,

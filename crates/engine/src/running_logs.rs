@@ -22,8 +22,8 @@ use crate::logs::counting::{Counted, LogEnd, TaskLogReader};
 const LINES_FOR_RATE: u32 = 200;
 /// The number of lines in a quick sample of a service's logs, shared among all its tasks.
 const SAMPLED_LINES: u32 = 200;
-/// The number of lines first requested from a replaced task. It is large because the task's last minutes may have been
-/// too quiet to prove anything.
+/// The number of log lines first requested from a replaced task, for comparison with the new tasks. The number is large
+/// because the task's last minutes may have been too quiet for a comparison.
 const COMPARED_LINES: u32 = 1000;
 
 impl Cluster {
@@ -42,7 +42,8 @@ impl Cluster {
         tasks.into_iter().chain([Observation::Logs(Box::new(reading))]).collect()
     }
 
-    /// Counts the log of one running task. Returns the task's activity, and true if wanted lines are missing.
+    /// Counts the requests and errors in the log of one running task. Returns the counts, and true if some of the
+    /// requested lines could not be read.
     async fn running_task(
         &self,
         task: &QueriedTask,
@@ -163,8 +164,9 @@ impl<'a> EarlierLogs<'a> {
         Baseline { deployed: tasks.own[0].created.unwrap_or_default(), first_write, log, ..Baseline::default() }
     }
 
-    /// Finds an older baseline if the replaced revision did no work. Skips revisions that were idle and were replaced
-    /// soon after their deploy. `None` if no revision was skipped.
+    /// Finds an older log to compare the new tasks with, if the log in `baseline` shows that the replaced revision was
+    /// idle. The search skips each revision that was idle and was replaced soon after its deploy. Returns `None` if no
+    /// revision was skipped.
     async fn before_idle(self, all: &[Task], tasks: &ComparedTasks<'_>, baseline: &Baseline) -> Option<Baseline> {
         let mut found: Option<Baseline> = None;
         let mut replaced = tasks.replaced.first().map(|task| task.id.clone());
@@ -178,9 +180,9 @@ impl<'a> EarlierLogs<'a> {
         found
     }
 
-    /// Classifies earlier revisions as having worked or having logged errors, starting with the previous revision. The
-    /// search continues while each revision was replaced soon and either introduced errors or failed to fix inherited
-    /// errors.
+    /// Uses the logs to classify earlier revisions as working or failing, from the previous revision backwards. The
+    /// search continues past a revision only if that revision was short-lived and logged errors, either new ones or
+    /// ones inherited from an earlier revision.
     async fn runs(self, all: &[Task], tasks: &ComparedTasks<'_>, baseline: &Baseline) -> Vec<EarlierRun> {
         let mut runs = Vec::new();
         // Tasks of revisions that only inherited their errors. They count as failed if the search finds the deploy that

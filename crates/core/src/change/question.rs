@@ -18,7 +18,7 @@ pub enum Question {
     /// The rollback of at least one step has failed.
     #[serde(rename = "not-back")]
     RollbackFailed,
-    /// The operator stopped the change, or took it over without saying how to proceed.
+    /// The operator stopped the change, or took the change over from another process without saying how to proceed.
     Stopped,
     /// In step mode, one step is done and others remain.
     #[serde(rename = "next")]
@@ -31,7 +31,7 @@ pub enum Question {
 }
 
 impl Question {
-    /// Older pinnace versions recognize a held change by this suffix of the stored question.
+    /// Older pinnace versions recognize a change that is paused after its canary by this suffix of the stored question.
     pub(crate) const STORED_HOLD: &str = " is held: release the rest, or take the canary back";
 
     pub fn worded(&self, plan: &Plan) -> OpenQuestion {
@@ -77,11 +77,12 @@ pub enum ChangeRisk {
     AbsentHost(String),
     /// The step with this index stops a cluster member although Patroni cannot be queried.
     WithoutPatroni(usize),
-    /// The step with this index starts a cluster member although the last primary is not the leader.
+    /// The step with this index starts a member of a stopped Patroni cluster, although the cluster's last primary has
+    /// not become the primary again.
     WithoutLeader(usize),
     /// The step with this index restarts a member of a broken cluster.
     BrokenCluster(usize),
-    /// This primary's database server was seen to crash. The concern lasts until the service is rolled back.
+    /// The database server of this primary was seen to crash. The risk lasts until the service is rolled back.
     FailingPrimary(ServiceId),
     /// This replica applies the write-ahead log (WAL) with a delay.
     DelayedReplica(ServiceId),
@@ -89,7 +90,8 @@ pub enum ChangeRisk {
     OpenTask(String),
 }
 
-/// An unanswered question as the ticket stores it, so that other operators can see it.
+/// An unanswered question. It is stored in the change's ticket (its progress in the journal), so that other operators
+/// can see the question.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct OpenQuestion {
     pub question: Question,
@@ -121,7 +123,7 @@ impl OpenQuestion {
 pub enum OperatorCommand {
     /// Continues with the remaining steps, also after a failure.
     Continue,
-    /// Stops after the current step and asks.
+    /// Stops after the current step, and asks the operator how to proceed.
     Stop,
     /// Rolls back every step that has, or may have, the new spec.
     #[serde(rename = "put-back")]
@@ -131,19 +133,19 @@ pub enum OperatorCommand {
     KeepAsIs,
     /// Gives up ownership of the unfinished change, so that any manager can resume it.
     Detach,
-    /// Skips the remaining watch time, and ends the change as done. Never written to an event, because older pinnace
-    /// versions could not read this value.
+    /// Skips the rest of the time in which pinnace watches the services for new problems, and ends the change as done.
+    /// This command is never written to an event, because older pinnace versions could not read it.
     EndWatch,
 }
 
 impl OperatorCommand {
-    /// True if sending this command to an unfinished change restores what ran before. Undoing a rollback does not
-    /// count, because that would bring back the version that the operator wanted to remove.
+    /// True if sending this command to an unfinished change of `plan` restores the previous version. Undoing a rollback
+    /// does not count, because that would bring back the version that the operator wanted to remove.
     pub(crate) fn returns_to_what_ran(self, plan: &Plan) -> bool {
         self == Self::RollBack && !plan.is_rollback()
     }
 
-    /// Returns the name under which tickets and JSON output store the command, so the names must not change.
+    /// Returns the command's name in the journal and in JSON output. These names are stored, so they must not change.
     pub fn code(self) -> &'static str {
         match self {
             Self::Continue => "continue",

@@ -117,8 +117,8 @@ pub(super) fn why_failures_are_ignored(log: &RunningLog) -> Option<&'static str>
     }
 }
 
-/// Returns the sign, if any, that a long-running service has gone silent or begun to refuse requests. Jobs are excluded
-/// because they have pauses, and databases because they log only unusual events.
+/// Returns the evidence from the log, if any, that a long-running service has gone silent or begun to refuse requests.
+/// Jobs are excluded because they have pauses, and databases because they log only unusual events.
 pub(crate) fn stopped_work<'a>(world: &'a World, service: &Service) -> Option<&'a StoppedWork> {
     let stopped = world.running_log(&service.id)?.stopped_work.as_ref()?;
     let is_server = world.health(&service.id)?.workload == Workload::Server;

@@ -14,8 +14,8 @@ use crate::plan::{Plan, Step};
 use crate::swarm::{Availability, GroupKey, GroupKind, Node, NodeState, ServiceId};
 use crate::text::clean;
 
-/// An event since planning that affects the plan's tasks, such as another change or a drained node. The operator is
-/// asked about the event before the next update is posted.
+/// Something that affects a plan's tasks and has happened since the plan was made, such as another change or a drained
+/// node. The operator is asked about it before the next update is sent to Docker.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Interference {
     pub concern: ChangeRisk,
@@ -23,8 +23,9 @@ pub struct Interference {
 }
 
 impl Interference {
-    /// Checks whether another group's unfinished change affects the tasks of `steps`, and returns `None` if not. If
-    /// `record` is missing, the change is assumed to affect every task that it possibly could.
+    /// Checks whether another group's unfinished change affects the tasks of `steps`, and returns `None` if not.
+    /// Without `record`, which holds the other change's plan, that change is assumed to affect every task that it
+    /// possibly could.
     pub fn of_change(
         group: &GroupKey,
         steps: &[Step],
@@ -72,9 +73,9 @@ impl Plan {
     }
 }
 
-/// True if the ticket's change is unfinished and could affect the same tasks as a plan for `group`. This is only
-/// possible if one of them changes nodes and the other changes services. A change that has no owner and has posted no
-/// update does not count.
+/// True if the change that `ticket` describes is unfinished and could affect the same tasks as a plan for `group`. This
+/// is only possible if one of them changes nodes and the other changes services. A change that has no owner and has
+/// sent no update to Docker does not count.
 pub fn may_touch(group: &GroupKey, ticket: &ChangeTicket) -> bool {
     let is_released = ticket.labels.owner.is_empty() && ticket.is_unbegun();
     let is_of_nodes = ticket.group_hash == GroupKey::nodes().hash();

@@ -130,7 +130,7 @@ pub struct EventService<'a> {
     pub group: &'a GroupKey,
     pub id: &'a ServiceId,
     pub name: &'a str,
-    /// The name of the group member that the service belongs to.
+    /// The service's name within its group.
     pub member: &'a str,
 }
 
@@ -162,7 +162,7 @@ impl EventTime {
         one.since(other).max(other.since(one)) <= MOMENT
     }
 
-    /// True if an event detected with the time `found` may be a repeat of the known event that has this time.
+    /// True if a newly detected event with the time `found` may be the same as a known event with the time `self`.
     ///
     /// Times that are close together match, because Docker's update status gets its timestamp a moment after the
     /// update. If Docker gave no time for `found`, earlier times match too, because the event may have happened long
@@ -173,7 +173,8 @@ impl EventTime {
     }
 }
 
-/// True if two revision numbers are equal, or either is missing. Older versions of pinnace did not log the number.
+/// True if the `revision` numbers of two events are equal. A missing number matches any other, because older versions
+/// of pinnace did not log the number.
 pub(crate) fn may_be_same_revision(one: Option<u64>, other: Option<u64>) -> bool {
     one.zip(other).is_none_or(|(one, other)| one == other)
 }
@@ -190,7 +191,7 @@ pub(crate) enum EventAspect {
     Availability,
     /// Whether a node is a manager or a worker.
     Role,
-    /// A node's labels, as opposed to a service's, which belong to `Spec`.
+    /// A node's labels. A service's labels belong to `Spec`.
     Labels,
 }
 
@@ -259,8 +260,8 @@ impl ExternalEvent {
         }
     }
 
-    /// True if the event reports a normal state, such as an active node. Such an event is logged only after an event
-    /// that reported a problem.
+    /// True if the event reports a normal state, such as an active node. Such an event is only logged as a recovery,
+    /// after an event that reported a problem.
     pub(super) fn is_normal(&self) -> bool {
         match &self.what {
             ExternalEventKind::Node { condition, .. } => condition == "active",
@@ -352,8 +353,8 @@ impl<'a> KnownEvents<'a> {
         self.all
     }
 
-    /// True if an event at the time `at` is too old to be held in memory. Such an event would be dropped, and then
-    /// found again at every check.
+    /// True if an event at the time `at` is too old to be among the events kept in memory. If added, such an event
+    /// would be dropped, and then detected as new again at every check.
     pub(crate) fn would_drop(&self, at: Time) -> bool {
         self.all.iter().nth_back(MOST - 1).is_some_and(|oldest| at <= oldest.at)
     }
@@ -427,7 +428,8 @@ pub(crate) fn add_events(all: &mut Vec<ExternalEvent>, fresh: Vec<ExternalEvent>
     *all = kept;
 }
 
-/// Drops the undated version of each deploy or edit that was later seen again with its exact time.
+/// Removes duplicates: if a deploy or edit was logged both with and without its exact time, only the event with the
+/// exact time is kept.
 fn drop_corrected(all: &mut Vec<ExternalEvent>) {
     let (mut newest, mut corrected) = (BTreeMap::new(), BTreeSet::new());
     for (nth, event) in all.iter().enumerate() {

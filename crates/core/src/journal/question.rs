@@ -17,8 +17,9 @@ const ANSWERED: &str = "pinnace.answered";
 struct StoredQuestion {
     #[serde(flatten)]
     open: OpenQuestion,
-    /// A hash of the summary that was written with the question. An older pinnace that takes over keeps the question's
-    /// label but rewrites the summary, so a mismatch means that the question is stale.
+    /// A hash of the change's summary at the time when the question was stored. A mismatch means that the question is
+    /// stale: an older pinnace that takes over the change rewrites the summary, but leaves the stored question in
+    /// place.
     beside: String,
 }
 
@@ -36,7 +37,8 @@ impl TicketContent {
         self.stored_question().or_else(|| sentences::question(self))
     }
 
-    /// Stores or clears the open question. While a question is open, its text replaces `summary` in the ticket.
+    /// Stores or clears the change's open question. The change's stored summary becomes the question's text, or
+    /// `summary` if no question is open.
     pub fn set_question(&mut self, open: Option<OpenQuestion>, summary: String) {
         self.summary = open.as_ref().map_or(summary, |open| format!("waits for an answer: {}", open.text));
         self.set_json(QUESTION, open.map(|open| StoredQuestion { open, beside: self.summary_hash() }));

@@ -26,8 +26,8 @@ pub fn spec_pins(world: &World, group: &GroupKey) -> PinDoc {
     doc
 }
 
-/// Returns the pins to compare an edit against: the current pins, plus any pins in the database spec that the edit
-/// clears by name.
+/// Returns the pins that count as the state before an edit. These are the pins `in_force`, plus any pin that exists
+/// only in pgEdge's database spec and that the operator explicitly cleared (it is in `named`, but not in `edited`).
 pub fn with_cleared_spec_pins(
     world: &World,
     group: &GroupKey,

@@ -18,7 +18,7 @@ use crate::time::Time;
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Goal {
-    /// Replaces the group's pin document, and updates the services to match.
+    /// Replaces the group's pins (the TOML document that lists the images to run), and updates the services to match.
     Pins {
         group: GroupKey,
         /// The edited document, in TOML.
@@ -28,13 +28,13 @@ pub enum Goal {
         #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
         set: BTreeSet<PinScope>,
     },
-    /// One update of a refresh. The planner converts the update into an edit of the pins that are current at the time
-    /// of planning.
+    /// One of the updates that `pinnace refresh` chose. The planner converts the update into an edit of the pins that
+    /// are current at the time of planning.
     Refresh {
         group: GroupKey,
         /// The new image of each service, by service name.
         images: BTreeMap<String, String>,
-        /// When the refresh began. All updates of one refresh have the same value.
+        /// When `pinnace refresh` began. All updates from one run of the command have the same value.
         #[serde(skip)]
         began: Option<Time>,
     },
@@ -71,8 +71,8 @@ pub enum Goal {
     Permanent {
         group: GroupKey,
     },
-    /// Applies a stack file, a release or a hotfix. This goal cannot be saved, because only one process has its values
-    /// in memory.
+    /// Applies a stack file, a stored release or a hotfix. This goal cannot be serialized, because the new specs exist
+    /// only in the memory of the process that proposed them.
     #[serde(skip)]
     Deploy {
         group: GroupKey,
@@ -133,8 +133,8 @@ impl Goal {
 pub enum RollbackChoice {
     /// Rolls back to the state before the change with this id.
     Change(ChangeId),
-    /// Rolls back to the state before these changes. The changes belong to one refresh, and each updated different
-    /// services.
+    /// Rolls back to the state before these changes. The changes come from one run of `pinnace refresh`, and each
+    /// updated different services.
     Refresh(Vec<ChangeId>),
     /// Rolls back to an image from the service's history, or to a tag in the service's repository. The string is a full
     /// reference, a tag or a digest.
@@ -147,8 +147,8 @@ pub enum RollbackChoice {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum RedeployImage {
-    /// The digest that the tasks already run. If the service has only a tag, the digest that the tag currently points
-    /// to.
+    /// The digest that the tasks already run. If the service's image has no digest, the digest that its tag currently
+    /// points to is used.
     #[default]
     Same,
     /// The digest that the service's tag currently points to.
@@ -160,7 +160,7 @@ pub enum RedeployImage {
 pub enum ReplicaTarget {
     /// An absolute number of replicas; 0 stops the service.
     Count(u64),
-    /// The number of replicas that the service had before it was stopped, according to the journal.
+    /// Starts a stopped service with the number of replicas that it had before, according to the journal.
     Start,
 }
 
@@ -196,14 +196,14 @@ impl ReplicaTarget {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum DriftResolution {
-    /// Returns the services to their pinned images.
+    /// Updates the services to their pinned images.
     Back,
     /// Pins the images that are running, without touching any service.
     Accept,
 }
 
 impl PlanOptions {
-    /// Returns the default options when the console plans this goal.
+    /// Returns the options that the console starts with when it plans `goal`.
     pub fn offered_for(goal: &Goal) -> Self {
         let last_deploy = matches!(goal, Goal::Back { to: None, .. });
         Self {

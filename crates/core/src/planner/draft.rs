@@ -23,9 +23,10 @@ pub(crate) struct Draft<'a> {
     pub projected: BTreeMap<ServiceId, Service>,
     /// The image, platforms and force-update counter that each service has after its step.
     pub targets: BTreeMap<ServiceId, EditableFields>,
-    /// The services whose step keeps the running build, and only adds that build's digest to the spec.
+    /// The services whose step only adds the digest of the running image to the spec.
     pub kept_builds: BTreeSet<ServiceId>,
-    /// The names from `--with` and `--without` that matched a part of a spec. Any other name is reported as an error.
+    /// The values of `--with` and `--without` that name an existing part of a spec. Any other value is reported as an
+    /// error.
     pub used_choices: BTreeSet<String>,
     /// The group's database, as reported by pgEdge's control plane. `None` if there is no such report.
     pub managed: Option<&'a ManagedDatabase>,
@@ -90,7 +91,8 @@ impl Draft<'_> {
         self.projected.get(&service.id).unwrap_or(service)
     }
 
-    /// Iterates over the proposal's services, except the skipped ones. Empty if the goal is not a deploy.
+    /// Iterates over the services that the stack file, release or hotfix defines, except the skipped ones. Empty if the
+    /// goal is not a deploy.
     pub(super) fn proposed<'a>(&self, input: &Inputs<'a>) -> impl Iterator<Item = &'a ProposedService> {
         let skipped = self.source.as_ref().map_or(&[][..], |source| &source.skipped);
         input

@@ -46,8 +46,8 @@ const PULLS: u64 = 4;
 
 #[derive(Clone, Debug, Default)]
 pub struct Refresh {
-    /// The available updates for each service. Services that are updated together share the strictest limits in their
-    /// update labels.
+    /// The available updates for each service. A service's labels can limit its updates, and services that are updated
+    /// together all get the strictest of their limits.
     pub rows: Vec<Outdated>,
     /// The new image for each service that will be updated.
     pub chosen: BTreeMap<ServiceId, String>,
@@ -64,7 +64,7 @@ struct Chooser<'a> {
     level: Level,
     /// The failed builds of each repository, computed on first use.
     failed_builds: BTreeMap<String, FailedBuilds<'a>>,
-    /// The number of rate-limited requests that are already reserved, for each registry host.
+    /// For each registry host, how many requests `pinnace refresh` has already budgeted against the host's rate limit.
     spent: BTreeMap<String, u64>,
     found: Refresh,
 }
@@ -128,8 +128,8 @@ impl<'a> Chooser<'a> {
         }
     }
 
-    /// Returns the reason, if any, why `service` must not be updated to `offer`. The refresh then skips all services in
-    /// `unit`, because they are updated together.
+    /// Returns the reason, if any, why `service` must not be updated to `offer`. All services in `unit` are then
+    /// skipped, because they are updated together.
     fn objection(
         &mut self,
         unit: &[&'a Service],
@@ -178,8 +178,8 @@ impl<'a> Chooser<'a> {
         true
     }
 
-    /// Returns a reason to skip `offer` if the build has failed, was rolled back or was deliberately replaced. Failures
-    /// and rollbacks count in any service that uses the same repository.
+    /// Returns a reason to skip `offer` if its image has failed, was rolled back or was deliberately replaced before. A
+    /// failure or rollback counts even if it happened in another service that uses the same repository.
     fn why_taken_back(&mut self, service: &'a Service, row: &Outdated, offer: &Offer) -> Option<String> {
         let (world, wants) = (self.world, &mut self.found.wants);
         let (image, digest) = offer.build(self.facts)?;
@@ -208,7 +208,7 @@ impl<'a> Chooser<'a> {
             .then(|| format!("the service ran {} before, and someone replaced it with the current image", offer.name()))
     }
 
-    /// Reports a failing service whose most recent change was an earlier refresh.
+    /// Adds a remark if the service is failing and was last changed by an earlier `pinnace refresh`.
     fn note_left_down(&mut self, service: &'a Service) {
         let state = self.world.state(&service.id);
         let history = self.world.history(&GroupKey::of(service));
@@ -315,7 +315,7 @@ pub fn describe_update(step: &Step) -> Option<String> {
     })
 }
 
-/// Summarizes the plans of a refresh, for example as `4 updates in 3 stacks`.
+/// Summarizes the plans that `pinnace refresh` made, for example as `4 updates in 3 stacks`.
 pub fn describe(plans: &[&Plan]) -> String {
     let groups: BTreeSet<&GroupKey> = plans.iter().map(|plan| &plan.group).collect();
     let has_stacks = groups.len() > 1 && groups.iter().all(|group| group.kind == GroupKind::Stack);

@@ -36,7 +36,8 @@ pub struct Crash<'a> {
 pub enum Excuse {
     /// The task belongs to a job that Docker will retry.
     Retry,
-    /// The task may depend on the step at index `at`, which was not ready (`is_certain`) or may not have been.
+    /// The task may depend on the service of the step at index `at`. If `is_certain` is true, that service is known not
+    /// to have been ready. Otherwise, it only may not have been ready.
     Part { at: usize, is_certain: bool },
     /// The node could not start the task. That happens while a node removes a network whose last task has just ended
     /// (seen on Docker 28.5).
@@ -70,7 +71,7 @@ impl Excuse {
     }
 }
 
-/// What a crashed task complained about, as far as that shows whether another service could be the cause.
+/// The kind of error that a task crashed with, which shows whether another service could be the cause.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum CrashTopic {
     /// The failure is the task's own: no other service can be the cause.

@@ -13,7 +13,7 @@ use crate::timeline::limits::{DEFAULT_WAIT, SETTLED, SLACK};
 /// Judges a service whose spec the deploy does not change. The service passes once it is healthy and its tasks have
 /// stayed up for `settle`.
 ///
-/// If the deploy may have disturbed the service, the service gets the `stuck` time to recover.
+/// If the deploy may have disturbed the service, the service may take up to `stuck` to recover.
 pub fn assess_unchanged(
     look: &ServiceObservation<'_>,
     step: &Step,

@@ -7,7 +7,8 @@ use crate::text::toml_entry::TomlEntry;
 
 const KEYS: [&str; 3] = ["file", "url", "image_repository_host"];
 
-/// The `[manifest]` table: where to read the version manifest from, and which registry has the manifest's images.
+/// The `[manifest]` table: where to read pgEdge's version manifest (its list of default images) from, and which
+/// registry has those images.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct VersionManifestSettings {
     pub source: VersionManifestSource,

@@ -77,7 +77,8 @@ impl HashedPath {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct DirectorySetting {
     pub name: &'static str,
-    /// `None` if the value is not an absolute path, so that the directory could be anywhere.
+    /// The data directory. `None` if the setting's value is not an absolute path, in which case the directory could be
+    /// anywhere.
     pub directory: Option<HashedPath>,
 }
 

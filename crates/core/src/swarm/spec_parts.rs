@@ -98,9 +98,10 @@ pub enum PartReference {
     File { kind: SecretKind, id: String, name: String },
     /// A network, by its id.
     Network(String),
-    /// The volume or the path on the host that is mounted.
+    /// The source of a mount: a volume's name, or a path on the host.
     Source(String),
-    /// A limit or another setting that cannot be secret: `of` is its name, and `text` is its formatted value.
+    /// A setting whose value is never confidential, such as a resource limit. `of` is the setting's name, and `text` is
+    /// its formatted value.
     Setting { of: String, text: String },
 }
 
@@ -124,8 +125,8 @@ impl SpecPart {
     }
 }
 
-/// The hash of either all parts inside a task template or all parts outside the template. The hash is stored, so its
-/// computation must not change.
+/// A hash over a set of spec parts: either those of the task template, or those outside it (ports and labels). The hash
+/// is stored, so its computation must not change.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PartsHash(String);
 
@@ -153,8 +154,8 @@ pub struct SpecCopy {
     /// The hash of the published ports and the labels; `None` if they should not be compared.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub outer: Option<PartsHash>,
-    /// The hash of the template's exact JSON text. Docker leaves a task running only if its template has exactly this
-    /// text.
+    /// The hash of the task template's exact JSON text. During an update, Docker keeps a running task only if the
+    /// task's template has exactly the same text as the new template.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub text: Option<UntouchedHash>,
 }
@@ -162,7 +163,7 @@ pub struct SpecCopy {
 /// A task template split into parts, without the image, the platforms and the force counter.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct TemplateParts {
-    /// Sorted by key. Two templates with the same meaning have equal parts.
+    /// The template's parts, sorted by key. Two templates with the same meaning have equal parts.
     pub parts: Vec<SpecPart>,
     /// The template's placement constraints and node requirements, without ports.
     pub rules: PlacementRules,
@@ -173,7 +174,7 @@ pub struct TemplateParts {
 /// The parts of a spec outside the task template: published ports and labels. Tasks keep no copy of these parts.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct OuterParts {
-    /// Sorted by key.
+    /// The parts, sorted by key.
     pub parts: Vec<SpecPart>,
     pub host_ports: Vec<Port>,
 }

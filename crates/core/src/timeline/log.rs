@@ -19,9 +19,10 @@ use crate::swarm::{Service, Task, TaskState, UntouchedHash, tasks_by_slot};
 use crate::time::Time;
 use crate::timeline::activity::EarlierRun;
 
-/// The maximum number of clues to remember per service. A revision typically has about three.
+/// The maximum number of clues (evidence that a revision worked or failed) to remember per service. A revision
+/// typically has about three.
 const CLUES: usize = 24;
-/// The number of tasks from which a new assessment of a service noticeably delays a key press in the console.
+/// With this many tasks or more, reassessing a service is slow enough to delay a key press in the console.
 const MANY: usize = 500;
 const MINUTE: i64 = 60_000;
 const HOUR: i64 = 60 * MINUTE;
@@ -35,12 +36,13 @@ pub(crate) struct TaskLog {
     pub remembered: Vec<RememberedClue>,
     /// How long the most recently observed task took to get from `starting` to `running`.
     pub last_start: Option<Duration>,
-    /// The task kept for a rollback (see [`endangered_task`]), and when the engine last listed that task.
+    /// The task whose template a rollback would need but a crash loop may push out of Docker's task history (see
+    /// [`endangered_task`]), and when Docker last listed that task.
     endangered: Option<(Box<Task>, Time)>,
     /// The crashes up to `counted_until`, as `(minute, count)`. Later crashes are still in `tasks`.
     crashes: Vec<(i64, u64)>,
     counted_until: Time,
-    /// The time since which no task of the service can have been missed.
+    /// The start of the period for which all of the service's tasks are known. Earlier crashes may have been missed.
     watched_since: Time,
 }
 
@@ -71,7 +73,8 @@ impl TaskLog {
         )
     }
 
-    /// True if `listed` can be skipped, because it is a long task history that only repeats a recently stored history.
+    /// True if `listed` is a long task history that adds nothing to a recently stored history. Processing it again can
+    /// then be skipped.
     pub(crate) fn is_repeated_by(&self, listed: &[Task], now: Time) -> bool {
         listed.len() >= MANY
             && listed.len() == self.tasks.len()
@@ -131,8 +134,8 @@ impl TaskLog {
         true
     }
 
-    /// Records that the spec `old` was replaced at `at`. If the old spec's rollout had finished, running tasks with an
-    /// unknown template are given the old spec's template.
+    /// Notes that an update at the time `at` replaced the spec `old`. If the rollout of `old` had finished, running
+    /// tasks whose template is unknown are assumed to have the template of `old`.
     pub(crate) fn note_update(&mut self, old: &Service, at: Option<Time>) {
         if old.is_rollout_paused() || old.update.as_ref().is_some_and(|update| update.state.is_in_progress()) {
             return;
@@ -157,7 +160,8 @@ impl TaskLog {
         }
     }
 
-    /// Replaces the task list, and remembers the clues and crashes of the tasks that have disappeared or stopped.
+    /// Replaces the task list. For tasks that have disappeared or stopped, remembers their crashes and whether their
+    /// revision worked.
     fn replace(&mut self, service: &Service, mut next: Vec<Task>, setting: TimelineContext<'_>) {
         next.shrink_to_fit();
         let before = std::mem::replace(&mut self.tasks, next);
@@ -211,7 +215,8 @@ impl TaskLog {
         }
     }
 
-    /// Returns the task whose template this process keeps for a rollback, even if the engine has forgotten the task.
+    /// Returns the last task that worked before a crash loop, whose template a rollback would need. The task is
+    /// remembered for a limited time after Docker drops it from the task history.
     pub fn endangered(&self, now: Time) -> Option<&Task> {
         let (task, listed) = self.endangered.as_ref()?;
         (now.since(*listed) < ENDANGERED_KEPT).then_some(task)
@@ -258,7 +263,8 @@ fn repeats(known: &Task, listed: &Task) -> bool {
         && (known.rest.is_some() || listed.rest.is_none())
 }
 
-/// Returns the latest time at which a task can have entered its current state. `None` if there is no such limit.
+/// Returns an upper bound for the time at which a task entered its current state, or `None` if no bound is known.
+/// `successor` is when the next task in the same slot was created.
 fn latest_since(service: &Service, task: &Task, successor: Option<Time>) -> Option<Time> {
     if task.state == TaskState::Running {
         // A rollout is complete once all its tasks run.

@@ -12,7 +12,7 @@ use crate::time::{Time, age};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Clue {
-    /// The time of the failure, or the end of the successful run.
+    /// When the failure happened, or until when the revision is known to have worked.
     pub at: Option<Time>,
     pub sign: Sign,
 }
@@ -29,7 +29,7 @@ pub(crate) enum Sign {
     },
     /// The revision was seen working, for an unknown length of time.
     Seen,
-    /// The revision failed. Only a run that lasts for `needed` outweighs the failure.
+    /// The revision failed. To outweigh the failure, a task has to stay up for at least `needed`.
     Failed {
         needed: Duration,
         blames_image: bool,
@@ -45,7 +45,8 @@ impl Clue {
         Self { at, sign: Sign::Seen }
     }
 
-    /// Creates the clue for a failed change. The change may have failed at a probe or a gate while the tasks stayed up.
+    /// Creates the evidence that a failed pinnace change gives against its image. The tasks may not show this failure,
+    /// because a change can fail a probe or another check while its tasks stay up.
     pub(crate) fn failed_change(at: Option<Time>) -> Self {
         Self { at, sign: Sign::Failed { needed: LONGEST_PULL, blames_image: true } }
     }
@@ -69,7 +70,7 @@ impl Clue {
 }
 
 impl<'a> Timeline<'a> {
-    /// Returns the clue that a run provides in favour of its revision, if any.
+    /// Returns evidence that a task's revision works, if the task stayed up or completed.
     pub(crate) fn credit(&self, run: &Run<'_>) -> Option<Clue> {
         let uptime = run.uptime.at_most;
         let healthy = run.uptime.at_least.saturating_sub(self.service.health_start.unwrap_or_default());
@@ -97,7 +98,7 @@ impl<'a> Timeline<'a> {
         self.runs.iter().filter(|run| self.credit(run).is_some_and(|clue| clue.is_proof())).map(|run| run.task)
     }
 
-    /// Lists the clue that each task provides about its revision. Inconclusive tasks are omitted.
+    /// Lists each task with the evidence that it gives for or against its revision. Inconclusive tasks are omitted.
     pub(crate) fn clues(&self) -> Vec<(&'a Task, Clue)> {
         let mut good_templates: Vec<&Task> = self.good_tasks().collect();
         good_templates.dedup_by(|task, other| task.rest == other.rest);
@@ -132,8 +133,8 @@ impl<'a> Timeline<'a> {
         clues
     }
 
-    /// Returns what is to blame for the failed tasks that were created with `image` at or after `since`. If there are
-    /// several faults, the fault most closely related to the image is returned.
+    /// Returns what is to blame, such as the program or the node, for the failures of tasks that were created with
+    /// `image` at or after `since`. Among several faults, the one most closely related to the image is returned.
     pub(crate) fn fault(&self, image: &str, since: Option<Time>) -> Option<Fault> {
         let runs = self.runs.iter().filter(|run| run.task.created >= since && same(image, &run.task.image));
         runs.filter(|run| run.has_failed()).map(|run| run.task.reason().fault()).min()
@@ -159,7 +160,8 @@ pub enum RunVerdict {
 #[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 pub struct Evidence {
     pub verdict: RunVerdict,
-    /// The length of the longest proven run. `None` if there is no proven run, or if its length is unknown.
+    /// The longest uptime of a task that certainly worked. `None` if there is no such task, or if its uptime is
+    /// unknown.
     pub longest: Option<Duration>,
     /// True if the image has worked, but failed after its last successful run.
     pub failed_last: bool,
@@ -168,8 +170,8 @@ pub struct Evidence {
     /// True if a node could not pull the image after its last run. The image may have been deleted, or the registry may
     /// not have answered.
     pub was_missing: bool,
-    /// True if a task outlived the failures, even if the task may have spent that time waiting. During an outage, this
-    /// is enough to act on.
+    /// True if a task lasted longer than the failed tasks, although it may have spent that time waiting to start. This
+    /// is no proof that the image works, but it is enough to act on during an outage.
     pub likely_ran: bool,
 }
 

@@ -28,7 +28,8 @@ pub(super) struct HealthTable {
     failing: BTreeSet<(bool, ServiceId)>,
     /// The number of missing services in each group. Groups without missing services have no entry.
     missing: BTreeMap<GroupKey, usize>,
-    /// How long a service may wait before it needs attention; `None` for the default.
+    /// How long a service may go without progress before it counts as stuck and needs attention. `None` means the
+    /// default.
     pub(super) stuck: Option<Duration>,
 }
 
@@ -108,15 +109,15 @@ impl World {
             && !self.logs_errors_since_deploy(&service.id)
     }
 
-    /// True if a service's update continues only on an operator's order, although its new tasks work. The update is
-    /// either held or paused.
+    /// True if a service's new tasks work, but its update waits for an operator: either pinnace stopped the update
+    /// after the canary tasks, or Docker paused the update.
     pub fn is_halted(&self, service: &Service) -> bool {
         matches!(self.state(&service.id), HealthState::Held | HealthState::HeldLong)
             || self.has_recovered_in_pause(service)
     }
 
-    /// True if a service still has the endless update delay of a canary hold, and no unfinished change will remove that
-    /// delay. Docker's rollback can bring the delay back.
+    /// True if a service still has the endless update delay with which pinnace pauses a rollout after its canary tasks,
+    /// and no unfinished change will remove that delay. Docker's rollback can bring the delay back.
     pub fn has_leftover_hold(&self, service: &Service) -> bool {
         if !service.is_held() || !self.knows_journal() {
             return false;
@@ -170,7 +171,7 @@ const PER_SECOND: usize = 500;
 const AT_ONCE: RangeInclusive<usize> = 50..=150;
 
 impl World {
-    /// Sets how long a service may wait before it needs attention, and reassesses all services.
+    /// Sets how long a service may go without progress before it counts as stuck, and reassesses all services.
     #[must_use]
     pub fn with_stuck_time(mut self, stuck: Duration) -> Self {
         self.health.stuck = Some(stuck);

@@ -26,7 +26,7 @@ pub struct Membership {
     pub text: String,
     /// Why the member needs attention; `None` if it is fine.
     pub trouble: Option<String>,
-    /// True if the trouble is a Spock subscription, which another service may have broken.
+    /// True if `trouble` is about a Spock subscription. The fault may then lie with another service.
     pub(crate) is_about_replication: bool,
     /// True if the member's own PostgreSQL is down. Any other trouble may be caused by the rest of its cluster.
     pub(crate) is_down: bool,
@@ -42,8 +42,8 @@ impl Membership {
         self.source.map_or("control plane", SurveySource::label)
     }
 
-    /// True if the membership is worth showing. False if it comes only from a log that shows neither a role nor
-    /// trouble.
+    /// True if the database role and state are worth showing. False if the only source is the service's log, and the
+    /// log shows neither a role nor a problem.
     pub fn has_news(&self) -> bool {
         self.role != "unknown" || self.trouble.is_some() || self.source != Some(SurveySource::Log)
     }
@@ -52,7 +52,8 @@ impl Membership {
 impl World {
     /// Returns a service's role and replication state; `None` if no database report covers the service.
     ///
-    /// Both sources are combined, because Patroni knows more but the control plane is queried more often.
+    /// The reports of Patroni and pgEdge's control plane are combined, because Patroni knows more but the control plane
+    /// is queried more often.
     pub fn membership(&self, service: &Service) -> Option<Membership> {
         if !self.has_database_reports() {
             return None;
@@ -121,8 +122,8 @@ impl World {
         })
     }
 
-    /// Fills in the members' states from the control plane's report, for the clusters in `survey` whose Patroni did not
-    /// respond.
+    /// Completes `survey`, a snapshot of the group's Patroni clusters. Where Patroni did not respond, the members'
+    /// states are taken from the report of pgEdge's control plane.
     pub(crate) fn with_instances(&self, group: &GroupKey, mut survey: Survey) -> Survey {
         let managed = self.managed(group).filter(|managed| survey.at.since(managed.at) < CATCHES_UP);
         let silent = survey.clusters.iter_mut().filter(|cluster| !cluster.has_answered);

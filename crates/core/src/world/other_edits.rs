@@ -37,8 +37,8 @@ impl World {
             .or_else(|| tasks.find_map(|task| task.parts.as_ref()))
     }
 
-    /// True if a service is known to have the template in `copy`. Ports and labels have to match too, if they are known
-    /// on both sides.
+    /// True if a service is known to have the task template whose hash is in `copy`. Ports and labels have to match
+    /// too, if they are known for both the service and `copy`.
     pub fn has_parts(&self, service: &Service, copy: &SpecCopy) -> bool {
         let outer = service.compared.as_ref().map(|specs| PartsHash::of(&specs.present.outer.parts));
         let has_template = copy.text.as_ref() == Some(&service.template)
@@ -83,10 +83,10 @@ impl World {
         self.timeline(service).survivors().count()
     }
 
-    /// True if the service's last image change was applied despite an `other-edit` warning and did not succeed, and the
-    /// edit that the warning described is still in the spec.
+    /// True if the service's spec still has an edit that an `other-edit` finding warned about. This only applies if the
+    /// warning was for the service's last image change, and that change did not succeed.
     ///
-    /// The image change overwrote Docker's previous spec, so the warning may be the only evidence of that edit.
+    /// The image change overwrote Docker's previous spec, so the warning may be the only evidence of the edit.
     pub(crate) fn has_warned_of_edit(&self, service: &Service) -> bool {
         let Some(last) = self.history(&GroupKey::of(service)).updates_of(&service.id).next() else { return false };
         let has_image = same(&last.image.from.image, service.image()) || same(&last.image.to.image, service.image());

@@ -38,7 +38,7 @@ const EXPIRY: Duration = Duration::from_secs(45);
 /// The environment variables that may hold a member's REST API credentials.
 const LOGIN: [&str; 2] = ["PATRONI_RESTAPI_USERNAME", "PATRONI_RESTAPI_PASSWORD"];
 
-/// Identifies any helper job that the client starts: the job's name, and the id of the change that owns the job.
+/// The name to use if the Patroni client has to start a helper job, and the id of the change that owns the job.
 pub(crate) struct JobName {
     pub name: String,
     pub change: String,
@@ -143,8 +143,8 @@ impl<'a> Patroni<'a> {
         Ok(survey(&seen, source, silence, at))
     }
 
-    /// Queries the members through their published ports. The flag is true if every running service that is certainly a
-    /// member answered.
+    /// Queries the members through their published ports. Returns the replies, and true if every running service that
+    /// is known to be a member has answered.
     async fn at_ports(&self, live: &Live<'_>) -> (Replies, bool) {
         let url = |(service, container): &(&MemberService, Container)| {
             let port = service.published.filter(|_| self.docker.shares_network())?;
@@ -201,8 +201,8 @@ impl<'a> Patroni<'a> {
         why.filter(|_| replies.is_empty()).map_or(Ok(Some((replies, source))), Err)
     }
 
-    /// Runs the helper script in or next to one of the members in `beside`, and returns the script's answer. Returns
-    /// `None` if a helper job is needed but `effort` does not allow one.
+    /// Runs the helper script near one of the members in `beside`: in the member's container if possible, and otherwise
+    /// as a helper job. Returns the script's answer, or `None` if a job is needed but `effort` does not allow one.
     async fn run(
         &self,
         live: &Live<'_>,

@@ -26,7 +26,7 @@ pub(super) struct LeaderClock(Mutex<LearnedOffset>);
 
 #[derive(Debug, Default)]
 struct LearnedOffset {
-    /// In milliseconds; positive if the swarm's clock is ahead.
+    /// How far the swarm's clock is ahead of this machine's, in milliseconds.
     offset: i64,
     /// True once events have confirmed the offset. Until then, the offset comes from the connected manager's clock.
     is_of_leader: bool,
@@ -38,8 +38,8 @@ struct LearnedOffset {
 }
 
 impl LearnedOffset {
-    /// Changes the offset only if the new value is clearly different, so that an object has the same times whenever it
-    /// is read.
+    /// Changes the offset only if the new value is clearly different. Otherwise, the corrected timestamps of a task or
+    /// service would shift a little each time they are read.
     fn set(&mut self, offset: i64) {
         if (offset - self.offset).abs() >= LEAST {
             self.offset = if offset.abs() < LEAST { 0 } else { offset };

@@ -15,11 +15,12 @@ use pinnace_core::swarm::id::ServiceId;
 use pinnace_core::time::Time;
 use pinnace_core::timeline::ENDANGERED_KEPT;
 
-/// The maximum number of specs kept for one service. A long-running console can make any number of proposals.
+/// The maximum number of specs kept for one service. Without a limit, each deploy or hotfix previewed in a long-running
+/// console would add more.
 const KEPT: usize = 32;
 
 /// The values that a plan's steps need but that must stay out of the plan, such as full specs and registry credentials.
-/// Proposed values are keyed by the name of their service or resource.
+/// The values for a deploy are keyed by the name of their service or resource.
 #[derive(Default)]
 pub(super) struct HeldSpecs {
     services: BTreeMap<String, Vec<Value>>,
@@ -38,8 +39,8 @@ impl HeldSpecs {
         self.services.get(service).cloned().unwrap_or_default()
     }
 
-    /// Remembers task templates that a crash loop may push out of the task history. A template is kept for twice as
-    /// long as a plan may offer it as a rollback target.
+    /// Remembers task templates that a crash loop may push out of Docker's task history, so that a rollback can still
+    /// use them. Each template is kept for twice the time during which the planner offers it as a rollback target.
     pub(super) fn rescue<'a>(&mut self, templates: impl Iterator<Item = (&'a ServiceId, &'a str)>, now: Time) {
         self.endangered.retain(|_, listed| now.since(*listed) < ENDANGERED_KEPT * 2);
         self.endangered.extend(templates.map(|(service, text)| ((service.clone(), text.into()), now)));

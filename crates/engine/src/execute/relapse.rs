@@ -11,8 +11,8 @@ use super::lease::LeaseLost;
 use super::run::ChangeRun;
 
 impl ChangeRun {
-    /// True if `decision` assumes that all long-running services of a deploy work: it ends the deploy successfully, or
-    /// starts the first irreversible step.
+    /// True if `decision` is only safe while all long-running services of a deploy work. This applies to ending the
+    /// deploy as successful, and to starting its first irreversible step.
     pub(super) fn relies_on_servers(&self, decision: &Decision) -> bool {
         let plan = &self.record.plan;
         let is_due = match decision {
@@ -29,7 +29,8 @@ impl ChangeRun {
         steps.any(|(at, step)| step.runs_after_services_work() && self.state_of(at) != StepState::Untouched)
     }
 
-    /// Reopens the finished steps whose tasks have failed since. Returns true if there were any.
+    /// Puts each finished step back in progress if one of its tasks has failed since the step ended. Returns true if
+    /// there was such a step.
     pub(super) async fn reopen_relapses(&mut self) -> Result<bool, LeaseLost> {
         let (docker, record) = (self.cluster.docker.clone(), self.record.clone());
         let now = docker.clock().now();

@@ -33,7 +33,8 @@ use crate::process::Process;
 /// The maximum size of a change's event log in the journal, in bytes.
 const LOG_LIMIT: usize = 64 * 1024;
 
-/// The maximum number of records to read in one request. More names would make the URL too long for some proxies.
+/// The maximum number of change records to read in one request. Each record's name goes into the URL, which must not
+/// get too long for proxies.
 const RECORDS_AT_ONCE: usize = 50;
 
 /// The result of trying to create the ticket for a group's next change number.
@@ -41,13 +42,13 @@ const RECORDS_AT_ONCE: usize = 50;
 pub enum ClaimResult {
     /// This process created the ticket, and owns the change.
     Ours(Box<ChangeTicket>),
-    /// The change number is already taken by this ticket, which has another owner.
+    /// Another process has already taken the change number, and owns this ticket.
     Taken(Box<ChangeTicket>),
     /// The change number is taken by a config that is not a readable ticket. Holds the config's name.
     Blocked(String),
 }
 
-/// The format version of a record, which can be parsed even if the rest of the record cannot.
+/// Only the format version of a change's record. The version can be parsed even if the rest of the record cannot.
 #[derive(serde::Deserialize)]
 struct RecordVersion {
     v: u32,
@@ -60,7 +61,8 @@ pub struct Journal {
 }
 
 impl Journal {
-    /// Waits until a change ends, asks a question, or loses its owner. Keeps `ticket` up to date.
+    /// Waits until a change ends, asks a question, or is abandoned by the process that runs it. Meanwhile, `ticket` is
+    /// updated with the change's progress.
     pub async fn await_rest(&self, ticket: &mut ChangeTicket) -> Result<(), DockerError> {
         while ticket.labels.question().is_none() && self.liveness(ticket).await? == Liveness::Alive {}
         Ok(())
@@ -98,7 +100,7 @@ impl Journal {
         Some(ChangeTicket { written: config.updated, clock_offset: self.docker.clock_offset(), ..ticket })
     }
 
-    /// Lists the tickets of all groups, including those of finished changes.
+    /// Lists the ticket (the stored progress) of every change in all groups, including finished changes.
     pub async fn tickets(&self) -> Result<Vec<ChangeTicket>, DockerError> {
         self.store.labelled(&[LABEL_V], |config| self.read(&config)).await
     }
@@ -113,7 +115,7 @@ impl Journal {
         Ok(tickets)
     }
 
-    /// Lists a group's tickets, sorted by change number.
+    /// Lists the ticket (the stored progress) of each change in a group, sorted by change number.
     pub(crate) async fn tickets_of(&self, group: &GroupKey) -> Result<Vec<ChangeTicket>, DockerError> {
         let hash = group.hash();
         let filter = format!("{LABEL_GROUP}={hash}");
@@ -123,12 +125,13 @@ impl Journal {
         Ok(tickets)
     }
 
-    /// Reads a ticket. Returns `None` if its config no longer exists or is not a ticket.
+    /// Reads a change's ticket (its stored progress) from the Docker config `config`. Returns `None` if the config no
+    /// longer exists or is not a ticket.
     pub async fn ticket(&self, config: &str) -> Result<Option<ChangeTicket>, DockerError> {
         Ok(found(self.store.get(config).await)?.and_then(|config| self.read(&config)))
     }
 
-    /// Reads a change's record, or returns `None` if the record does not exist.
+    /// Reads a change's record, which holds its plan. Returns `None` if the record does not exist.
     ///
     /// # Errors
     /// Fails if the store cannot be read, or if the record is damaged or has a newer format that cannot be parsed.
@@ -140,14 +143,15 @@ impl Journal {
         })
     }
 
-    /// Reads a change's record as an observation for the `World`. A missing or unparsable record is also an
-    /// observation, not an error.
+    /// Reads a change's record (its stored plan) as an `Observation` to apply to the `World`. A missing or unparsable
+    /// record is reported in the observation, not as an error.
     pub(crate) async fn observe_record(&self, change: &ChangeId) -> Result<Observation, DockerError> {
         let config = found(self.store.get(&format!("{RECORD}{change}")).await)?;
         Ok(observed(change.clone(), config.as_ref().map(read_record)))
     }
 
-    /// Reads the records of many changes as observations, in batches of up to [`RECORDS_AT_ONCE`].
+    /// Reads the records (the stored plans) of many changes, in batches of up to [`RECORDS_AT_ONCE`]. Returns one
+    /// `Observation` for each change.
     pub(crate) async fn observe_records(&self, changes: &[ChangeId]) -> Result<Vec<Observation>, DockerError> {
         let mut seen = Vec::new();
         for changes in changes.chunks(RECORDS_AT_ONCE) {
@@ -164,7 +168,8 @@ impl Journal {
         Ok(seen)
     }
 
-    /// Writes a change's record. Succeeds if the record already exists, because change ids are never reused.
+    /// Writes a change's record, which holds its plan. Succeeds if the record already exists, because change ids are
+    /// never reused.
     pub async fn put_record(&self, record: &ChangeRecord) -> Result<(), DockerError> {
         let what = format!("the record of change {}", record.change);
         let data = serde_json::to_vec(record).map_err(|error| DockerError::bad(&what, error))?;
@@ -311,7 +316,7 @@ const TRIES: u32 = 30;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Liveness {
-    /// The owner keeps writing the change's ticket.
+    /// The process that owns the change is still writing its progress to the journal.
     Alive,
     /// The owner has ended or detached the change, its process has exited, or the ticket did not change during the
     /// whole wait.
@@ -319,7 +324,7 @@ pub enum Liveness {
 }
 
 /// True if a change certainly has no owner, because it was detached or the owner's process is known to have exited.
-/// This needs no waiting.
+/// Unlike `liveness`, this check does not wait.
 pub fn is_given_up(ticket: &ChangeTicket, observer: &Process) -> bool {
     ticket.labels.owner.is_empty() || observer.knows_has_ended(&ticket.labels.home)
 }
@@ -344,7 +349,8 @@ impl Journal {
         Ok(left)
     }
 
-    /// True if any of the tickets has an owner that still writes it. Each silent owner costs the full waiting time.
+    /// True if any of these changes is still being run by a process. The changes are checked in turn, so each
+    /// unresponsive owner adds a full timeout to the wait.
     pub async fn has_live_owner(&self, tickets: &[ChangeTicket]) -> Result<bool, DockerError> {
         for ticket in tickets {
             if self.liveness(&mut ticket.clone()).await? == Liveness::Alive {
@@ -354,8 +360,8 @@ impl Journal {
         Ok(false)
     }
 
-    /// Polls a ticket until its owner proves to be alive, or has been silent for long enough. Keeps `ticket` up to
-    /// date.
+    /// Checks whether the process that owns a change is alive, by polling the change's ticket (its stored progress)
+    /// until the owner writes or has been silent for long enough. Keeps `ticket` up to date.
     ///
     /// An owner counts as alive after two writes. A stopped or killed owner can still have one write in flight, but not
     /// two, because it reads each write back before sending the next.
@@ -415,7 +421,8 @@ impl Journal {
         })
     }
 
-    /// Removes a faulty entry, or restores its record. An entry that has changed since the audit is left alone.
+    /// Repairs a faulty journal entry that an audit found, by removing the entry or rewriting the change's record. An
+    /// entry that has changed since the audit is left alone.
     ///
     /// # Errors
     /// Fails if the entry has changed, or the store rejects the write.

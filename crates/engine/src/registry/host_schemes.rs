@@ -55,7 +55,8 @@ impl HostSchemes {
         Self { with_tls: Mutex::new(with_tls), file, ..Self::default() }
     }
 
-    /// Stops saving to the file. Further hosts that accept TLS are remembered in memory only.
+    /// Stops saving the list of HTTPS registries to disk, for read-only mode. Further hosts that accept TLS are
+    /// remembered in memory only.
     pub(super) fn write_nothing(&self) {
         self.is_read_only.store(true, Ordering::Relaxed);
     }

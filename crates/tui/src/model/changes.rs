@@ -29,13 +29,15 @@ pub struct LocalChange {
     pub reached: u64,
     /// The furthest stage that each step has reached. If a step returns to an earlier stage, its row must explain why.
     pub furthest: Vec<StepStage>,
-    /// The failures that the plan could fix, as of when the change was requested.
+    /// The service failures that the plan could fix, as they were when the operator requested the change.
     pub failures: Failures,
-    /// True if the plan did not come from the draft of the group's pins, so the draft must not be deleted afterwards.
+    /// True if the plan did not come from the pin editor. The operator's unapplied edits of the group's pins must then
+    /// be kept after the change.
     pub keeps_draft: bool,
     /// The services that needed attention when the change was requested. `None` for a change that was taken over.
     pub unhealthy_before: Option<BTreeSet<ServiceId>>,
-    /// Messages about how the queue of plans ended. Only the queue's last started change has any.
+    /// If several plans were queued, the messages about how that queue ended. Only the last change that the queue
+    /// started has such messages.
     pub queue_end: Vec<(Severity, String)>,
 }
 
@@ -166,8 +168,8 @@ pub struct FailedTaskLog {
     pub name: String,
     /// The error that Docker reported for the task.
     pub error: String,
-    /// True if no other task of the step failed earlier. Docker deletes the oldest tasks, so the first failure may be
-    /// gone.
+    /// True if this task is known to be the step's first failure. An earlier failed task may be gone, because Docker
+    /// deletes the oldest tasks.
     pub is_first: bool,
     /// The log lines, or the reason why they cannot be read. `None` while they are being read.
     pub lines: Option<Result<Vec<LogEntry>, String>>,
@@ -254,7 +256,8 @@ pub(crate) fn holder(entry: &ChangeEntry, begun: &str) -> (String, Option<String
     }
 }
 
-/// Describes what taking over a change is waiting for, and for how long.
+/// Returns the status text to show while this console takes over an unfinished change. If the change may still have an
+/// owner, the text says how long the console waits for that owner.
 pub(crate) fn takeover(change: Option<&ChangeEntry>) -> String {
     let Some(entry) = change.filter(|entry| matches!(entry.owner, OwnerState::Owned | OwnerState::Overdue)) else {
         return "Taking over the change: recording the new owner in the journal".to_owned();

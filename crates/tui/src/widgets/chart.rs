@@ -35,8 +35,8 @@ pub(crate) fn headline(model: &Model, chart: &Chart) -> StyledText {
     }
 }
 
-/// Adds the chart to a pane in at most `lines` lines, with one line per event. The events leave room for at least
-/// `least_rows` services.
+/// Adds a compact activity chart to a pane, in at most `lines` lines. Each event gets one line below the grid, but the
+/// events leave room for at least `least_rows` service rows.
 pub(crate) fn add_brief(pane: &mut Pane<'_>, model: &Model, chart: &Chart, lines: usize, least_rows: usize) {
     // The grid also needs an axis, and a line for the services that are not shown.
     let for_events = chart.events.len().min(LEAST_EVENTS).min(lines / 3).min(lines.saturating_sub(least_rows + 2));

@@ -207,8 +207,8 @@ fn step_row(step: &Step, status: StepStatus, room: usize) -> Row {
     row
 }
 
-/// Builds the row for one setting that a rollback can restore. The row looks the same before, during and after the
-/// change, so it must not say that the setting was restored.
+/// Builds the checkbox row for one setting that a rollback can restore. The same row is shown before, during and after
+/// the change, so its text must not claim that the setting has been restored.
 fn part_row(part: &PlannedPart, all: &[PlannedPart], room: usize) -> Row {
     let words = all.iter().map(|part| width(&part.word)).max().unwrap_or(0);
     let fate = |part: &PlannedPart| if part.is_taken && part.obstacle.is_none() { String::new() } else { part.fate() };

@@ -189,15 +189,15 @@ pub async fn set(cli: &CliContext, args: &SetArgs) -> Result<Exit, Failure> {
     Box::pin(carry_out(&session, group, &args.how, &choices, None, propose)).await
 }
 
-/// The command-line options that affect a proposal's plan.
+/// The command-line options that affect the plan for a stack file, a stored release or a hotfix.
 struct ProposalOptions<'a> {
     plan: &'a PlanArgs,
     skip: &'a [String],
     all_at_once: bool,
 }
 
-/// Plans a proposal and applies it, after dealing with any unfinished change of the group. `turn` is `None` for a
-/// hotfix and for a dry run, which do not wait for other changes.
+/// Plans and applies the new specs that `propose` returns, after dealing with any unfinished change of the group.
+/// `turn` is the result of waiting for earlier changes. It is `None` for a hotfix and for a dry run, which do not wait.
 async fn carry_out<F>(
     session: &Session,
     group: GroupKey,

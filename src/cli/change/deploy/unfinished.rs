@@ -26,9 +26,10 @@ use crate::cli::failure::{Exit, Failure};
 
 /// What a deploy saw while it waited for the earlier changes of its group.
 pub(super) struct DeployWait {
-    /// The number of the group's newest change when the deploy began to wait.
+    /// The number of the group's newest change when the deploy began to wait. A different number afterwards means that
+    /// another change started first.
     behind: Option<u64>,
-    /// The ticket of the change that the deploy waited for, as last read. `None` if no change was unfinished.
+    /// The last known progress of the change that the deploy waited for. `None` if no change was unfinished.
     rested: Option<ChangeTicket>,
 }
 
@@ -100,8 +101,8 @@ pub(in crate::cli::change) async fn wait_until_idle(
     }
 }
 
-/// True if the stack's unfinished change is a deploy that the next deploy would wait for or take over, without asking
-/// for a decision.
+/// True if the stack has an unfinished deploy that a new deploy can deal with on its own, by waiting for it or taking
+/// it over. False if the operator has to decide.
 pub(super) async fn can_take_over_unfinished(
     session: &Session,
     world: &mut World,
@@ -132,9 +133,10 @@ fn not_started(ticket: &ChangeTicket, why: &str, hint: String) -> Failure {
 /// How a deploy dealt with an earlier, unfinished change of its stack.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Earlier {
-    /// There was no unfinished change, or the new plan handles that change.
+    /// Nothing was done, because there was no unfinished change or the new plan handles that change.
     None,
-    /// The earlier change was a run of the same deploy. It was resumed, and ended with this exit code.
+    /// The earlier change was an unfinished attempt at the same deploy. That change was resumed, and ended with this
+    /// exit code.
     Finished(Exit),
     /// The earlier change was closed, and its services were left as they were.
     Closed,

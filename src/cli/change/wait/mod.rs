@@ -220,8 +220,8 @@ impl<'a> Waiting<'a> {
         }
     }
 
-    /// Records a successful deploy in the history and as a release. Returns the release number if a new release was
-    /// stored.
+    /// Records a successful deploy in the history and, if releases are enabled, stores a snapshot of the specs as a
+    /// release. Returns the release number if a new release was stored.
     async fn keep(&mut self, report: &mut WaitOutput) -> Option<u64> {
         let session = self.session;
         let watched = self.rows.values().map(|row| row.name.clone()).collect();
@@ -267,8 +267,8 @@ impl<'a> Waiting<'a> {
         document
     }
 
-    /// Returns the names of the services that a rollback should treat as failed: those in `rows` unless their rollout
-    /// merely paused, and all `suspects` except jobs.
+    /// Returns the names of the services that a rollback should treat as failed. These are the services in `self.rows`
+    /// whose rollout is not paused, and all `suspects` except jobs.
     fn failed(&self, suspects: &[ServiceId]) -> Vec<String> {
         let own = self.rows.values().filter(|row| !row.is_paused).map(|row| row.name.clone());
         let suspects = self.services(suspects).into_iter().filter(|service| !service.mode.is_job());
@@ -348,7 +348,7 @@ fn conclude(
     }
 }
 
-/// Prints the services that passed, and the result of each `--verify` site.
+/// Prints the services that rolled out successfully, and the result of each `--verify` check.
 fn list_passed(
     session: &Session,
     outcome: WaitEnd,

@@ -86,7 +86,8 @@ impl<'a> Chain<'a> {
         found
     }
 
-    /// Lists what happened to the `services` that a client uses, and recursively to the services that they use.
+    /// Lists the events, such as a stop or a failure, of the `services` that `client` depends on. Their own
+    /// dependencies are searched recursively.
     fn behind(&mut self, world: &'a World, client: &'a Service, services: Vec<&'a Service>) -> Vec<UsedService<'a>> {
         let mut found = Vec::new();
         self.path.push(client);
@@ -143,7 +144,8 @@ impl<'a> Chain<'a> {
     }
 }
 
-/// Returns the suspects that follow from a service's own spec and tasks, such as its last deploy or a lack of memory.
+/// Returns the possible causes of a failure that lie in the service's own spec and tasks, such as its last deploy or a
+/// lack of memory.
 fn own_suspects<'a>(trouble: &Trouble<'a>) -> Vec<Suspect<'a>> {
     if trouble.health.repeats() {
         return vec![Suspect::new(Cause::RepeatedJob, Link::Proven)];

@@ -15,7 +15,8 @@ use crate::time::Time;
 use crate::timeline::Workload;
 use crate::world::World;
 
-/// Captures a service's current image and spec hashes as an external deploy. The record id is left empty.
+/// Describes a service's current image and spec hashes as a deploy by another tool. The result is not in the journal
+/// yet, so its `record` id is empty.
 pub fn sighting(world: &World, service: &Service, now: Time, by: &str) -> ExternalDeploy {
     ExternalDeploy {
         record: ChangeId::default(),
@@ -55,8 +56,8 @@ pub fn workload_queries(world: &World, service: &Service) -> BTreeSet<FactQuery>
     if may_be { queries(world, &GroupKey::of(service)) } else { BTreeSet::new() }
 }
 
-/// Finds the group's services whose current revision has not been recorded yet. Returns an external deploy for each
-/// service that has worked for at least `settled`, and the names of the other services.
+/// Finds the group's services whose current revision is not in the journal yet. Returns an `ExternalDeploy` for each of
+/// them that has worked for at least `settled`, and the names of the rest.
 pub fn fresh(
     world: &World,
     group: &GroupKey,
@@ -79,8 +80,8 @@ pub fn fresh(
     (sightings, others.into_iter().map(|service| service.name.clone()).collect())
 }
 
-/// Returns the next query that must be answered before [`fresh`] knows everything on record about a group, or an empty
-/// set. Records are queried one at a time, newest first.
+/// Returns the next journal query that must be answered before [`fresh`] can be called for a group, or an empty set if
+/// none is left. The group's changes are read one at a time, newest first.
 pub fn queries(world: &World, group: &GroupKey) -> BTreeSet<FactQuery> {
     let history = world.history(group);
     if !history.knows_sightings() {
@@ -102,8 +103,8 @@ pub fn queries(world: &World, group: &GroupKey) -> BTreeSet<FactQuery> {
     BTreeSet::new()
 }
 
-/// Maps each service to its last image on record. The image comes from the newest change that applied or restored it,
-/// or from a newer external deploy.
+/// Maps each service to its latest image according to the journal. The image comes from the newest change that applied
+/// or restored an image, or from a newer deploy by another tool.
 fn known(history: &GroupHistory) -> BTreeMap<&ServiceId, &str> {
     let mut known: BTreeMap<&ServiceId, (Option<Time>, &str)> = BTreeMap::new();
     for entry in history.newest_first() {

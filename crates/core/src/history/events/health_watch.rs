@@ -10,7 +10,7 @@ use crate::timeline::limits::SETTLED;
 use crate::timeline::{Health, Onset};
 use crate::world::World;
 
-/// If two checks are this far apart, the watch starts over, because a problem found afterwards may have begun in
+/// If two checks are this far apart, `HealthWatch` starts over, because a problem found afterwards may have begun in
 /// between. An idle console checks once a minute.
 const GAP: Duration = Duration::from_secs(150);
 
@@ -18,7 +18,7 @@ const GAP: Duration = Duration::from_secs(150);
 #[derive(Clone, Debug, Default)]
 pub struct HealthWatch {
     seen: BTreeMap<ServiceId, ObservedHealth>,
-    /// The times of the first and the latest check since the watch last started over.
+    /// The times of the first and the latest check. A long gap between checks resets both times.
     looked: Option<(Time, Time)>,
 }
 
@@ -28,8 +28,8 @@ struct ObservedHealth {
     since: Time,
     /// True if the service's problem began well before the first check.
     began_earlier: bool,
-    /// True once the state has lasted and was compared with the known events. This avoids repeating the comparison
-    /// every second.
+    /// True once the health state has lasted long enough to be logged, and was compared with the events already logged.
+    /// This flag avoids repeating the comparison every second.
     is_compared: bool,
 }
 

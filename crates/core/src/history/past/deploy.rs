@@ -15,8 +15,8 @@ use crate::time::Time;
 pub(crate) struct Deploy<'a> {
     pub image: &'a str,
     pub(in crate::history) template: Template,
-    /// The image before the deploy. `None` if no source shows the update itself, in which case earlier deploys may be
-    /// missing from the list.
+    /// The image before the deploy. `None` if the service is only known to have had `image`, with no trace of the
+    /// update itself. Earlier deploys may then be missing from the service's history.
     pub replaced: Option<&'a str>,
     /// The known edits besides the image, limited to those that replace tasks.
     pub edits: Vec<SpecDifference>,
@@ -25,7 +25,8 @@ pub(crate) struct Deploy<'a> {
     pub or_earlier: bool,
     /// When the next deploy happened, or else when this revision was last seen. `None` for the current deploy.
     pub until: Option<Time>,
-    /// The pinnace change that made the deploy. `None` if another tool made it, or the change's record is unread.
+    /// The pinnace change that made the deploy. `None` if another tool made the deploy, or if the change's plan has not
+    /// been read from the journal.
     pub change: Option<ServiceChange<'a>>,
     /// Who rolled back, if this deploy is a rollback of the deploy before it.
     pub rollback: Option<RollbackBy>,
@@ -38,23 +39,23 @@ pub(crate) struct Deploy<'a> {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum RollbackBy {
     Pinnace,
-    /// Docker rolled back after a failed update, or for `docker service rollback`.
+    /// Docker's own rollback, either automatic after a failed update or requested with `docker service rollback`.
     Docker,
 }
 
-/// Links a deploy to the copy of its task template, if there is one.
+/// Where a copy of a deploy's task template can be found, if anywhere.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(in crate::history) enum Template {
     #[default]
     Unknown,
-    /// The template matches none of the remaining copies.
+    /// No copy of the template is left.
     Lost,
     /// An index into `Past::copies`, where 0 is the current spec.
     Copy(usize),
 }
 
-/// A source that shows a deploy's update itself. In contrast, a `Source` only shows that the service had the image at
-/// some time.
+/// Evidence of the update that made a deploy. In contrast, a `Source` only shows that the service had the image at some
+/// time.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(in crate::history) enum Trace {
     Journal,
@@ -65,7 +66,7 @@ pub(in crate::history) enum Trace {
     RolloutEvent,
 }
 
-/// A source that shows that the service had a deploy's image.
+/// Evidence that the service had a deploy's image at some time, such as a task or the previous spec.
 #[derive(Clone, Copy, Debug)]
 pub(in crate::history) enum Source<'a> {
     Before(ServiceChange<'a>),
@@ -80,8 +81,8 @@ pub(in crate::history) enum Source<'a> {
 }
 
 impl Source<'_> {
-    /// Returns a sort key that orders sources by how well they know the editable fields, the best first. Sources of the
-    /// same kind are ordered newest first.
+    /// Returns a sort key that puts first the sources that are most reliable about the image and the other
+    /// `EditableFields`. Sources of the same kind are ordered newest first.
     pub fn rank(&self) -> impl Ord {
         match self {
             Self::Before(change) | Self::After(change) => (0, Reverse(change.entry.ticket.seq), Reverse(None)),
@@ -101,8 +102,6 @@ impl<'a> Deploy<'a> {
         self.replaced.filter(|replaced| *replaced != self.image).map(|replaced| (replaced, self.image))
     }
 
-    /// Returns a clone of the deploy with the given replaced image and edits, for a caller that knows them from other
-    /// sources.
     pub(in crate::history) fn with_changes(&self, replaced: Option<&'a str>, edits: Vec<SpecDifference>) -> Self {
         Self { replaced, edits, ..self.clone() }
     }
@@ -126,8 +125,8 @@ impl<'a> Deploy<'a> {
         self.traces == [Trace::RolloutEvent] && self.edits.is_empty()
     }
 
-    /// True if the deploy belongs to a pinnace step that was applied and then rolled back within one change. Both the
-    /// update and its rollback count.
+    /// True if a pinnace change applied a step and then rolled the step back, and this deploy is either of those two
+    /// updates.
     pub(in crate::history) fn is_of_undone_change(&self) -> bool {
         self.change.is_some_and(|change| change.state == StepState::RolledBack)
     }

@@ -69,7 +69,8 @@ impl<'a> Signs<'a, '_> {
         }
     }
 
-    /// Returns the writes that pinnace's changes made, oldest first. They are ordered by change number, not by time.
+    /// Returns the updates that pinnace's changes made to the service, oldest first. The updates are ordered by change
+    /// number, not by time.
     fn of_journal(&self) -> Vec<DeployEntry<'a>> {
         let mut entries = Vec::new();
         for change in self.world.history(self.group).updates_of(&self.service.id) {
@@ -111,7 +112,7 @@ impl<'a> Signs<'a, '_> {
         entry
     }
 
-    /// Returns the write with which a change rolled back its own step.
+    /// Returns the entry for the update with which `change` rolled back its own step.
     fn undoing(&self, change: ServiceChange<'a>) -> DeployEntry<'a> {
         let mut entry = self.of_change(change);
         entry.deploy.image = &change.image.from.image;
@@ -123,8 +124,8 @@ impl<'a> Signs<'a, '_> {
         entry
     }
 
-    /// Returns the service's last write if it was a deploy. Every write overwrites the previous spec, so the spec shows
-    /// no earlier writes.
+    /// Derives a deploy from the service's current and previous spec, or returns `None` if the last update was not a
+    /// deploy. Every update overwrites the previous spec, so earlier deploys cannot be found this way.
     fn of_spec(&self) -> Option<DeployEntry<'a>> {
         let service = self.service;
         let rollback = DockerRollback::of(self.world, self.group, service);
@@ -230,8 +231,9 @@ impl<'a> Signs<'a, '_> {
         }
     }
 
-    /// True if a rollout that started at `began` is already accounted for, because it was the service's last update or
-    /// happened during a pinnace change. If such a rollout was a deploy, the previous spec or the journal shows it.
+    /// True if the rollout that started at `began` needs no entry of its own, because it was the service's last update
+    /// or happened during a pinnace change. If such a rollout was a deploy, the previous spec or the journal already
+    /// shows it.
     fn is_no_deploy(&self, began: Time) -> bool {
         let is_last_write = self.service.rollback().is_none() && Some(began.after(SLACK)) >= self.service.last_update();
         is_last_write || self.world.history(self.group).newest_first().any(|entry| entry.ticket.was_open_at(began))

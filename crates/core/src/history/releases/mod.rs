@@ -24,8 +24,8 @@ mod sample {
     use crate::swarm::{Fingerprint, OuterParts, SpecContent, UntouchedHash};
     use crate::timeline::Workload;
 
-    /// Parses a sample service. `a1` is the first spec of service `a`, which worked. `a1!` is unproven, `a1-` is idle,
-    /// and `a1x` crashed later.
+    /// Builds a sample service from a short notation. `a1` is version 1 of the service `a`, known to have worked. A
+    /// suffix changes that: `a1!` is not proven to work, `a1-` was idle, and `a1x` crashed later.
     pub fn service(word: &str) -> ReleasedService {
         let spec = SpecOutline {
             name: word[..1].to_owned(),
@@ -54,8 +54,8 @@ mod sample {
         }
     }
 
-    /// Builds sample releases. `kept` is a comma-separated list of releases, numbered from 1, and `present` is the
-    /// group's current state. Each consists of space-separated words for `service`.
+    /// Builds sample releases from the notation of `service`. For example, `a1 b1,a2 b1` in `kept` gives releases 1 and
+    /// 2, each with two services. `present` lists the group's current services in the same way.
     pub fn releases(kept: &str, present: &str) -> GroupReleases {
         let release = |(text, number): (&str, u64)| {
             let services = text.split_whitespace().map(service).collect();

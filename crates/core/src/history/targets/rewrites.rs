@@ -15,8 +15,8 @@ use crate::world::World;
 /// How long after the end of a change a service's removal may be noticed and still be attributed to the change.
 const NOTICED: Duration = Duration::from_secs(10);
 
-/// Returns the target that undoes a pinnace deploy or hotfix. The target has only the image if no copy of the earlier
-/// revision is left.
+/// Returns the rollback target that undoes a pinnace deploy or hotfix. If no copy of the earlier revision is left, the
+/// target cannot restore the task template, only the image and the other `EditableFields`.
 pub(crate) fn before_rewrite(past: &Past<'_>, change: &ServiceChange<'_>) -> RollbackTarget {
     let ServiceChange { entry, image: step, .. } = *change;
     let mut all = revisions_in(past);
@@ -36,7 +36,8 @@ pub(crate) fn before_rewrite(past: &Past<'_>, change: &ServiceChange<'_>) -> Rol
     }
 }
 
-/// Returns the hotfix edits that are still in a service's spec, based on the records read so far.
+/// Returns the hotfix edits that are still in a service's spec. Only the changes that have been read from the journal
+/// so far are considered.
 pub(crate) fn hotfixes_in_effect<'a>(world: &'a World, group: &GroupKey, service: &Service) -> Vec<&'a PartChange> {
     let mut found: Vec<&PartChange> = Vec::new();
     let mut before: Option<&SpecCopy> = None;
@@ -54,8 +55,8 @@ pub(crate) fn hotfixes_in_effect<'a>(world: &'a World, group: &GroupKey, service
     found
 }
 
-/// True if a pinnace deploy created or removed the named service at the time `at`. A deploy whose record is unread also
-/// counts.
+/// True if a pinnace deploy created or removed the named service at the time `at`. If a deploy was running then but its
+/// plan has not been read from the journal, that deploy is assumed to be responsible.
 pub(in crate::history) fn is_by_deploy(world: &World, group: &GroupKey, service: &str, at: Time) -> bool {
     world.history(group).newest_first().any(|ChangeEntry { ticket, record, .. }| {
         let was_open = ticket.created <= Some(at) && ticket.ended().is_none_or(|ended| at.since(ended) <= NOTICED);
@@ -74,8 +75,8 @@ pub(crate) fn last_step_on<'a>(history: &'a GroupHistory, service: &Service) -> 
     last_step(history, |step| step.name == service.name && (step.image().is_some() || step.creates_service()))
 }
 
-/// Finds the last pinnace deploy that gave a service its current revision or waited for that revision to work, and
-/// returns the state of its step.
+/// Returns the state of the service's step in the last pinnace deploy that either gave the service its current
+/// revision, or waited for that revision to work.
 pub(crate) fn last_deploy_of(world: &World, service: &Service) -> Option<StepState> {
     let is_meant = |step: &Step| match (step.object(), step.image().zip(step.rewrite())) {
         _ if step.name != service.name || step.watches_client() => false,

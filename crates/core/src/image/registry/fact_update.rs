@@ -12,8 +12,8 @@ use crate::swarm::databases::{DatabaseQuery, DatabaseReport};
 use crate::swarm::{CanaryComparison, Checkup, ComparisonQuery};
 use crate::time::Time;
 
-/// The new state of a [`FactQuery`], usually an answer. Each variant starts with the subject of its query, if there is
-/// one.
+/// The new state of a [`FactQuery`], usually an answer. A variant's first field identifies what was looked up, such as
+/// an image reference, unless the query has no argument.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum FactUpdate {
     /// A resolved image reference. The answer comes from the registry, or else from the Docker Engine.
@@ -34,17 +34,18 @@ pub enum FactUpdate {
     Versions(Fact<Arc<VersionManifest>>),
     /// Whether the operator has credentials for this registry host.
     Login(String, Fact<bool>),
-    /// The answer to [`FactQuery::Secret`] or [`FactQuery::Public`].
+    /// Whether a secret or config still exists ([`FactQuery::Secret`]), or whether an image is available without
+    /// credentials ([`FactQuery::Public`]).
     Exists(FactQuery, Fact<bool>),
-    /// The comparison of a held service's new and old tasks, and the time of the reading. `None` if the tasks could not
-    /// be read.
+    /// A comparison of a service's canary tasks with its old tasks, and the time at which the tasks were read. `None`
+    /// if the tasks could not be read.
     Comparison(ComparisonQuery, Option<CanaryComparison>, Time),
-    /// The image ID and `repository@digest` names of the image that a task runs, by task id.
+    /// A task's id, and the image ID and `repository@digest` names of the image that the task runs.
     Build(String, Fact<super::RunningBuild>),
     /// A task's id, the task's health check results, and the time at which the results were read.
     Checkup(String, Checkup, Time),
-    /// A database's report on its state, and the time of the report. The `World` takes every new report, while a plan
-    /// keeps using the report that the plan was made from.
+    /// What Patroni or pgEdge's control plane reported about a database, and when. The `World` always has the latest
+    /// report, while a plan keeps using the report that the plan was made from.
     Database(DatabaseQuery, Arc<DatabaseReport>, Time),
 }
 

@@ -12,7 +12,8 @@ const DEEPEST: usize = 16;
 #[derive(Debug, PartialEq, Eq)]
 pub struct IncompleteValue {
     pub name: String,
-    /// True if the reference was a `$word` without braces, which may really be a literal part of a password.
+    /// True if the unset variable was written without braces, as in `abc$word`. The `$word` may then have been meant
+    /// literally, for example as part of a password.
     pub is_cut: bool,
 }
 

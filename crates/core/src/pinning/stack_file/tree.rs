@@ -33,8 +33,8 @@ struct Open {
 pub(super) struct Tree {
     pub nodes: Vec<YamlNode>,
     pub lines: Vec<usize>,
-    /// The indexes of the YAML nodes that have an anchor and are used for something other than an `image`, either at
-    /// their definition or through an alias.
+    /// The indexes of the anchored YAML nodes that are used for something other than an `image`, either at their
+    /// definition or through an alias. Editing such a node would change more than an image.
     pub used_otherwise: BTreeSet<usize>,
 }
 

@@ -17,8 +17,8 @@ use crate::world::World;
 pub enum ImageCheckReason<'a> {
     /// A pin in the given document names the image.
     Pin(&'a PinDoc),
-    /// The image comes from the version manifest, either through a `manifest` pin in the given document or because a
-    /// pin was cleared.
+    /// The image comes from pgEdge's version manifest (its list of default images), either through a `manifest` pin in
+    /// the given document or because a pin was cleared.
     Manifest(&'a PinDoc),
     /// The services are being rolled back to the image, or already run the image.
     Back,
@@ -86,7 +86,6 @@ pub fn subject(services: &[&Service], world: &World) -> String {
 }
 
 impl FindingWithoutSubject {
-    /// Converts the check result to a [`Finding`] about `services`.
     pub(crate) fn about(self, services: &[&Service], world: &World) -> Finding {
         let names = services.iter().map(|service| service.name.clone());
         Finding::new(self.severity, self.code, subject(services, world), self.message).hint(self.hint).on(names)

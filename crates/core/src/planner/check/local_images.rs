@@ -20,8 +20,8 @@ use crate::world::World;
 
 /// Returns the lookup error if it suggests that no registry has the image. Always `None` for a reference with a digest.
 ///
-/// Some other errors count as well as "not found": Docker Hub asks for credentials when a name is unknown, and a swarm
-/// without a registry may not reach Docker Hub at all.
+/// "Not found" is not the only such error: Docker Hub asks for credentials when a name is unknown, and a swarm without
+/// a registry may not reach Docker Hub at all.
 fn absence<'f>(image: &ImageRef, facts: &'f Facts) -> Option<&'f LookupError> {
     use LookupError::{Denied, ImageId, NoCredentials, NotFound, Unreachable};
     match facts.image(&image.text).failed()? {
@@ -61,7 +61,8 @@ pub(crate) fn built_here(case: &ImageCheckInput<'_>, service: &Service) -> Optio
     Some(FindingWithoutSubject::new(Severity::Info, Code::NotVerified, message, ""))
 }
 
-/// Returns the finding to report for a local image, or `None` if there is no evidence that the image is local.
+/// Returns a finding if the image seems to be local, which means that it exists only on nodes and not in a registry.
+/// Returns `None` if there is no evidence of that.
 pub(crate) fn assess(case: &ImageCheckInput<'_>, service: &Service) -> Option<FindingWithoutSubject> {
     if let Some(built) = built_here(case, service) {
         return Some(built);

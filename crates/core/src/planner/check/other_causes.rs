@@ -21,8 +21,8 @@ pub(crate) fn copy_is_gone(world: &World, service: &str) -> Hint {
         + enable_releases_hint(world)
 }
 
-/// Returns a hint suffix that suggests enabling releases, so that working revisions are saved. Empty if releases are
-/// already enabled, or were lost.
+/// Returns a hint suffix that suggests enabling releases, which are snapshots of working specs. The suffix is empty if
+/// releases are already enabled, or if the stored releases were lost.
 pub(crate) fn enable_releases_hint(world: &World) -> Hint {
     // If releases were lost, enabling them again would create a new key that gets in the way of restoring a saved key.
     if world.keeps_releases() || world.release_loss().is_some() {
@@ -134,7 +134,8 @@ fn edited(edit: &OtherEdit) -> String {
     if edit.parts.is_empty() { "more than the image".to_owned() } else { describe_edits(&edit.parts) }
 }
 
-/// Describes the risk to a service's tasks if the plan keeps a suspicious change to the service's settings.
+/// Describes what may happen to a service's tasks if the plan keeps an earlier spec edit that is suspected of causing
+/// failures.
 fn describe_kept_edit_risk(world: &World, service: &Service) -> String {
     match world.health(&service.id).map_or(0, |health| health.running) {
         0 => "this plan keeps that edit, so the new tasks may fail too".to_owned(),

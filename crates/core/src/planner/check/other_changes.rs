@@ -62,7 +62,8 @@ fn wait_or_end(ticket: &ChangeTicket) -> Hint {
     lead + Command::Resume(ticket.name(), Vec::new())
 }
 
-/// If the plan ends a held canary, reports the image that the canary is rolled back to.
+/// If the plan ends an earlier change that is paused after its canary, reports the image that the canary tasks are
+/// rolled back to.
 fn ended_canary(input: &Inputs<'_>) -> Option<Finding> {
     let hold = input.ends_hold.as_ref().filter(|hold| hold.stands)?;
     let service = input.world.service_named(&hold.service)?;

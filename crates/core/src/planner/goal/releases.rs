@@ -7,8 +7,8 @@ use crate::planner::{Draft, Inputs};
 use crate::text::clean;
 use crate::text::command::Command;
 
-/// Requests the group's releases if the plan needs them. A rollback may use a release as its target. Any other plan for
-/// a failing group must say whether a release is available for a rollback.
+/// Requests the group's releases (snapshots of working specs) if the plan needs them. A rollback may use a release as
+/// its target. Any other plan for a failing group must say whether a release is available for a rollback.
 pub(super) fn require_releases(input: &Inputs<'_>, draft: &mut Draft<'_>) {
     let goes_back = matches!(input.goal, Goal::Back { .. }) || input.restores_release();
     if goes_back || input.members().any(|service| input.world.is_unsettled(service)) {

@@ -16,7 +16,7 @@ use crate::timeline::Workload;
 use crate::world::exposure::{Exposure, Voters};
 
 /// Sorts each step after the steps that it depends on. In a parallel change, the steps at the same dependency depth
-/// form a wave, except for steps that have to run alone.
+/// form a wave, which means that they run together. Steps that have to run alone are excepted.
 pub(crate) fn form_waves(input: &Inputs<'_>, draft: &mut Draft<'_>) {
     let is_parallel = input.options.parallel || input.proposal.is_some() || draft.undoes_deploy;
     let restarts = draft.steps.iter().filter(|step| step.action != StepAction::None && step.image().is_some()).count();
@@ -111,8 +111,11 @@ fn named_edges(parties: &[ServiceWithDependencies<'_>]) -> Vec<Edge> {
     edges
 }
 
-/// Links the steps that run alone into a cycle, so that they share one depth and keep their order. If the plan has
-/// jobs, canaries get a separate cycle, so that a job can run between the databases and the canaries.
+/// Returns dependency edges that link the steps marked in `alone` into a cycle. Steps in a cycle share one depth in the
+/// graph, and so keep their order.
+///
+/// If the plan has jobs, steps with a canary get a separate cycle, so that a job can run between the databases and the
+/// canaries.
 fn one_at_a_time(parties: &[ServiceWithDependencies<'_>], alone: &[bool]) -> Vec<Edge> {
     let has_jobs = parties.iter().any(ServiceWithDependencies::is_job);
     let (canaries, others): (Vec<usize>, Vec<usize>) = (0..parties.len())

@@ -13,7 +13,7 @@ pub(crate) struct ReleaseLines {
     product: Option<&'static Product>,
 }
 
-/// The release policies of products that are not in the table of `Product`s.
+/// The release policy of an image that is recognized by its name alone, because it has no entry in the `Product` table.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Named {
     /// Releases with an odd minor version are short-lived.

@@ -18,8 +18,7 @@ const BAR_LENGTHS: [usize; 4] = [1, 2, 3, 6];
 const BARS: [char; 5] = ['▁', '▂', '▃', '▄', '▅'];
 /// The number of time slices that the "last minute" column sums up: one minute, plus the slice that has just begun.
 const LAST_MINUTE: usize = 7;
-/// The column width below which service and node names are not truncated, unless even the coarsest bars leave less
-/// room. `SUMMARY_WIDTHS` holds the short and the long width of the last column.
+/// Service and node names keep at least this many cells, unless even the coarsest bars leave less room.
 const SHORTEST_NAME: usize = 10;
 const SUMMARY_WIDTHS: [usize; 2] = [15, 24];
 /// The maximum number of characters to quote from an error message.
@@ -132,8 +131,8 @@ impl Chart {
         events.into_iter().map(|(_, event)| event.line(name_width, self.until, offset)).collect()
     }
 
-    /// Chooses the finest bars that leave room for the other columns. Names are truncated before bars get coarser than
-    /// half a minute.
+    /// Chooses the column widths, with the shortest time span per bar that fits into `width`. If space is tight, names
+    /// are truncated before a bar is made to cover more than half a minute.
     fn columns(&self, width: usize) -> Columns {
         let name = self.services.iter().map(|row| row.member.width()).max().unwrap_or(0);
         let first_nodes = self.services.iter().filter_map(|row| row.nodes.first()).map(|node| node.width());

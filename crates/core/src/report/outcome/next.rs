@@ -38,8 +38,8 @@ impl EndedChange<'_> {
         }
     }
 
-    /// False for a rollback, because undoing it would bring back the failed version. Also false for a restart or an
-    /// irreversible plan.
+    /// True if undoing the change is worth suggesting. Undoing a rollback would bring back the failed version, and a
+    /// restart or an irreversible plan cannot be undone.
     fn can_be_undone(&self) -> bool {
         !self.plan.goes_back() && self.plan.kind != PlanKind::Redeploy && !self.plan.is_irreversible()
     }

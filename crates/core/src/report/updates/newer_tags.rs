@@ -63,8 +63,8 @@ pub struct NewerTags {
     /// The newest tag of another variant, if its version is higher than every tag in `all`. This reveals a discontinued
     /// variant.
     pub elsewhere: Option<String>,
-    /// The newest tag of the same major version whose suffix names a newer bundled component. Set only if that major
-    /// version has no other update.
+    /// The newest tag of the same major version that has a newer version in its suffix, such as `1.3.0-alpine3.22` for
+    /// `1.2.0-alpine3.20`. Set only if that major version has no other update.
     pub by_suffix: Option<String>,
 }
 

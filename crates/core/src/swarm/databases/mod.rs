@@ -36,11 +36,11 @@ pub struct DatabaseQuery {
 /// Which means pinnace may use to query a database. Read-only mode allows only [`Effort::Watch`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Effort {
-    /// Use only published ports and logs, which has no side effects.
+    /// Only query published ports and read logs. This has no side effects.
     Watch,
     /// Also allow an exec in a container, which creates nothing in the swarm.
     Plan,
-    /// Also allow starting a helper job.
+    /// Also allow starting a helper job, which is a temporary service that runs one command.
     Ask,
 }
 
@@ -61,7 +61,7 @@ pub enum Respondent {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum DatabaseReport {
     Patroni(Survey),
-    /// Patroni could not be surveyed, for this reason.
+    /// The state of the Patroni clusters could not be read, for this reason.
     Silent(String),
     /// The control plane's description of the database, or why it could not be read.
     Managed(Result<Box<ManagedDatabase>, String>),

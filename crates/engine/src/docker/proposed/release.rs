@@ -26,7 +26,8 @@ pub enum NotRestorable {
 }
 
 impl Docker {
-    /// Compares a stored release with the swarm's current state, and proposes the changes that restore the release.
+    /// Compares a stored release (a snapshot of a group's specs) with the swarm's current state, and returns the
+    /// changes that would restore the release.
     pub(crate) async fn propose_release(&self, choice: &ReleaseChoice) -> Result<Proposal, NotRestorable> {
         let releases = self.stored_releases(&choice.group).await?;
         let stored = releases.0.get(&choice.number).ok_or(NotRestorable::Unknown)?;
@@ -76,8 +77,9 @@ impl Docker {
         Ok(proposal)
     }
 
-    /// Adjusts a release's spec to the running service. The replica count stays, tasks that already run the release are
-    /// not restarted, and a scheduled service does not start a run.
+    /// Adjusts a spec from a stored release, so that restoring it disturbs the service as little as possible. The
+    /// current replica count is kept, tasks that already match the release are not restarted, and a swarm-cronjob
+    /// service is not triggered.
     async fn fit_to_tasks(&self, spec: &mut Value, now: Option<&ServiceRevision>) -> Result<(), DockerError> {
         let is_replicated = spec.pointer(REPLICAS).is_some();
         let is_scheduled = is_replicated && spec["Labels"][SCHEDULER_LABEL] == "true";
@@ -104,7 +106,7 @@ impl Docker {
         self.force_if_needed(spec, now).await
     }
 
-    /// Stores the registry credentials that the step for a proposed service will send.
+    /// Stores the registry credentials to send when the deploy creates or updates `service`.
     pub(crate) fn propose_login(&self, service: &str, login: Redacted) {
         self.held().logins.insert(service.to_owned(), login);
     }

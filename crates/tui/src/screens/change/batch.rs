@@ -18,13 +18,14 @@ impl ChangeScreenState {
         self.chosen.unwrap_or_else(|| StepPlace { plan: self.place, step: seen.focus().unwrap_or(0), part: None })
     }
 
-    /// Returns the index of the selected step in the screen's own change. While the cursor is in another plan, returns
-    /// the step that needs attention.
+    /// Returns the index of the selected step in the change that this screen was opened for. While the cursor is in
+    /// another plan of the batch, returns the step that needs attention.
     pub(super) fn selected_step(&self, seen: &ShownChange<'_>) -> Option<usize> {
         self.chosen.filter(|place| place.plan == self.place).map(|place| place.step).or(seen.focus())
     }
 
-    /// Returns the screen state for the change under the cursor, which may be another change of the batch.
+    /// Returns the screen state for the change under the cursor. If several plans are applied as a batch, this may be a
+    /// different change than the one that `self` shows.
     pub(super) fn at_cursor(&self, model: &Model) -> Cow<'_, Self> {
         match self.chosen.filter(|place| place.plan != self.place) {
             Some(place) => Cow::Owned(self.of_plan(model, place.plan)),

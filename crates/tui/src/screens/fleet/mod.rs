@@ -84,13 +84,13 @@ pub struct FleetState {
     /// The selected row in the active cluster's list. With `None`, the first row that needs attention is selected, or
     /// else the first row. `settle_cursor` sets this field shortly after the first data arrives.
     pub cursor: Option<FleetRowId>,
-    /// The cluster and row to select again after a screen about another cluster is closed.
+    /// While a screen for another cluster is open, the cluster and row to return to when that screen closes.
     pub(crate) below: Option<(ClusterId, Option<FleetRowId>)>,
     /// The last known index of the selected row, where the search for that row starts.
     pub(crate) at: usize,
     /// The row that last disappeared from under the cursor. The next key press clears this field.
     pub(crate) gone: Option<GoneRow>,
-    /// When the first rows appeared.
+    /// When the first rows appeared. For a moment after this time, the cursor may still jump to a new problem.
     pub since: Option<Time>,
     /// The scroll position, as the index of the first visible line.
     pub top: usize,
@@ -109,8 +109,8 @@ pub struct FleetState {
     pub(crate) parts: Vec<ListPart>,
     /// The screen space that the current rows were built for.
     pub(crate) room: ListRoom,
-    /// True from a key press until the next frame. To keep that frame fast, few off-screen rows are built during this
-    /// time.
+    /// True from a key press until the next frame is drawn. During this time, only a few off-screen rows are rebuilt,
+    /// so that the console responds quickly.
     pub(crate) is_awaited: bool,
     pub order: FleetOrder,
     pub node_order: NodeOrder,
@@ -121,7 +121,7 @@ pub struct FleetState {
     pub node: usize,
     /// The id of the node under the cursor, so that the cursor stays on the node when the order changes.
     pub node_id: Option<NodeId>,
-    /// The report on the node under the cursor, while that report is visible.
+    /// The diagnosis and other details of the node under the cursor. `None` while those details are not visible.
     pub node_details: Option<WatchedNode>,
     /// The services whose tasks were unevenly spread over the nodes at the last check.
     pub(crate) uneven: Option<UnevenSpread>,
@@ -191,7 +191,7 @@ impl FleetState {
         nodes.filter(|node| self.list.marks.nodes.contains(&node.id)).collect()
     }
 
-    /// Resolves the open key for the row or node under the cursor.
+    /// Decides what `Action::Open` does for the row or node under the cursor.
     fn resolve_open(&self, model: &Model, selection: &Selection<'_>) -> Resolution {
         let cluster = model.active;
         let destination = match (self.pane, self.row()) {
@@ -219,7 +219,7 @@ impl FleetState {
     }
 }
 
-/// The actions that only this screen has, without cursor movement.
+/// The actions that are specific to this screen. Cursor movements are not listed.
 pub(crate) const ACTIONS: &[Action] = &[
     Action::Outdated,
     Action::Usage,
@@ -475,8 +475,8 @@ pub(crate) fn hold_cursor(fleet: &mut FleetState) {
 /// operator to read the screen and press a key.
 const ARRIVING: Duration = Duration::from_secs(1);
 
-/// Attaches the cursor to the selected row once the first data has had time to arrive. Call this before rebuilding the
-/// rows, so that a new problem cannot move the cursor just before a key press.
+/// Stops the cursor from jumping to new problems, once the first data has had time to arrive. Call this before
+/// rebuilding the rows, so that a new problem cannot move the cursor just before a key press.
 pub(crate) fn settle_cursor(model: &Model, fleet: &mut FleetState) {
     // The headings of clusters are listed before anything is known.
     if cluster_lists::rows(model, fleet).all(|(_, row)| matches!(row, FleetRow::Cluster(_))) {

@@ -74,8 +74,8 @@ pub(super) fn spread_note(model: &Model, fleet: &FleetState) -> Option<LabelledT
     Some(LabelledText::new("spread", StyleRole::Waiting, uneven.describe() + &offer))
 }
 
-/// Keeps the report on the node under the cursor current while the report is visible. `knowledge` is true if new data
-/// has arrived.
+/// Updates the details of the node under the cursor, or drops them if they are not visible. `knowledge` is true if new
+/// data about the cluster has arrived.
 pub(crate) fn follow_cursor(model: &Model, fleet: &mut FleetState, knowledge: bool) {
     let known = fleet.node_details.take();
     let is_shown =

@@ -44,7 +44,6 @@ pub enum FleetRowId {
 }
 
 impl FleetRowId {
-    /// Returns the id of the row's service, if it has one.
     pub(crate) fn service(&self) -> Option<&ServiceId> {
         match self {
             Self::Service(id) => Some(id),
@@ -211,10 +210,10 @@ pub struct ServiceRow {
     pub service: Option<ServiceId>,
     /// The service's name in Docker, including the stack prefix.
     pub name: String,
-    /// The service's name within its group. In a database, this is the name of the database node.
+    /// The service's name within its group. In a pgEdge database, this is the name of the db node.
     pub member: String,
-    /// The name shown in the row: the member name, or the full name for a service without a group. In a flat list, the
-    /// label includes the group's name.
+    /// The name shown in the row: `member`, or the full name for a service without a group. In a list without group
+    /// headings, the label includes the group's name.
     pub label: String,
     /// The hostname of the node that runs a database service. `None` for other services, and if several nodes run the
     /// service.
@@ -234,7 +233,8 @@ pub struct ServiceRow {
     /// The published ports, formatted for display.
     pub ports: String,
     pub marks: Vec<Badge>,
-    /// The text of the most notable badge that the detail line does not already cover. The pane shows the other badges.
+    /// The text of the most notable badge in `marks`, ignoring any that would repeat the line below the row. The
+    /// details pane shows the other badges.
     pub news: Option<&'static str>,
     /// True if the cluster is unreachable, so the row shows the last known state.
     pub is_old: bool,
@@ -267,7 +267,7 @@ pub(super) fn is_updating(state: HealthState) -> bool {
     matches!(state, HealthState::Updating | HealthState::Starting)
 }
 
-/// A note that replaces the summary in a service's detail line.
+/// A note that is shown on the line below a service's row, instead of the summary of the service's health.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum RowNote {
     /// Describes a running change of a service without a group. For a group, the heading shows the change.
@@ -282,7 +282,8 @@ pub enum RowNote {
     Role(Box<Membership>),
 }
 
-/// Whether the operator has folded or unfolded a heading. Without such a choice, the available space decides.
+/// The operator's choice to expand or collapse a heading in the list. Without such a choice, a heading is expanded or
+/// collapsed depending on the available space.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Fold {
     Open,
@@ -295,7 +296,7 @@ pub struct Folds {
     /// The fold of the whole cluster, which applies while all clusters are listed.
     pub cluster: Option<Fold>,
     pub groups: BTreeMap<GroupKey, Fold>,
-    /// The fold of the line that replaces the hidden healthy groups.
+    /// Whether the operator has expanded the line that stands in for the hidden healthy groups.
     pub rest: Option<Fold>,
 }
 
@@ -304,7 +305,7 @@ pub struct FleetRowsInput<'a> {
     pub world: &'a World,
     /// The cached registry answers about images.
     pub facts: &'a Facts,
-    /// The rows and the drift from earlier builds that are still valid.
+    /// The results of earlier passes that are still valid: finished rows, and which services differ from their pins.
     pub cache: &'a RefCell<RowCache>,
     pub folds: &'a Folds,
     pub filter: &'a FleetFilter,

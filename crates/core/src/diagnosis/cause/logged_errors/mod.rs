@@ -65,7 +65,8 @@ impl<'a> Attribution<'a> {
     }
 
     /// True if the error began as soon as the tasks of the last deploy started working. Unlike `blames_deploy`, this
-    /// stays true while the error pauses, so that the change watch keeps waiting for the error.
+    /// stays true while the error pauses, so that the check at the end of a change keeps waiting for the error to
+    /// return.
     pub(in crate::diagnosis) fn came_with_deploy(&self) -> bool {
         self.suspects.iter().any(|suspect| {
             let is_linked = suspect.is_deploy() && suspect.link == Some(Link::FailedFromFirstTask);
@@ -99,8 +100,9 @@ fn own_facts<'a>(world: &'a World, service: &'a Service, error: &'a LoggedError)
     }
 }
 
-/// Returns the last deploy if the logs that were read show whether it caused `error`. That requires the running tasks
-/// to have the deployed revision, and the revision's first known task to date from the deploy.
+/// Returns the last deploy, provided that the logs read so far can show whether that deploy caused `error`. The running
+/// tasks must have the deployed revision, and the revision's first known task must have been created at the time of the
+/// deploy.
 fn compared_deploy<'a>(world: &World, service: &Service, past: &Past<'a>, error: &LoggedError) -> Option<Deploy<'a>> {
     let read = &world.running_log(&service.id)?.tasks;
     let task =

@@ -22,7 +22,7 @@ pub(in crate::diagnosis) struct Beginning {
     pub at: Time,
     /// True if the failures may have begun before `at`, because Docker keeps only five tasks per slot.
     pub is_forgotten: bool,
-    /// How long after `at` an event may be dated, and still count as a possible cause.
+    /// A tolerance for imprecise times: an event up to this long after `at` still counts as a possible cause.
     pub slack: Duration,
 }
 

@@ -47,12 +47,12 @@ impl ImageSetting {
 #[derive(Clone, Debug)]
 pub(super) struct PartTarget {
     pub wanted: ImageSetting,
-    /// The setting that keeps this part on its running image until its own request is sent.
+    /// The setting that keeps this part on its running image while earlier control plane requests update other parts.
     pub kept: ImageSetting,
     /// True if at least one service of this part gets a different image.
     pub is_changed: bool,
-    /// True if this part can wait for a later request. False if the part is failing or its instances run different
-    /// images, because no request can then leave it unchanged.
+    /// True if this part's update can be left to a later control plane request. False if the part is failing or its
+    /// instances run different images, because every request would then change the part.
     pub may_wait: bool,
     /// The name of a service that already has the wanted image and is failing, if any.
     pub failing: Option<String>,
@@ -70,7 +70,7 @@ struct ServiceTarget<'a> {
 
 pub(super) struct DatabaseTargets {
     pub parts: BTreeMap<DatabasePart, PartTarget>,
-    /// The database-wide image to write to the spec. `None` if the spec should have no database-wide pin.
+    /// The image to pin for the whole database in its spec. `None` if the spec should have no database-wide pin.
     pub shared: Option<String>,
     pub postgres_version: Option<String>,
 }
@@ -133,10 +133,11 @@ pub(super) fn find(
     Ok(DatabaseTargets { parts, shared, postgres_version: edit.after.postgres_version })
 }
 
-/// Merges the targets of a db node's instances, because the spec allows only one image for each db node.
+/// Merges the wanted images of a pgEdge db node's instances, because the database spec allows only one image for each
+/// db node.
 ///
-/// If the instances differ and no pin decides, as after a partial rollback, a working instance wins, preferably one
-/// whose image differs from the spec.
+/// The instances can differ without a pin that settles the choice, for example after a partial rollback. The image of a
+/// working instance is then used, preferably one that differs from the spec.
 fn join(services: &[ServiceTarget<'_>], layout: &ImageLayout) -> Result<PartTarget, Problem> {
     let follows_spec = |target: &ServiceTarget<'_>| target.kept.pin.as_deref() == layout.pin(target.service);
     let rank = |target: &&ServiceTarget<'_>| (!target.is_chosen, target.fails, follows_spec(target));
@@ -193,9 +194,10 @@ impl PinEdit<'_, '_> {
         (pin != MANIFEST).then(|| images.find(|image| pins::means(pin, image)).unwrap_or(pin).to_owned())
     }
 
-    /// Returns the database-wide pin to write. If no db node should run the image in `shared`, the result is the wanted
-    /// pin of a db node that inherits the database-wide pin. A wrong pin is thus corrected at the level where it was
-    /// set.
+    /// Returns the database-wide pin to write, which is normally `shared`.
+    ///
+    /// If no db node should run that image any more, returns the wanted pin of a db node that inherits the
+    /// database-wide pin. This corrects a wrong pin for the whole database, where it was set.
     fn followed_pin(&self, shared: Option<String>, parts: &BTreeMap<DatabasePart, PartTarget>) -> Option<String> {
         let Inputs { world, group, .. } = *self.input;
         let instances = || self.input.members().filter(|service| is_postgres(service));
@@ -230,8 +232,8 @@ impl PinEdit<'_, '_> {
         (!needs_none).then(|| image.to_owned())
     }
 
-    /// Returns the spec setting that gives the service the version manifest's image. The setting only has a pin if the
-    /// control plane would otherwise deploy an earlier build.
+    /// Returns the spec setting that gives the service its default image from pgEdge's version manifest. The setting
+    /// only has a pin if the control plane would otherwise deploy an earlier build.
     fn of_manifest(&self, service: &Service) -> Result<ImageSetting, Problem> {
         let runs = self.manifest_image(&self.after, service).ok_or_else(|| {
             let why = format!("the version manifest has no known image for {}", member_of(service));

@@ -37,8 +37,8 @@ pub(super) fn keep(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Service,
     push_step(input, draft, service, &service.editable_fields, action, why, None);
 }
 
-/// Adds the step that changes a service to `target`, with `reasons` as its only notes. The other notes, and the
-/// findings about nodes and policies, are added once all steps are known.
+/// Adds a step that updates a service to `target`. At first the step's only notes are `reasons`. The other notes, and
+/// the findings about nodes and policies, are added once all steps are known.
 pub(crate) fn push_step(
     input: &Inputs<'_>,
     draft: &mut Draft<'_>,

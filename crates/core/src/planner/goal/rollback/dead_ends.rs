@@ -14,7 +14,7 @@ use crate::text::command::Command;
 use crate::text::command::Flag;
 use crate::timeline::{RunVerdict, Workload};
 
-/// Services that a rollback covers but leaves unchanged, with the reason.
+/// Services that the operator asked to roll back but that the plan leaves unchanged, with the reason.
 pub(super) struct DeadEnd {
     pub scope: Scope,
     pub cause: DeadEndCause,
@@ -177,8 +177,8 @@ fn down(input: &Inputs<'_>, names: &[String]) -> Vec<String> {
     down
 }
 
-/// Returns whether the service's revisions differ in more than their images. Returns `None` unless the service has been
-/// updated and all of its known revisions have failed.
+/// If a service has been updated and all of its known revisions have failed, returns whether those revisions differ in
+/// more than their images. Returns `None` for any other service.
 fn failed_revisions_differ(input: &Inputs<'_>, name: &str) -> Option<bool> {
     let service = input.world.service_named(name)?;
     let all = revisions(input.world, service);

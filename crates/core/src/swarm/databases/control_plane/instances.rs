@@ -147,7 +147,8 @@ impl ManagedDatabase {
             .then(|| format!("replication to {names} is not checked: the control plane has lost contact with {names}"))
     }
 
-    /// Describes the replication between the db nodes, for use after a restart that has not made the replication worse.
+    /// Describes the replication between the db nodes after a restart. Call this only if the restart broke no
+    /// subscription, because any subscription that is down is described as down "as before".
     pub fn describe_replication(&self) -> String {
         let down = self.describe_down().map(|down| format!("{down}, as before"));
         let gaps: Vec<String> = down.into_iter().chain(self.describe_unchecked()).collect();
@@ -211,14 +212,15 @@ impl ManagedDatabase {
         (may_be_primary && !to.is_empty()).then_some(InstanceTrouble::NotReplicated(to))
     }
 
-    /// Returns a message that lists the rule's subscriptions that are not replicating; `None` if all of them are.
+    /// Returns a message that lists the subscriptions which `rule` requires but which are not replicating. `None` if
+    /// there are none.
     pub fn lacking_subscriptions(&self, rule: &ReplicationRule) -> Option<String> {
         let replicating = self.replicating();
         describe_down(rule.subscriptions.difference(&replicating).filter(|lacking| !self.is_silent(&lacking.to)))
     }
 
-    /// Describes why a rule is not met: an error of its instance, or else subscriptions that are down. Returns `None`
-    /// if the rule is met.
+    /// Describes why replication has not recovered as `rule` requires: either the restarted instance has an error, or
+    /// subscriptions are down. Returns `None` if the rule is met.
     pub fn lack(&self, rule: &ReplicationRule) -> Option<String> {
         let own = self.instances.iter().find(|instance| Some(&instance.id) == rule.instance.as_ref());
         let error = own.and_then(|own| own.error.as_ref()).map(|error| format!("the control plane reports: {error}"));
