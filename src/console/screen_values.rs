@@ -19,8 +19,8 @@ pub struct ScreenValues {
 }
 
 impl ScreenValues {
-    /// Reads the current and earlier values of the spec parts in a rollback step, and replaces the stored values. The
-    /// error is a message for the operator.
+    /// Reads the current and earlier values of the settings that a rollback step affects, such as environment
+    /// variables, and stores them for display in place of any earlier result. The error is a message for the operator.
     pub(super) async fn read(&self, docker: &Docker, step: &ImageStep) -> Result<(), String> {
         let values = docker.part_values(step).await.map_err(|fault| fault.to_string())?;
         let values = values.ok_or("Docker no longer has a copy of the earlier revision")?;

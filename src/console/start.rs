@@ -67,8 +67,8 @@ pub async fn demo(parts: ConsoleSetup) -> io::Result<()> {
     shown(parts, Some(Tour::default())).await
 }
 
-/// Watches the first cluster without a screen, and records what a console would record. Calls `look` whenever the known
-/// state changes. Ends on SIGTERM, SIGINT, SIGHUP or SIGQUIT.
+/// Watches the first cluster without a screen, and stores what an open console would store, such as Docker events and
+/// other tools' deploys. Calls `look` whenever the known state changes. Ends on SIGTERM, SIGINT, SIGHUP or SIGQUIT.
 pub async fn record(parts: ConsoleSetup, mut look: impl FnMut(&World)) -> io::Result<()> {
     let Some(first) = parts.clusters.into_iter().next() else { return Ok(()) };
     let look = |world: &World| {

@@ -63,8 +63,9 @@ impl Cluster {
         Ok(answers.into_iter().filter(|answer| !answer.passes()).min())
     }
 
-    /// Probes the given tasks of a service. Tries their nodes' ports from this machine first, and runs `job` inside the
-    /// swarm if any task does not answer there. The error explains why the tasks cannot be probed.
+    /// Probes the given tasks of a service. First tries the ports that the tasks publish on their nodes, from this
+    /// machine. If any task does not answer there, probes from the helper service `job` inside the swarm. The error
+    /// explains why the tasks cannot be probed.
     pub(crate) async fn probe(
         &self,
         probe: &Probe,
@@ -138,8 +139,8 @@ impl Cluster {
         })
     }
 
-    /// Compares the new tasks of a held update with the old tasks, without any side effect. `answers` are the probe
-    /// results of the new and of the old tasks. `None` if the service cannot be read.
+    /// Compares a paused canary's new tasks with the old tasks, without any side effect. `answers` are the probe
+    /// results of the new and of the old tasks. Returns `None` if the service cannot be read.
     pub async fn compare(&self, step: &ComparisonQuery, answers: [Vec<ProbeAnswer>; 2]) -> Option<CanaryComparison> {
         let (docker, now) = (&self.docker, self.docker.clock().now());
         let (revision, tasks) =

@@ -82,7 +82,8 @@ fn files(folder: &Path) -> io::Result<Vec<(PathBuf, WatchedTime)>> {
     Ok(files)
 }
 
-/// Extends this process's watched period to `now`, creating a new file if necessary. Also removes expired files.
+/// Notes that this process has watched the cluster until `now`. A watched period is a file whose name holds the start,
+/// and whose modification time is the end. Creates this process's file if necessary, and removes expired files.
 fn record(folder: &Path, process: u32, now: Time) -> io::Result<()> {
     private_folder(folder)?;
     let mut own = None;

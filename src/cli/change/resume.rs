@@ -130,8 +130,8 @@ pub async fn run(
     apply::follow(&session, admitted, how, None, json).await
 }
 
-/// Admits the takeover of a change. Tells the user if pinnace must first wait to see whether the change's owner is
-/// still running.
+/// Checks that this process may take over an unfinished change, for example that the cluster is not read-only. Tells
+/// the user if pinnace must first wait to see whether another process is still running the change.
 async fn admit_takeover(
     session: &Session,
     ticket: &ChangeTicket,

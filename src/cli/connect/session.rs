@@ -84,7 +84,7 @@ pub struct Session {
     /// The time on the boot clock at which `--timeout` expires. `None` without a timeout.
     pub deadline: Option<std::time::Duration>,
     pub on_errors: OnErrors,
-    /// True for the rollback that `pinnace wait` runs. `wait` prints the verdict itself.
+    /// True if this session runs a rollback on behalf of `pinnace wait`, which prints the final verdict itself.
     pub is_nested: bool,
     pub cluster: Cluster,
     /// The folder for pinnace's local state, usually `$XDG_STATE_HOME/pinnace`. `None` if it cannot be determined.

@@ -50,7 +50,7 @@ pub enum Wait {
     },
     /// Docker has started a job more often than requested, and may start it again.
     FurtherRun,
-    /// Tasks have crashed, and the step waits for a replacement that stays up longer.
+    /// Tasks have crashed, and the step waits for a replacement task to stay up longer than the crashed tasks did.
     Recovery,
     /// The service is in this state, and the step waits for it to become healthy.
     Health(HealthState),
@@ -95,8 +95,8 @@ pub enum NextTask {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Successor {
     NotCreated,
-    /// The replacement tasks keep failing. The host is left out, because failing on a different node each time must not
-    /// count as progress.
+    /// The replacement tasks keep failing. This variant names no host, because a failure on a different node each time
+    /// would otherwise look like progress.
     Fails {
         state: TaskState,
         error: String,

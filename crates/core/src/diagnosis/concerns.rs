@@ -93,7 +93,8 @@ pub fn of(world: &World, service: &Service) -> Vec<Concern> {
     all
 }
 
-/// Returns the first concern about a service whose health state is `Ok`. Such a service is running, but with problems.
+/// Returns the first concern, such as a full disk, about a service whose tasks are healthy. Returns `None` if the
+/// service's health state is not `Ok`.
 pub fn despite_running(world: &World, service: &Service) -> Option<Concern> {
     if world.state(&service.id) != HealthState::Ok {
         return None;
@@ -101,8 +102,8 @@ pub fn despite_running(world: &World, service: &Service) -> Option<Concern> {
     of(world, service).into_iter().next()
 }
 
-/// Returns the queries for the task histories of services that may have moved away from their local data. Databases
-/// have priority.
+/// Returns queries for the task histories that show whether a service has moved to another node and left its local data
+/// behind. Only `DATA_KEEPERS` services are considered, with databases first.
 pub fn queries(world: &World, services: &[&Service]) -> BTreeSet<FactQuery> {
     let mut keepers: Vec<_> = services.iter().filter(|service| may_leave_data(world, service)).collect();
     keepers.sort_by_key(|service| Database::server(service).is_none());
@@ -141,8 +142,9 @@ pub(super) fn describe_move(exposure: Exposure<'_>, Move { from, to }: &Move<'_>
     format!("moved from {from} to {to}; its data in {} stayed on {from}", join_names(exposure.local_data(), 3))
 }
 
-/// Reports that the control plane's spec names a different image than the service has. If several services share that
-/// image in the spec, only one of them gets the concern.
+/// Reports that pgEdge's control plane has a different image in its database spec than the service has, so the control
+/// plane's next task would replace the image. If the spec lists that image for several services, only one of them gets
+/// the concern.
 fn off_spec(world: &World, service: &Service) -> Option<Concern> {
     service.label(DATABASE)?;
     let group = GroupKey::of(service);

@@ -90,8 +90,8 @@ fn clear_as_read(text: &str, doc: &PinDoc, key: &PinScope) -> String {
     format!("{}{}", &text[..start], &text[end..])
 }
 
-/// Appends a section for pinning `service`, with the current image as a comment. Returns the text unchanged if the
-/// document already has a place for that pin.
+/// Appends a section for `service` to a pin document, with the current image as a commented-out pin. Returns the text
+/// unchanged if the document already has a pin or a section for the service, or if the service is standalone.
 pub fn with_place_for(text: &str, group: &GroupKey, service: &Service) -> String {
     let doc = read(text);
     let has_place = |key: &PinScope| doc.place.contains_key(key) || doc.headers.contains_key(key);

@@ -30,8 +30,8 @@ pub enum Hotfix {
     SendLogin,
 }
 
-/// The current values in a service that hotfixes can edit. Environment variables are listed by name only, memory is in
-/// bytes, and CPU in billionths.
+/// The current values of the settings that a hotfix (an edit without a stack file) can change in a service. Environment
+/// variables are listed by name only, `memory` is in bytes, and `cpu` in billionths of a CPU.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct HotfixTargets {
     pub variables: Vec<String>,

@@ -22,7 +22,8 @@ impl Scope {
         self.names(&member_of(service), &service.name)
     }
 
-    /// True if the service with this member name and full name is in the scope. The service need not exist any more.
+    /// True if the scope includes a service, given only its names, so the service need not exist any more. `member` is
+    /// its name within the group, such as `api`, and `service` its full name, such as `shop_api`.
     pub fn names(&self, member: &str, service: &str) -> bool {
         match self {
             Self::Group => true,

@@ -125,10 +125,10 @@ enum TagWord {
 }
 
 impl CommitForm {
-    /// Returns the form of a tag that has a commit id and no version.
+    /// Returns the pattern, such as `sha-…`, of a tag that has a commit id and no version.
     ///
-    /// One in 27 short commit ids contains no letter, and so looks like a number. Such a tag is recognized if it has
-    /// the same form as another commit tag in `listed`.
+    /// One in 27 short commit ids contains no letter, and so looks like a number. Such a tag is recognized if another
+    /// commit tag in `listed` has the same pattern.
     pub(crate) fn of(tag: &str, listed: &[String]) -> Option<Self> {
         if commit_in(tag).is_some() {
             return Self::own(tag);

@@ -36,8 +36,8 @@ const PREVIEWS: [&str; 14] = [
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Shape {
     has_v: bool,
-    /// How many numbers the version has: 2 for `16.4`. `None` if the tag has a build number, which identifies the
-    /// release however short the version is.
+    /// How many numbers the version has: 2 for `16.4`. `None` if the tag has a build number, as Java's `25_36` does,
+    /// because such a tag names an exact release even if its version is short.
     pub precision: Option<usize>,
     pub variant: Vec<String>,
     /// For each build counter in the tag, the counter's prefix and how many numbers the counter has.
@@ -65,7 +65,7 @@ pub(crate) struct ReleaseTag {
     /// The words that name the variant, such as `debian`, `12` or `php8.2`. A smaller number here does not mean an
     /// older release.
     pub variant: Vec<String>,
-    /// The counters that number the builds of this version and variant, each with its prefix, such as the `r` of `r28`.
+    /// The tag's build counters, each as a prefix and a number. For example, `r28` is stored as `r` and 28.
     builds: Vec<(String, Version)>,
 }
 
@@ -161,8 +161,8 @@ impl ReleaseTag {
         (names, versions)
     }
 
-    /// Splits the release into the shape that all tags of its variant and precision share, and a sort key among those
-    /// tags.
+    /// Returns the tag's format, and its sort key among the tags with that format. For example, `16.3-alpine` and
+    /// `16.4-alpine` have the same format, and differ only in their sort keys.
     pub(crate) fn shape(&self) -> (Shape, Place) {
         // Java writes `25_36` for its first release, and `8u462-b08` for an old one.
         let letters = |letters: &str| if letters == "b" { String::new() } else { letters.to_owned() };

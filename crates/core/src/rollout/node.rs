@@ -88,8 +88,8 @@ pub fn assess_node(look: &NodeObservation<'_>) -> Convergence {
     })
 }
 
-/// True if a node is a valid destination for the task in `forecast`. Set `is_own` if the node is the one that the step
-/// edits.
+/// True if the task in `forecast` is expected to run on a given node. `is_own` says whether that node is the one that
+/// the step edits.
 ///
 /// A task that moves must end up on another node. A new global task must start on the step's node, and a pending
 /// replica may start anywhere.
@@ -98,8 +98,8 @@ fn is_destination(forecast: &TaskForecast, is_own: bool) -> bool {
 }
 
 impl<'a> NodeObservation<'a> {
-    /// Returns the action that is being applied to the node in the current direction; `None` if the action is not
-    /// known.
+    /// Returns what the step does to the node, such as draining it. While the step is being undone, this is the action
+    /// that undoes it. `None` if the action is not known.
     fn action(&self) -> Option<NodeAction> {
         self.step.sets(self.direction)
     }
@@ -137,7 +137,8 @@ impl<'a> NodeObservation<'a> {
         self.step.tasks.iter().filter(|task| task.has_to_move() && services.contains_key(&task.service_id))
     }
 
-    /// Returns the running tasks of the forecast's service that are on an expected node, if that node responds.
+    /// Returns the running tasks that could be the one that `forecast` predicts: they belong to its service, and run on
+    /// a ready node that is a valid destination.
     fn arrived(&self, forecast: &TaskForecast) -> impl Iterator<Item = &'a Task> {
         let (own, nodes) = (&self.node.id, self.nodes);
         let responds = move |task: &&Task| {
@@ -149,8 +150,8 @@ impl<'a> NodeObservation<'a> {
         self.moved.iter().filter(move |task| task.service == forecast.service_id).filter(runs).filter(responds)
     }
 
-    /// Returns the forecasts whose replacement task does not run yet, each with the task of its slot that best explains
-    /// why.
+    /// Returns the tasks that the plan expected to move or start, but that do not run yet. Each comes with the task in
+    /// its slot that best explains the delay, such as a failed attempt.
     fn missing(&self) -> Vec<(&'a TaskForecast, Option<&'a Task>)> {
         let is_missing = |forecast: &&TaskForecast| {
             // After another tool scaled the service down, the slot may not exist any more.

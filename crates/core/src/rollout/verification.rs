@@ -15,7 +15,8 @@ const ROUTE_DISCOVERY: Duration = Duration::from_secs(30);
 /// s.
 pub const LABEL_DISCOVERY: Duration = Duration::from_secs(20);
 
-/// True if a part of a spec is a label from which a proxy may take its routes.
+/// True if the spec entry `name` at `path` is a service label that a proxy such as Traefik may read its routes from.
+/// Docker's and pinnace's own labels are excluded.
 pub fn may_route(path: &str, name: &str) -> bool {
     path == "/Labels" && !name.starts_with("com.docker.") && !name.starts_with("pinnace.")
 }
@@ -59,8 +60,9 @@ impl SiteAnswer {
 /// from the same one.
 #[derive(Clone, Debug, Default)]
 pub struct Verification {
-    /// True if the site worked before, its services have passed their health checks, and no proxy has new labels to
-    /// read. The proxy then only has to find the new tasks, so a longer outage is a failure.
+    /// True if the site should be back quickly: it worked before, its services have passed their health checks, and no
+    /// proxy has new labels to read. The site then fails after an outage of `ROUTE_DISCOVERY`, which is enough for a
+    /// proxy to find the new tasks.
     pub expects_answers: bool,
     good: u32,
     /// The last bad response, and how many times in a row the site gave it.

@@ -72,7 +72,8 @@ pub struct Settings {
     pub ascii: bool,
     /// True if nothing may be changed, in any cluster.
     pub read_only: bool,
-    /// The first mistake that may have disabled a guard. If this is set, `read_only` is true.
+    /// The first mistake in the configuration file that may have disabled a cluster's write protection. To be safe,
+    /// such a mistake also sets `read_only`.
     pub locked_by: Option<ConfigWarning>,
     /// How many seconds a service must stay healthy before its step counts as done.
     pub settle_seconds: u32,
@@ -301,8 +302,8 @@ impl Settings {
         Ok(())
     }
 
-    /// Parses the `[[cluster]]` tables. Any mistake in a table makes the settings read-only, because guards find their
-    /// cluster by name, address and swarm id.
+    /// Parses the `[[cluster]]` tables. Any mistake in a table makes the settings read-only, because write protection
+    /// is matched to a cluster by its name, address and swarm id, and so might no longer apply.
     fn clusters(&mut self, entry: &TomlEntry<'_>, mistakes: &mut Mistakes) {
         for table in entry.tables(&mut mistakes.other) {
             match cluster(&table, &mut mistakes.locking) {

@@ -292,7 +292,8 @@ pub struct SpecField {
 pub struct EditableFields {
     /// The image reference, at `/TaskTemplate/ContainerSpec/Image`.
     pub image: String,
-    /// The platforms, at `/TaskTemplate/Placement/Platforms` or its highest absent parent.
+    /// The platforms, at `/TaskTemplate/Placement/Platforms`. If the spec has no `Placement`, the field's path points
+    /// to that missing object instead.
     pub platforms: SpecField,
     /// The force counter, at `/TaskTemplate/ForceUpdate`; a higher value restarts the tasks.
     pub force: SpecField,

@@ -85,7 +85,7 @@ impl LastWords {
         self.topic.is_about_peer()
     }
 
-    /// Wraps a single line that mentions no host and no environment variable.
+    /// Creates the last words from a single log line, without extracting any hosts or environment variables from it.
     pub(crate) fn of(text: &str, topic: Topic) -> Self {
         Self {
             text: text.to_owned(),

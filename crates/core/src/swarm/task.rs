@@ -33,7 +33,8 @@ pub struct Task {
     /// `None` until the scheduler assigns the task to a node.
     pub node: Option<NodeId>,
     pub image: ArcStr,
-    /// The editable fields in the task's spec, shared by the tasks of one template; `update` is `None`.
+    /// The image, platforms and force counter in the task's spec. Tasks with the same template share this value. Its
+    /// `update` field is always `None`, because a task has no update policy.
     pub editable_fields: Arc<EditableFields>,
     /// The resources that the task reserves on its node; `None` if it reserves nothing.
     pub reserved: Option<Arc<Resources>>,

@@ -18,8 +18,9 @@ pub struct CrashSeries {
     pub count: u64,
     /// The number of slots in which tasks crashed. For a global service, the number of nodes.
     pub places: u64,
-    /// The time from the start of the first crashed task to the last crash. The first task's lifetime counts for at
-    /// most one interval between crashes.
+    /// The duration of the series, from the start of the first crashed task to the last crash. The time before the
+    /// first crash is capped at one interval between crashes, so that a task that ran well for a while does not stretch
+    /// the series.
     pub within: Duration,
     /// The mean time between two crashes in the same slot. `None` for a single crash, or if the intervals vary widely.
     pub every: Option<Duration>,
@@ -30,7 +31,8 @@ pub struct CrashSeries {
     pub memory_limit: Option<u64>,
     /// True if the newest error, or the container of a crashed task, reports that memory ran out.
     pub is_out_of_memory: bool,
-    /// The service's health check, as far as a failed check could explain the newest crash.
+    /// The service's health check. It counts as disabled if the newest crashed task ended too early for the check to
+    /// have stopped it.
     pub health_check: HealthCheck,
     /// The number of crashes in the last hour, of any revision.
     pub last_hour: CrashCount,
@@ -67,7 +69,8 @@ impl CrashSeries {
         format!("{}{cause}", self.counted())
     }
 
-    /// True if all tasks of the series exited with code 0.
+    /// True if every task in the series exited with code 0. Such exits still count as crashes, because the tasks were
+    /// meant to keep running.
     pub(crate) fn is_without_failure(&self) -> bool {
         self.exits.iter().all(|exit| *exit == 0) && !self.exits.is_empty()
     }
@@ -112,7 +115,8 @@ impl CrashSeries {
         self.exits.contains(&137).then(|| format!("killed, possibly out of memory ({limit})"))
     }
 
-    /// Describes the last hour, such as `at least 41 in the last hour`. `None` if that adds nothing to the series.
+    /// Describes the number of crashes in the last hour, such as `at least 41 in the last hour`. Returns `None` if that
+    /// would only repeat the series' own count.
     fn describe_hour(&self) -> Option<String> {
         let CrashCount { count, is_complete } = self.last_hour;
         let adds = count > self.count || (!is_complete && self.count > 1);

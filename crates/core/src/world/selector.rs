@@ -86,8 +86,8 @@ pub fn target(world: &World, name: &str) -> Result<(GroupKey, Scope), NameMatchE
     Ok((group, scope))
 }
 
-/// Turns the error for the name `nodes` into the group of node changes. Commands that work on changes use this to
-/// accept that name.
+/// Makes a command accept the name `nodes`, which name lookups reject with `NameMatchError::Nodes`. Converts that error
+/// into the special group under which the journal stores changes to nodes.
 ///
 /// # Errors
 ///

@@ -58,8 +58,9 @@ impl UsageTable {
 }
 
 impl World {
-    /// Returns the usage query for up to `most` running tasks of these services. Tasks on other nodes than the
-    /// connected node are included only if `has_node_host` says that their engines can be reached.
+    /// Builds the query for the CPU and memory usage of up to `most` running tasks of these services. A task on another
+    /// node is included only if `has_node_host` is true, meaning that the `node_host` setting gives access to other
+    /// nodes' engines.
     pub fn usage_query<'a>(
         &self,
         services: impl IntoIterator<Item = &'a Service>,

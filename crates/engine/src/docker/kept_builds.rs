@@ -34,7 +34,8 @@ impl Docker {
         self.write("tagging an image", Method::POST, &path, Bytes::new(), &[]).await.map(|_| true)
     }
 
-    /// True if the service can run only on the connected node. False if that cannot be determined.
+    /// True if the service can run only on the node that pinnace is connected to. False if the service or the nodes
+    /// cannot be read.
     pub(crate) async fn is_only_node_of(&self, service: &str) -> bool {
         let read = tokio::try_join!(self.info(), self.nodes(), self.service(service));
         read.is_ok_and(|(info, nodes, service)| is_bound_to(&info.engine.node, &service, nodes.iter()))

@@ -60,8 +60,8 @@ fn job_beside(container: &Container, host: &NodeId, job: &HelperCommand, variabl
 }
 
 impl Docker {
-    /// Runs the command in `label` concurrently for each service in `asked`. Each helper job is named after `job`, with
-    /// a number appended.
+    /// Runs the command from a label such as `pinnace.ready` for each service in `asked`, concurrently. For a container
+    /// on another node, the command runs in a helper job, whose name is that of `job` plus a number.
     ///
     /// Returns `None` if the label no longer exists, for example after a rollback of the container labels.
     pub(crate) async fn ask_members(

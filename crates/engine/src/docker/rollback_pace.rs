@@ -21,7 +21,8 @@ use super::{json_decoder, spec_fields, splice};
 pub struct PacedUpdate {
     body: String,
     is_engine_rollback: bool,
-    /// The temporary update policy in the posted spec. `None` if the spec keeps the service's own policy.
+    /// The update policy that pinnace puts into the spec for this rollout only. `None` if the spec keeps the service's
+    /// own policy.
     pub policy: Option<TemporaryPolicy>,
 }
 
@@ -30,7 +31,8 @@ fn with_policy(raw: &str, before: Option<&Value>, after: Option<&Value>) -> Resu
     splice::splice(raw, &[edit], Direction::Forward).map_err(|why| why.to_string())
 }
 
-/// Finds the entry in `policies` whose temporary update policy is currently in the service's `spec`.
+/// Returns the entry of `policies` that matches the `UpdateConfig` in `spec`. A match means that pinnace set that
+/// policy for one rollout, and that it is not the service's own.
 fn active_temporary_policy<'a>(
     spec: &Value,
     service: &Service,
@@ -41,8 +43,8 @@ fn active_temporary_policy<'a>(
 }
 
 impl ServiceRevision {
-    /// Replaces a temporary update policy in the spec with the service's own policy. The parsed `service` field still
-    /// shows the policy that is in force.
+    /// Puts the service's own update policy back into this copy of the spec, if the spec has one of pinnace's temporary
+    /// `policies`. Nothing is sent to Docker, and the parsed `service` field still shows the temporary policy.
     #[must_use]
     pub(crate) fn behind(mut self, policies: &[TemporaryPolicy]) -> Self {
         let own = active_temporary_policy(&self.spec, &self.service, policies).map(|policy| policy.own.as_ref());
@@ -60,8 +62,9 @@ impl ServiceRevision {
         self.paced.is_some()
     }
 
-    /// True if `docker service rollback` would bring back a temporary update policy. This happens if the previous spec
-    /// has the policy of a canary hold, or differs from the current spec only by a temporary policy.
+    /// True if `docker service rollback` would bring back an update policy that pinnace set only temporarily. This
+    /// happens if the previous spec has the policy that pauses a canary, or differs from the current spec only by a
+    /// temporary policy.
     pub(crate) fn was_paced(&self, policies: &[TemporaryPolicy]) -> bool {
         self.previous_spec().is_some_and(|mut previous| {
             let had = active_temporary_policy(&previous, &self.service, policies);
@@ -70,8 +73,8 @@ impl ServiceRevision {
         })
     }
 
-    /// Returns the pace for rolling back a step. It follows the rollback policy from before the step, not a policy that
-    /// the failed deploy introduced.
+    /// Returns how fast tasks are replaced when a step is rolled back. The pace follows the rollback policy from before
+    /// the step, not a policy that the failed deploy introduced.
     pub(crate) fn pace_back(&self, step: &ImageStep) -> Option<Pace> {
         let mut spec = self.spec.clone();
         for edit in step.rewrite.iter().flat_map(|rewrite| &rewrite.settings) {
@@ -120,8 +123,9 @@ impl ServiceRevision {
         Ok(PacedUpdate { body, is_engine_rollback: false, policy: Some(policy) })
     }
 
-    /// Builds the update that applies or reverts a step. Docker's own rollback is used only if `pace` allows it and it
-    /// results in the same spec. `known` lists the temporary policies that may already be in place.
+    /// Builds the service update that applies or reverts a step at the given `pace`. Docker's own rollback is used only
+    /// if `pace` allows it and it results in the same spec. Otherwise the update may need a temporary update policy,
+    /// which is made distinguishable from the `known` ones.
     pub(crate) fn update(
         &self,
         step: &ImageStep,
@@ -167,8 +171,8 @@ impl ServiceRevision {
     }
 }
 
-/// Builds an `UpdateConfig` from `pace` and the service's rollback policy. `longer` adds nanoseconds to the monitor
-/// period, to make the policy unique.
+/// Builds a temporary `UpdateConfig` from `pace` and the service's rollback policy. `longer` is added to the monitor
+/// period, in nanoseconds, so that the caller can make this policy distinguishable from an otherwise equal one.
 fn temporary(service: &Service, pace: Pace, longer: u64) -> Value {
     let rollback = &service.policy.rollback;
     json!({
@@ -181,7 +185,8 @@ fn temporary(service: &Service, pace: Pace, longer: u64) -> Value {
     })
 }
 
-/// True if two specs are equivalent, and their task templates are exactly equal.
+/// True if two specs have the same effect. Their task templates are compared exactly, while other fields only need to
+/// be equivalent.
 fn is_same(mut one: Value, mut other: Value) -> bool {
     let editable_fields = |spec: &Value| {
         let editable_fields = spec_fields::editable_fields(spec);

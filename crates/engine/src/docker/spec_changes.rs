@@ -15,8 +15,8 @@ use crate::docker::amounts::amount_at;
 use crate::docker::spec_fields::{DEEP, entries};
 use crate::docker::spec_parts::{CONTAINER_LABELS, LABELS, named_entries};
 
-/// The paths of the objects whose changes are reported field by field. A revision, in contrast, treats all of
-/// `Resources` as a single part.
+/// The JSON pointers of the objects whose changes are reported field by field, so that a new memory limit is not just
+/// shown as a change of `Resources`. A comparison of revisions, in contrast, treats `Resources` as a single part.
 const OPENED: [&str; 3] =
     ["/TaskTemplate/Resources", "/TaskTemplate/Resources/Limits", "/TaskTemplate/Resources/Reservations"];
 
@@ -72,8 +72,8 @@ fn compare(from: &Value, to: &Value, path: &str, found: &mut Vec<PartChange>) {
     }
 }
 
-/// Groups the entries of a list or map by name, or returns `None` for any other field. Unlike in a revision, the
-/// bookkeeping labels of tools are included.
+/// Groups the entries of a list or map in a spec, such as its labels or constraints, by name. Returns `None` for any
+/// other field. All labels are included, even those that tools add for their own bookkeeping.
 fn named<'a>(path: &str, value: &'a Value) -> Option<BTreeMap<String, Vec<&'a Value>>> {
     if path == LABELS || path == CONTAINER_LABELS {
         return Some(entries(Some(value), "").into_iter().map(|((name, _), values)| (clean(name), values)).collect());

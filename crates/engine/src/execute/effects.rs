@@ -24,7 +24,8 @@ impl ChangeRun {
         WatchedChange::of(&self.record.plan, progress, self.claimed, self.options.settle, self.options.stuck)
     }
 
-    /// Starts reading logs for the change watch in the background, once all new tasks are up.
+    /// Starts reading logs in the background once all new tasks are up. The change watch, which later checks whether
+    /// any service is worse off, can then finish sooner.
     pub(super) fn read_ahead(&mut self) {
         if !self.watch.ahead.is_empty()
             || self.options.settle.is_zero()
@@ -39,8 +40,9 @@ impl ChangeRun {
         self.watch.ahead.spawn(ChangeWatcher::read_ahead(self.cluster.clone(), self.watched_change(&finished)));
     }
 
-    /// Runs the change watch if `decision` ends the change, or starts an irreversible step of a deploy that could still
-    /// be rolled back. Returns true if the watch ran, in which case the caller must decide again.
+    /// Checks whether any service is worse off (the change watch) before `decision` ends the change. With
+    /// `--on-errors`, also checks before an irreversible step of a deploy that could still be rolled back. Returns true
+    /// if the check ran, in which case the caller must decide again.
     pub(super) async fn watch_before(&mut self, decision: &Decision) -> Result<bool, LeaseLost> {
         let patience = match decision {
             _ if self.doubt.is_some() || !self.policies.is_empty() => return Ok(false),
@@ -62,8 +64,8 @@ impl ChangeRun {
         Ok(true)
     }
 
-    /// Runs the change watch and reports the effect on each service. `patience` limits how long the watch waits, and
-    /// any order from the operator ends it early.
+    /// Watches the affected services to see whether the change harmed or fixed them, and reports the effect on each.
+    /// `patience` limits the wait, and a command from the operator ends it early.
     pub(super) async fn watch_services(&mut self, patience: Patience) {
         self.watch.watched_states = self.progress.letters();
         self.forget_replaced_versions();
@@ -97,8 +99,8 @@ impl ChangeRun {
         }
     }
 
-    /// Clears the change watch's results for rolled-back services, because they describe a version that no longer runs.
-    /// The harm, its culprits and the new error are kept.
+    /// Discards what was observed about the rolled-back services, because it describes a version that no longer runs.
+    /// The reason for the rollback is kept: the harm, the steps blamed for it, and the new error.
     fn forget_replaced_versions(&mut self) {
         for (_, step) in self.steps_in(|state| state == StepState::RolledBack) {
             if let Some(ServiceEffect { harm, culprits, new_error, .. }) =
@@ -126,9 +128,9 @@ impl ChangeRun {
         watcher.end()
     }
 
-    /// Fails the steps that the change watch blames for harming a service.
+    /// Fails the finished steps that are blamed for making a service worse off.
     ///
-    /// In a refresh, any harm counts. Other updates fail only for crashes, unless the operator opted in with
+    /// In `pinnace refresh`, any harm counts. Other updates fail only for crashes, unless the operator opted in with
     /// `--on-errors`.
     async fn fail_harmful_steps(&mut self) -> Result<(), LeaseLost> {
         let record = self.record.clone();

@@ -8,7 +8,8 @@ use crate::docker::DockerError;
 use pinnace_core::text::command::Command;
 
 impl ChangeRun {
-    /// Announces a helper job in the ticket, confirms the lease, and returns the name to give the job.
+    /// Returns the name for a new helper job, after storing that name in the change's ticket (its progress in the
+    /// journal). Fails if this process no longer owns the change.
     pub(super) async fn announce_job(&mut self, purpose: &str) -> Result<String, LeaseLost> {
         let name = format!("pinnace-{}-{purpose}", self.record.change);
         if self.keeper.stored().job().as_ref() != Some(&name) {

@@ -16,7 +16,8 @@ const CONFIRM: Duration = Duration::from_secs(2);
 
 /// The state of pinnace's connection to the current manager, and of that manager's connection to the others.
 pub(super) struct ManagerContact {
-    /// Whether releases were enabled in the swarm when that was last reported.
+    /// The value of the last `Observation::KeepsReleases`, which says whether the swarm stores snapshots of its specs.
+    /// Only a change of this value is reported.
     pub(super) keeps_releases: bool,
     pub(super) health: watch::Receiver<CallHealth>,
     /// Set if the latest node list shows the leader as cut off from the other managers.

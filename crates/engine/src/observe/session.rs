@@ -46,14 +46,14 @@ enum CallKind {
     Services,
     Some,
     Running,
-    /// A second request for running tasks. During the initial check, the manager prepares one batch while pinnace
-    /// decodes another.
+    /// A second request for running tasks. While all tasks are first being read, two requests overlap, so that the
+    /// manager prepares one batch while pinnace decodes another.
     NextSlice,
     OnNode,
     NodeInView,
     Histories,
-    /// A second request for task histories. While the initial check has a backlog, the manager prepares one batch while
-    /// pinnace decodes another.
+    /// A second request for task histories. While there is a backlog at start-up, two requests overlap, so that the
+    /// manager prepares one batch while pinnace decodes another.
     NextHistories,
     Tickets,
     ChangeTicket,
@@ -114,12 +114,13 @@ pub(super) struct ObserverSession<'a, F> {
     ask: u64,
     /// The node on screen, for which all tasks are listed.
     node: Option<NodeId>,
-    /// True if a full reload was requested and its service list has not been started yet.
+    /// True if a full reload was requested, and the request for the service list has not been sent yet.
     is_asked: bool,
     /// True while the service list for a full reload is in flight.
     is_answering: bool,
-    /// The requests that failed without ending the session, and are retried until they succeed. Planning needs the
-    /// journal's tickets, and loading earlier events needs the engine info.
+    /// The requests that failed without ending the session. They are retried until they succeed, because other work
+    /// depends on them: planning needs the state of the changes in the journal, and loading earlier events needs the
+    /// engine info.
     failed: BTreeSet<CallKind>,
 }
 
@@ -189,8 +190,8 @@ impl<'a, F: Fn(Observation)> ObserverSession<'a, F> {
         }
     }
 
-    /// Advances the initial check, which lists the running tasks of all services without pausing. Reports the end of
-    /// the check once the resulting task histories have been read too.
+    /// Continues the first read of all services' running tasks, by requesting the next batches without a pause. Emits
+    /// `Observation::Checking(false)` once these tasks and the task histories that they call for have been read.
     fn continue_check(&mut self) {
         for kind in [CallKind::Running, CallKind::NextSlice] {
             if self.notes.is_in_first_round() && !self.flying.contains(&kind) {

@@ -155,8 +155,8 @@ impl Descriptor {
     }
 }
 
-/// Returns the value, or stores the error in `failure` and returns the default. One valid signature is enough, so an
-/// error does not end the search.
+/// Unwraps the result of reading an attachment. An error is stored in `failure` and replaced with the default value, so
+/// that the search for a valid signature can continue.
 fn or_note<T: Default>(read: Result<T, LookupError>, failure: &mut Option<LookupError>) -> T {
     read.unwrap_or_else(|why| {
         *failure = Some(why);

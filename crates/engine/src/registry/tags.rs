@@ -26,7 +26,7 @@ const MOST: usize = 16 << 20;
 
 #[derive(Deserialize)]
 struct TagPage {
-    /// Registries send `null` for a repository without tags.
+    /// This is optional because registries send `null` for a repository without tags.
     #[serde(default)]
     tags: Option<Vec<String>>,
 }

@@ -31,7 +31,7 @@ pub struct Follower<'a> {
 }
 
 impl<'a> Follower<'a> {
-    /// Starts following a cluster. Must be called from within a tokio runtime.
+    /// Starts observing a cluster in the background. Must be called from within a tokio runtime.
     pub fn start(cluster: Cluster, settings: &'a Settings, protection: WriteProtection) -> Self {
         let (tell, news) = mpsc::unbounded_channel();
         Self {
@@ -47,7 +47,8 @@ impl<'a> Follower<'a> {
         }
     }
 
-    /// Applies the queued news, and stores any recordings that are due. Returns the world if there was any news.
+    /// Applies the observations and answers that have arrived since the last call, and stores whatever is due, such as
+    /// Docker events and other tools' deploys. Returns the world if anything new has arrived.
     pub fn catch_up(&mut self) -> Option<&World> {
         let now = self.watch.cluster.docker.clock().now();
         let mut has_news = false;
@@ -82,7 +83,8 @@ impl<'a> Follower<'a> {
         self.watch.refresh();
     }
 
-    /// Stops following, and records that the cluster is no longer being watched.
+    /// Stops observing the cluster, and stores the end of the observed period, so that the history can show when nobody
+    /// was watching.
     pub async fn end(self) {
         self.watch.end().await;
     }

@@ -59,7 +59,7 @@ impl World {
         slots.sort_by_key(|(slot, _)| ranks[slot]);
     }
 
-    /// Removes the tasks of slots that no longer count as replicas, except for the slot numbers in `kept`.
+    /// Removes the tasks of every slot that `replica_slots` no longer lists, unless the slot's number is in `kept`.
     fn drop_dead_slots(&mut self, id: &Id, kept: &BTreeSet<u64>) {
         let live: BTreeSet<TaskSlot> = self.replica_slots(id).into_iter().map(|(slot, _)| slot).collect();
         let slots = self.slots.get(id).into_iter().flatten();

@@ -18,7 +18,8 @@ use crate::msg::Effect;
 use crate::prompts::{ActionToConfirm, TextDialog};
 use crate::screens::change::{shown, unit_text};
 
-/// Marks a requested change as running, and stores the id that the journal gave it.
+/// Marks the change that this console requested for the plan id `plan` as running, and stores the id under which the
+/// journal has recorded the change.
 pub(super) fn started(model: &mut Model, cluster: ClusterId, plan: &str, change: &ChangeId) {
     let Some(cluster_state) = model.clusters.get_mut(cluster) else { return };
     let starting = |local: &&mut LocalChange| local.plan.id == plan && local.is_starting();

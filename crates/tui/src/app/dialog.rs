@@ -134,8 +134,8 @@ pub(super) fn run(state: &mut State, action: Action, effects: &mut Vec<Effect>) 
     }
 }
 
-/// Opens the plan for a proposed hotfix, or shows why the proposal failed. Does nothing if the operator has closed the
-/// dialog that requested the hotfix.
+/// Opens the plan for a hotfix (an edit without a stack file) once the engine has prepared the new spec, or shows why
+/// that failed. Does nothing if the operator has closed the dialog that requested the hotfix.
 pub(super) fn plan_hotfix(state: &mut State, service: &ServiceId, result: Result<Arc<Proposal>, Problem>) {
     let (cluster, group, proposal) = match (&mut state.modal, result) {
         (Some(Dialog::Variables(dialog)), result) if dialog.service == *service && dialog.is_proposing => {

@@ -8,7 +8,8 @@ use crate::msg::Effect;
 /// How long the check for new events is postponed after a key press.
 const AT_KEYS: Duration = Duration::from_millis(300);
 
-/// Emits a `Record` effect for everything that is due to be recorded in any cluster.
+/// Emits an `Effect::Record` for everything that is due to be stored about any cluster, such as Docker events, other
+/// tools' deploys and new releases.
 pub(super) fn after_message(model: &mut Model, effects: &mut Vec<Effect>) {
     let now = model.now;
     let at_keys = model.last_key.is_some_and(|key| now.since(key) < AT_KEYS);

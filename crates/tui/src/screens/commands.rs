@@ -215,7 +215,8 @@ pub(crate) fn patroni_query(model: &Model, selection: &Selection<'_>) -> Result<
     if model.guard(selection.cluster).read_only().is_some() { Err(Unavailable::ReadOnly) } else { Ok(query) }
 }
 
-/// Plans the update of the selected database's spec in its control plane.
+/// Plans to write the selected database's pins and running images into the spec that pgEdge's control plane keeps, so
+/// that the control plane does not revert them.
 pub(crate) fn make_permanent(model: &Model, selection: &Selection<'_>) -> Resolution {
     let (world, group) = (&model.clusters[selection.cluster].world, selection.group()?.clone());
     if !world.has_control_plane(&group) {
@@ -269,7 +270,8 @@ pub(crate) fn pinned_images_of_drifted<'a>(model: &'a Model, selection: &Selecti
     drifted.filter(|(id, _)| is_meant(*id)).map(|(_, image)| image).collect()
 }
 
-/// A replicated service and its replica count. On a plan that scales the service, the count is the planned one.
+/// A replicated service that the scaling keys can act on. While a plan that scales the service is on screen, `replicas`
+/// is the planned count instead of the current one.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ScalableService {
     pub cluster: ClusterId,

@@ -9,8 +9,8 @@ use crate::history::Deploy;
 use crate::swarm::postmortem::StaleVolume;
 use crate::swarm::{Node, Service};
 
-/// Evidence that connects a suspect to the failure, ordered from weakest to strongest. Timing alone, a shared network
-/// or an exit code does not count as a link.
+/// Evidence that connects a suspect (a possible cause) to the failure. The variants are ordered from weakest to
+/// strongest. Timing alone, a shared network or an exit code does not count as evidence.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Link {
     /// The failures ended when the suspected revision was replaced.
@@ -43,17 +43,19 @@ pub(super) enum Link {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Objection {
     RanWell(Duration),
-    /// Docker completed the deploy, so one of the deploy's tasks stayed up longer than the failing tasks do. The
-    /// revision therefore worked at first.
+    /// The revision worked at first. Docker completed the deploy, which shows that an earlier task stayed up longer
+    /// than the failing tasks do.
     PassedMonitor,
     /// Other tasks of the suspected revision work, or other clients of the suspected service do.
     WorksForOthers,
-    /// The error is about another host, which the suspect does not explain.
+    /// The error is about the connection to another host, so the suspected deploy is unlikely to be the cause.
     OtherHost,
     TroubleIsOlder,
-    /// The suspected change ended an outage, and nothing shows that the client's failures began after it.
+    /// The suspected change ended an outage of a service that the failing service uses, and nothing shows that the
+    /// failures began after that change.
     WasRepair,
-    /// The suspected deploy only edited settings, soon after a new image that is not known to have worked.
+    /// The suspected deploy only edited settings. It closely followed the deploy of an image that is not known to have
+    /// worked, so that image may be the cause instead.
     UnprovenImage,
     /// Other clients of the suspected service are running, and their logs have not been read.
     OthersUnread,

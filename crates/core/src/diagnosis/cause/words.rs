@@ -22,8 +22,8 @@ use crate::timeline::{Surplus, Workload};
 use crate::world::exposure::Exposure;
 
 pub(crate) const CONVERTED_DATA: &str = "the newer version may have converted the data";
-/// The advice when a rollback crashes too, possibly because the newer version converted the data. It recommends neither
-/// version as it is.
+/// The advice when the service still crashes after a rollback, possibly because the newer version converted the data.
+/// Both versions crash, so the advice is not simply to deploy either one again.
 pub(crate) const AFTER_CONVERSION: &str = "deploy a fixed newer version, or restore a backup for the older one";
 
 pub(super) struct Worded {

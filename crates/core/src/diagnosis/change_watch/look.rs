@@ -19,7 +19,8 @@ use crate::world::{RunningLog, UnknownHost, World};
 pub(super) const WAITS_FOR_END: &str = "waiting to see whether the errors have stopped";
 
 pub(super) enum WatchVerdict {
-    /// No verdict yet. The text describes what the watch is waiting for.
+    /// There is no verdict on the service yet. The text says what pinnace is waiting for, such as whether the errors
+    /// have stopped.
     Wait(String),
     Done(Box<ServiceEffect>),
 }
@@ -40,7 +41,7 @@ pub(super) struct Look<'a> {
     pub world: &'a World,
     pub change: &'a WatchedChange,
     pub service: &'a Service,
-    /// `None` if the change has no step for the service.
+    /// What the change did to this service. `None` if the change has no step for the service.
     pub touched: Option<&'a TouchedService>,
     pub has_new_tasks: bool,
     /// The indexes of the plan's steps that changed a service that this service uses.
@@ -55,7 +56,8 @@ pub(super) struct Look<'a> {
 }
 
 impl<'a> Look<'a> {
-    /// Returns `None` if the watched service no longer exists.
+    /// Collects what is needed to judge the change's effect on one service. Returns `None` if that service no longer
+    /// exists.
     pub fn new(
         world: &'a World,
         change: &'a WatchedChange,
@@ -93,7 +95,7 @@ impl<'a> Look<'a> {
         self.all_up().after(self.change.grace)
     }
 
-    /// Returns the time by which a repair must show an effect in the services that it did not restart.
+    /// Returns the time by which a change that is meant as a fix must have helped the services that it did not restart.
     pub(super) fn end_of_repair(&self) -> Time {
         self.all_up().after(self.change.grace.min(USUAL_START))
     }
@@ -102,8 +104,8 @@ impl<'a> Look<'a> {
         WatchVerdict::Wait(format!("waiting up to {} for a recovery", span(until.since(self.all_up()).max(SETTLED))))
     }
 
-    /// True if the change has only just stopped a service that the watched service may need, so a failure may still
-    /// follow.
+    /// True if it is too early to judge this service: the change has only just stopped another service that this one
+    /// may call, so a failure may still follow.
     pub(super) fn may_yet_miss_server(&self) -> bool {
         let may_be_client = !self.uses.is_empty() || has_proxy_image(self.service);
         self.may_wait
@@ -116,8 +118,8 @@ impl<'a> Look<'a> {
         self.former.is_some() || self.change.failing.contains(&self.service.name)
     }
 
-    /// True if the change touched the watched service, a service that its spec names, or a service that its error
-    /// names.
+    /// True if the change concerns this service. The change either updated the service itself, or another service that
+    /// is named in this service's spec or in the error that it logged before the change.
     pub fn is_close(&self) -> bool {
         let is_named = self.former.as_ref().is_some_and(|error| !self.named_steps(&error.words).is_empty());
         self.touched.is_some() || !self.uses.is_empty() || is_named
@@ -147,9 +149,9 @@ impl<'a> Look<'a> {
             .collect()
     }
 
-    /// Lists the indexes of the steps that are linked to a new failure of the service by more than timing. If the error
-    /// names a host, these are the steps on the named services. Otherwise, they are the steps on the services that the
-    /// spec uses.
+    /// Returns the indexes of the steps that may have caused a new failure of this service. If the error names a host,
+    /// these are the steps that changed the named services. Otherwise, they are the steps that changed the services
+    /// named in this service's spec. Timing alone never makes a step a suspect.
     fn linked_steps(&self, words: Option<&LastWords>) -> Vec<usize> {
         let Some(words) = words else { return self.uses.clone() };
         let named = callees(self.world, self.service, words);
@@ -207,7 +209,8 @@ impl<'a> Look<'a> {
         }
     }
 
-    /// Reports harm if the service has refused requests ever since the change, although it served such requests before.
+    /// Detects that the service has refused requests ever since the change, although it served such requests before.
+    /// `sum` holds the request counts from the service's logs.
     pub fn refusals(&self, sum: &Activity) -> Option<Harm> {
         let stopped = stopped_work(self.world, self.service)?;
         let StoppedWork::Refused { since, is_since_deploy, .. } = *stopped else { return None };
@@ -216,7 +219,9 @@ impl<'a> Look<'a> {
         is_new.then(|| Harm::Refusals { text: format!("the service {}", describe_stopped(stopped)), serves_others })
     }
 
-    /// Judges whether the `former` error has stopped for good, for a service that has not logged it recently.
+    /// Judges whether `former`, the error that the service logged before the change, has really stopped. Call this only
+    /// if the error has not occurred recently. The result is unknown until there has been enough time or traffic for
+    /// the error to recur.
     pub(super) fn end_of_error(&self, former: &LoggedError, sum: &Activity) -> Repair {
         let after = sum.stretch_after(former);
         let (end, text) = if let Some(why) = describe_unread(self.world, self.service).filter(|_| !sum.is_empty()) {
@@ -245,8 +250,8 @@ impl<'a> Look<'a> {
     }
 }
 
-/// Reports that a service still logs errors after a repair. `is_certain` is false if the watch could not wait for
-/// confirmation.
+/// Reports that a service still logs errors after a change that was meant to fix them. `is_certain` is false if there
+/// was no time to confirm the error, and the outcome is then unknown instead of failed.
 pub(super) fn unrepaired(former: &LoggedError, error: &LoggedError, is_certain: bool) -> Repair {
     let what = if error.is_like(former) {
         "the errors continue, so this change did not fix them"
@@ -259,7 +264,8 @@ pub(super) fn unrepaired(former: &LoggedError, error: &LoggedError, is_certain: 
     }
 }
 
-/// Returns the warning for a service that was already failing, for a reason that the change was not meant to fix.
+/// Returns the warning for a service that was already failing before the change, if the change was not meant to fix
+/// that failure.
 pub(super) fn still_failing(how: &str) -> String {
     clean(&format!("still failing, as before this change: {how}"))
 }

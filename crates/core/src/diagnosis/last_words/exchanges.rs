@@ -26,7 +26,7 @@ pub(super) struct Exchanges {
     by_id: HashMap<String, Exchange>,
     /// The previous generation of `by_id`. When `by_id` is full, its entries move here.
     older: HashMap<String, Exchange>,
-    /// The latest request in a log without ids.
+    /// The latest HTTP request, for a log whose lines have no request ids.
     anonymous: Exchange,
     /// The number of requests without an ID whose status has not been logged yet.
     unanswered: usize,

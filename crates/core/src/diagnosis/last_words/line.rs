@@ -51,7 +51,7 @@ impl Message<'_> {
         self.has_time || self.fields.is_some() || self.request.is_some() || (self.level.is_some() && !self.is_exception)
     }
 
-    /// Returns the method and path, if the line announces a request. `raw` is the whole line.
+    /// Returns the method and path if the line logs the arrival of an HTTP request. `raw` is the unparsed line.
     pub(super) fn arrival(&self, raw: &str) -> Option<String> {
         self.fields.as_ref().map_or_else(|| access::arrival_in_text(raw), access::arrival_in_fields)
     }
@@ -156,7 +156,8 @@ struct LinePatterns {
     /// Matches a Go function name, which counts as a frame only inside a stack trace.
     function: Regex,
     exception: Regex,
-    /// Matches any class name with its module, such as `app.errors.Broken: `. Loggers have such names too.
+    /// Matches any class name with its module, such as `app.errors.Broken: `. Logger names look the same, so a match
+    /// counts as an exception only in a line without a level.
     class: Regex,
     /// Matches an exception that follows a level or other words.
     inner_exception: Regex,

@@ -61,7 +61,8 @@ pub(super) fn reads_request_body(frame: &str) -> bool {
     BODY_READERS.iter().any(|reader| frame.contains(reader))
 }
 
-/// True if an error was certainly caused by a visitor. `was_reading_body` comes from [`reads_request_body`].
+/// True if an error was certainly caused by a site visitor's bad request, and not by the program. A parse error counts
+/// only if `was_reading_body`, the result of [`reads_request_body`] for its stack trace, is true.
 pub(super) fn is_certain(text: &str, was_reading_body: bool) -> bool {
     matches(&VISITORS_MISTAKE, text) || (was_reading_body && matches(&PARSE_ERROR, text))
 }

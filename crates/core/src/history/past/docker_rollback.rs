@@ -90,7 +90,8 @@ pub(crate) fn has_forgotten_rollout(service: &Service) -> bool {
     service.update.is_none() && service.previous.is_some() && !service.has_new_revision()
 }
 
-/// True if the change was rolling something back when the service's last update began.
+/// True if pinnace itself probably requested the service's last rollback: the change in `entry` was in progress at that
+/// time, and was rolling back.
 fn asked_for_it(entry: &ChangeEntry, service: &Service) -> bool {
     if !service.last_update().is_some_and(|at| entry.ticket.was_open_at(at)) {
         return false;

@@ -41,7 +41,7 @@ impl PastDeployOutcome {
         }
     }
 
-    /// Judges a deploy by its whole revision, not just its image.
+    /// Judges whether a deploy worked by its whole revision (the task template), rather than by its image alone.
     pub(super) fn of_whole(revision: &Revision) -> Self {
         match revision.verdict {
             RunVerdict::FailedHere => Self::Failed,
@@ -110,8 +110,8 @@ fn may_have_worked(standing: PastDeployOutcome, rollout: Option<&UpdateState>, i
     }
 }
 
-/// True if a deploy may have changed spec parts besides the image: either its result is Docker's previous spec, or it
-/// is known neither to have changed the image nor to come from pinnace.
+/// True if a deploy may have changed settings besides the image. This is assumed for the deploy that produced Docker's
+/// previous spec, and for any deploy that has neither a known image change nor a pinnace change behind it.
 fn is_edit(deploy: &Deploy<'_>) -> bool {
     deploy.is_previous_spec() || (deploy.images().is_none() && deploy.change.is_none())
 }

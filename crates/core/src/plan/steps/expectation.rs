@@ -20,8 +20,8 @@ pub struct Expectation {
     /// not rolled back.
     #[serde(skip_serializing_if = "is_default")]
     pub was_failing: bool,
-    /// True for a long-running service that stayed up in an earlier deploy, and that still runs. The service is then
-    /// not mistaken for a job if a task exits with code 0.
+    /// True for a long-running service that stayed up after an earlier deploy, and still runs. This keeps pinnace from
+    /// mistaking the service for a one-off job if a new task exits with code 0.
     #[serde(skip_serializing_if = "is_default")]
     pub has_served: bool,
     /// True for a new long-running service that must work before a job starts.
@@ -37,7 +37,8 @@ pub struct Expectation {
 }
 
 impl Expectation {
-    /// True if an older pinnace, which ignores expectations, would apply the step differently.
+    /// True if this expectation affects how the step is applied, which every field except `is_checked` does. An older
+    /// pinnace ignores expectations, and so would apply such a step differently.
     pub(crate) fn is_binding(&self) -> bool {
         *self != Self { is_checked: self.is_checked, ..Self::default() }
     }

@@ -57,9 +57,10 @@ pub enum ObjectStep {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum WatchReason {
-    /// The service is watched because it worked before, and depends on a service that the deploy may interrupt.
+    /// The deploy may interrupt a dependency of this service, so the step checks that the service works as it did
+    /// before.
     Client,
-    /// The service is watched because its last rollout or run has not been seen to finish.
+    /// Nothing shows that the service's last rollout or job run has finished, so the step waits for the result.
     Unproven,
 }
 
@@ -86,8 +87,8 @@ pub(crate) enum Stage {
     Services,
     Clients,
     Sites,
-    /// Updates the periodic services. From this stage on the deploy counts as working, and a failure does not roll it
-    /// back.
+    /// Updates the services that run on a schedule. From this stage on, the deploy counts as working, and a failure
+    /// does not roll it back.
     Periodic,
     /// Posts unchanged specs, for example to send registry credentials. Each post overwrites Docker's previous spec.
     Logins,
@@ -242,8 +243,8 @@ impl Step {
         self.stage() == Stage::Clients
     }
 
-    /// True if the step belongs to the `Services` stage, and writes a long-running service or a job. The deploy waits
-    /// for these rollouts, but not for the writes of later stages.
+    /// True if the step creates or updates a service or job during the `Services` stage. The deploy waits for these
+    /// rollouts, but not for the updates in later stages.
     pub fn rolls_out(&self) -> bool {
         self.stage() == Stage::Services && !self.only_watches()
     }

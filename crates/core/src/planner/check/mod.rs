@@ -74,7 +74,8 @@ use crate::world::World;
 pub(super) struct CheckResult {
     pub findings: Vec<Finding>,
     pub wants: Vec<FactQuery>,
-    /// The concurrent changes that the check has already warned about. The executor prompts only about other changes.
+    /// The other unfinished changes that this check has warned about. When the plan is applied, the operator is not
+    /// asked about these changes again.
     pub concurrent: Vec<ChangeId>,
 }
 
@@ -169,8 +170,8 @@ fn drop_downgrades_to_missing_image(findings: &mut Vec<Finding>) {
     });
 }
 
-/// True if the image's lookup failed in a way that blocks the step. Set `ran` if the image has run in the service
-/// before.
+/// True if the registry lookup of an image failed with an error that blocks the step. `ran` says whether the image has
+/// run in the service before, which affects how severe the failure is.
 pub fn blocks(image: &ImageRef, fact: &Fact<crate::image::registry::ResolvedImage>, ran: bool) -> bool {
     fact.failed().is_some_and(|why| failure(image, why, ran).severity == Severity::Error)
 }

@@ -67,8 +67,8 @@ fn is_previous(service: &Service, image: &ImageRef) -> bool {
     image.text != service.image() && service.previous.as_ref().is_some_and(|previous| previous.image == image.text)
 }
 
-/// True if Docker still has a revision with this image that is worth trying: the previous spec, or a task that probably
-/// ran.
+/// True if a rollback to `image` is worth trying without the registry, because the nodes may still have the image. It
+/// must be the previous spec's image, or a digest that probably ran in the service before.
 pub(crate) fn has_copy(world: &World, service: &Service, image: &ImageRef) -> bool {
     let past = evidence(world, service, &image.text);
     if is_previous(service, image) {

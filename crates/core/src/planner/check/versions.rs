@@ -18,8 +18,8 @@ use crate::reference::{ImageRef, apart, same, short};
 use crate::swarm::{Service, is_postgres};
 use crate::timeline::Workload;
 
-/// Returns the findings about an image's version, except for data compatibility, which [`data_step`] checks. For a
-/// rollback, only a downgrade is reported.
+/// Checks an image's version, for example for a downgrade or a mismatch with the pins. A rollback is only checked for a
+/// downgrade. Whether a database can read its existing data is checked separately, by [`data_step`].
 pub fn check(case: &ImageCheckInput<'_>) -> Vec<Finding> {
     let Some(doc) = case.pins() else { return case.each(|service| older(case, service)) };
     let mut found = case.each(|service| mismatch(case, doc, service));
@@ -50,8 +50,8 @@ fn pg_tag(image: &ImageRef) -> Option<PgEdgeTag> {
     PgEdgeTag::parse(image.tag.as_deref()?)
 }
 
-/// Reports a tag whose PostgreSQL or Spock version differs from the version in the pin document. Versions are compared
-/// by prefix, as pgEdge's control plane does (its pull request 431).
+/// Reports a tag whose PostgreSQL or Spock version differs from the version in the pin document. As in pgEdge's control
+/// plane, versions are compared by prefix, so `17` matches `17.9`.
 fn mismatch(case: &ImageCheckInput<'_>, doc: &PinDoc, service: &Service) -> Option<FindingWithoutSubject> {
     if !is_postgres(service) || (doc.postgres_version.is_none() && doc.spock_version.is_none()) {
         return None;

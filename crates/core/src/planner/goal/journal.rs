@@ -53,8 +53,8 @@ fn unreadable_pins(input: &Inputs<'_>) -> Option<Finding> {
 }
 
 impl EndedHold {
-    /// Finds the group's unfinished change that is held for an operator's decision, as after a canary. `None` if no
-    /// change is held.
+    /// Finds the group's unfinished change if its rollout is paused after the first tasks (a canary) until an operator
+    /// decides. Returns `None` if the group has no such change.
     pub fn of(world: &World, group: &GroupKey) -> Option<Self> {
         let ticket = &world.history(group).unfinished()?.ticket;
         ticket.held_unit()?;
@@ -64,7 +64,8 @@ impl EndedHold {
         Some(Self { change: ticket.change.clone(), service: name, stands: service.is_some_and(Service::is_held) })
     }
 
-    /// True if a rollback of `scope` only has to end this hold, because no other service in the scope needs a rollback.
+    /// True if undoing this paused canary is all that a rollback of `scope` has to do. That is the case if the scope
+    /// has no other service, or if it is the whole group and no other service is in trouble.
     pub fn is_all_of(&self, world: &World, group: &GroupKey, scope: &Scope) -> bool {
         let mut others = world.members(group).filter(|member| scope.holds(member) && member.name != self.service);
         self.stands && !others.any(|member| *scope != Scope::Group || world.state(&member.id).is_trouble())

@@ -18,7 +18,8 @@ use crate::world::World;
 use crate::{pinning, pins};
 
 impl Goal {
-    /// Converts a `Goal::Refresh` into the equivalent edit of the group's current pins. `None` for any other goal.
+    /// Converts a `Goal::Refresh`, which lists new images for some services, into an edit of the group's pins that sets
+    /// those images. Returns `None` for any other goal.
     pub fn as_edit(&self, world: &World) -> Option<Self> {
         let Self::Refresh { group, images, .. } = self else { return None };
         let in_force = world.pins(group).ok().flatten().unwrap_or_default();
@@ -26,8 +27,8 @@ impl Goal {
     }
 }
 
-/// Plans a step for each service whose effective pin differs between the edited pins in `text` and the current pins, or
-/// whose pin key is in `set`.
+/// Plans a step for each service whose pin is changed by the edited pin document `text`. `set` holds the pins that the
+/// operator set explicitly, whose services get a step even if the pin is unchanged.
 pub(crate) fn edit_pins(input: &Inputs<'_>, draft: &mut Draft<'_>, text: &str, set: &BTreeSet<PinScope>) {
     let before = &input.pins;
     let text = pins_without(input, text, &input.options.left_out);
@@ -124,10 +125,11 @@ pub(crate) fn pin(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Service, 
     push_step(input, draft, service, &target, action, vec![reason], None);
 }
 
-/// Gives `target` the platforms of the previous spec if Docker would then keep more of the tasks that still run the
-/// target image. Leaves `target` unchanged if its own platforms exclude a node.
+/// Avoids needless restarts when a service returns to its previous image while some tasks still run that image. Returns
+/// `target` with the previous spec's platforms if Docker would then keep more tasks. Leaves `target` unchanged if its
+/// own platforms exclude a node.
 ///
-/// Only identical platforms guarantee that Docker keeps these tasks. Otherwise Docker also compares the registry
+/// Only identical platforms guarantee that Docker keeps a task. Otherwise Docker also compares the registry
 /// credentials, which no client can read.
 fn keep_tasks(input: &Inputs<'_>, service: &Service, target: EditableFields) -> EditableFields {
     let Some(previous) = service.previous.as_ref().filter(|previous| previous.image == target.image) else {

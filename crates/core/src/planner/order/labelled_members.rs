@@ -13,8 +13,9 @@ use crate::text::name_list::join_names;
 use crate::world::World;
 use crate::world::exposure::Exposure;
 
-/// Returns the members of the service's cluster, chosen from the group's services that have the same `pinnace.ready`
-/// command. A service without that label is its cluster's only member.
+/// Returns the services that form an application cluster, such as etcd, with `service`. The candidates are the group's
+/// services with the same command in their `pinnace.ready` label. A service without that label is its cluster's only
+/// member.
 fn members<'a>(world: &'a World, service: &'a Service) -> Vec<&'a Service> {
     let Some(command) = service.member_command(READY_LABEL) else { return vec![service] };
     let group = GroupKey::of(service);

@@ -25,7 +25,7 @@ pub struct InspectionInput<'a> {
     /// Limits the inspection to one platform. With `None`, all platforms are listed, and details are shown for
     /// `linux/amd64` or else the first platform.
     pub platform: Option<&'a Platform>,
-    /// The base image according to the pins. Used if the image does not record its base.
+    /// The base image that the group's pin document names. It is used if the image's own metadata names no base image.
     pub base: Option<&'a str>,
     pub contract: Option<&'a Contract>,
     /// The file lists that have been read so far, by the digest of the image's manifest.
@@ -42,8 +42,8 @@ pub enum MissingInfo {
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum ContractVerdict {
-    /// No rule of the contract is broken. Holds `false` if the contract has rules about files, and some files were not
-    /// read.
+    /// The image breaks no rule of its contract. The value is `false` if the check is incomplete, because the contract
+    /// has rules about files that have not been read.
     Kept(bool),
     Broken(Vec<ContractViolation>),
 }
@@ -168,7 +168,8 @@ impl<'a> InspectionInput<'a> {
         open.filter_map(|made| made.about.ok()).collect()
     }
 
-    /// Checks the image against the contract. Returns `None` if there is no contract, or while facts are missing.
+    /// Checks the image against its contract, the user's set of rules for images. Returns `None` if there is no
+    /// contract, or if the image's metadata is not known yet.
     pub fn verdict(&self) -> Option<ContractVerdict> {
         let contract = self.contract?;
         let index = self.image_info().ok()?;

@@ -11,8 +11,8 @@ use crate::timeline::limits::{GROWTH, RECENT, UNATTENDED, USUAL_START};
 /// When an error began, relative to the last deploy. The variants are ordered from most to least important.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum ErrorOnset {
-    /// The error has occurred since the revision's first requests or jobs, and the previous revision did not log the
-    /// error.
+    /// The error began with the deploy: it has occurred ever since the new revision handled its first requests or jobs,
+    /// and the previous revision did not log it.
     WithDeploy,
     /// The revision worked at first, or the logs do not show when the error began.
     #[default]
@@ -62,7 +62,8 @@ pub struct ComparedTasks<'a> {
 }
 
 impl<'a> ComparedTasks<'a> {
-    /// Selects the tasks to compare for the revision of the task `id`. `None` if `tasks` does not contain that task.
+    /// Selects the tasks that have the same revision as the task `id`, and the tasks that this revision replaced.
+    /// Returns `None` if `tasks` does not contain that task.
     pub fn of(id: &str, tasks: &'a [Task], query: Option<BaselineQuery>) -> Option<Self> {
         let task = tasks.iter().find(|task| task.id == id)?;
         let mut started: Vec<&Task> =
@@ -85,17 +86,18 @@ impl<'a> ComparedTasks<'a> {
         Some(Self { own, replaced })
     }
 
-    /// True if the revision was replaced so soon after its deploy that the next revision may be an attempted fix.
+    /// True if this revision ran for less than `UNATTENDED`. The deploy that replaced it may then have been an attempt
+    /// to fix it.
     pub fn was_brief(&self) -> bool {
         let replaced = self.own.iter().filter_map(|task| task.since).max();
         self.own[0].created.zip(replaced).is_some_and(|(deployed, replaced)| replaced.since(deployed) < UNATTENDED)
     }
 
-    /// Returns the time at which the baseline (the log from before the change) ends.
+    /// Returns when the change began. The log before that time is the baseline that the new tasks are compared with.
     ///
-    /// This is the query's `first_write` if it lies between the creation of the replaced tasks and of the new tasks.
-    /// Otherwise, the write belongs to another change, such as a later restart, and the baseline ends when the first
-    /// new task was created.
+    /// This is the query's `first_write` if that lies after the creation of a replaced task, and no later than the
+    /// creation of the first new task. Otherwise, `first_write` belongs to another change, such as a later restart, and
+    /// the creation time of the first new task is used.
     pub fn first_write(&self, query: Option<BaselineQuery>) -> Time {
         let is_of_change = |write: &Time| {
             Some(*write) <= self.own[0].created && self.replaced.iter().any(|task| task.created < Some(*write))

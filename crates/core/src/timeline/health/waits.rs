@@ -106,8 +106,8 @@ fn waits_since(timeline: &Timeline<'_>, slot: &[Run<'_>]) -> Option<Time> {
     }
 }
 
-/// Describes a stalled rollout, which still has old tasks and has done nothing for `stuck` beyond its own delay and
-/// monitor time.
+/// Describes a stalled rollout, or returns `None` if there is none. A rollout is stalled if old tasks remain, and no
+/// task has changed its state for the rollout's delay plus its monitor period plus `stuck`.
 fn idle_rollout(timeline: &Timeline<'_>, stuck: Duration) -> Option<String> {
     let Timeline { service, tasks, setting, .. } = timeline;
     let update = service.update.as_ref().filter(|update| update.state.is_in_progress())?;

@@ -56,8 +56,8 @@ impl<'a> Exposure<'a> {
         Self { world, service }
     }
 
-    /// True if the service has a running task, or its health is unknown. A single task in a crash loop does not count,
-    /// because it has nothing to lose.
+    /// True if the service has a running task, or its health is unknown. A service whose only replica is in a crash
+    /// loop does not count, because stopping that task puts nothing more at risk.
     pub(crate) fn runs(self) -> bool {
         self.world
             .health(&self.service.id)
@@ -82,8 +82,8 @@ impl<'a> Exposure<'a> {
         }
     }
 
-    /// Classifies the program that keeps the service's data; `None` if the service has no data to lose. That includes
-    /// pgEdge instances, to which the control plane always gives a mount.
+    /// Returns the kind of program whose data could be lost when a task ends. Returns `None` if no data is at risk, as
+    /// for a job, a standalone cache, or a pgEdge instance, which always gets a mount from the control plane.
     fn data_keeper(self) -> Option<DataKeeper<'a>> {
         let service = self.service;
         if service.mode.is_job() || service.is_disposable() {
@@ -185,8 +185,9 @@ impl<'a> Exposure<'a> {
         self.world.candidates(self.service).len() > 1
     }
 
-    /// Returns the replicas of a service that is labelled as a primary. Empty for any other service, including Patroni
-    /// members without the label, whose roles are read at each step instead.
+    /// If the service is labelled as a database primary, returns the services that replicate from it. Otherwise the
+    /// list is empty. That includes Patroni members without the label, because their roles are read when each step
+    /// runs.
     pub(crate) fn followers(self) -> Vec<&'a Service> {
         let is_primary = |service: &Service| MemberRole::of(service) == MemberRole::Primary;
         if !is_primary(self.service) {

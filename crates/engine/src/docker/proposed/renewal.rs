@@ -28,10 +28,11 @@ impl<'a> Renewal<'a> {
         Self { docker, releases, networks: BTreeMap::new(), lost: Vec::new() }
     }
 
-    /// Replaces the id of each removed network, secret or config with the id of its successor of the same name, or
-    /// plans to recreate the network.
+    /// Updates a stored spec that refers to networks, secrets or configs that have since been removed. Each stale id is
+    /// replaced with the id of the current resource of the same name. If there is none, a network is planned for
+    /// recreation where possible.
     ///
-    /// Missing and replaced resources are recorded in `lost`, unless the running service already uses the replacement.
+    /// Missing and replaced resources are added to `lost`, unless the running service already uses the replacement.
     pub(super) async fn renew_ids(
         &mut self,
         spec: &mut Value,

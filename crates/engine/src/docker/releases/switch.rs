@@ -46,7 +46,8 @@ impl KeyService {
     }
 }
 
-/// True if this is the service that holds the release key, even if the key is damaged.
+/// True if this is the placeholder service whose labels hold the encryption key for releases, even if the key is
+/// damaged.
 pub(in crate::docker) fn is_key_service(service: &Service) -> bool {
     service.name == KEY_SERVICE && (service.label(KEY).is_some() || service.label(KEEP).is_some())
 }
@@ -77,8 +78,9 @@ impl Docker {
         self.post_body(&what, &switch.revision, spec.to_string(), &UpdateCredentials::Stored, "").await.map(drop)
     }
 
-    /// Creates the key service unless it exists, and returns how many releases each group keeps. Returns `None` if a
-    /// service without a valid key has the same name.
+    /// Enables releases (encrypted snapshots of a group's specs) by creating the service that holds their encryption
+    /// key, unless it exists. Returns how many releases each group keeps, or `None` if a service without a valid key
+    /// already has that name.
     ///
     /// Service names are unique, so if two operators do this at once, one creates the key and both use it.
     pub async fn enable_releases(&self, keep: Option<usize>) -> Result<Option<usize>, DockerError> {
@@ -108,7 +110,8 @@ impl Docker {
         Ok(Some(keep.unwrap_or(switch.keep)))
     }
 
-    /// Prevents new releases from reusing `number`, because someone may have written that number down.
+    /// Ensures that the group's future releases get numbers above `number`. Someone may have noted that number, so it
+    /// must never refer to a different snapshot.
     pub async fn retire_release_number(&self, group: &GroupKey, number: u64) -> Result<(), DockerError> {
         if let Some(switch) = self.release_switch().await?
             && switch.dropped(group) < number

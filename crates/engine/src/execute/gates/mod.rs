@@ -59,8 +59,8 @@ enum GateVerdict {
     Pass,
     Wait(GateWait),
     Fail(Problem),
-    /// Stops the change and shows this text. An operator who continues accepts the concern. If there is no concern, the
-    /// gate is consulted again.
+    /// Stops the change and asks the operator, showing this text. Continuing accepts the given risk, so the question is
+    /// not repeated. If no risk is given, the gate is consulted again when the change continues.
     Ask(Option<ChangeRisk>, String),
     /// Keeps the step waiting, without ever counting as stuck.
     Hold,
@@ -75,8 +75,8 @@ type Ruled<T = GateVerdict> = Result<T, LeaseLost>;
 /// A check on a step. Each hook passes by default, so a gate implements only the hooks that it needs.
 #[async_trait]
 trait Gate: Send + Sync {
-    /// Called before the owner starts any new step of the change, for work such as pulling images. Returns true if the
-    /// change may proceed.
+    /// Called before the executor starts any new step of the change, for work such as pulling images. Returns true if
+    /// the change may proceed.
     async fn prepare(&self, _: &mut ChangeRun, _: Turn<'_>) -> Ruled<bool> {
         Ok(true)
     }
@@ -87,13 +87,15 @@ trait Gate: Send + Sync {
         Ok(GateVerdict::Pass)
     }
 
-    /// Called at each reading of the step's service, whatever the verdict so far. Never called for a step on a node.
+    /// Called each time the step's service and tasks are polled during the rollout, however the rollout is going. Never
+    /// called for a step on a node.
     async fn after(&mut self, _: &mut ChangeRun, _: &mut Watch<'_>, _: &mut GateReading<'_>) -> Ruled {
         Ok(GateVerdict::Pass)
     }
 
-    /// Called during a takeover to handle the state that the previous owner left in the ticket, before the takeover's
-    /// order is applied.
+    /// Called when this process takes over an unfinished change, to handle what the previous process left in the
+    /// change's ticket (its progress in the journal). Runs before the operator's choice, such as a rollback, takes
+    /// effect.
     async fn take_over(&self, _: &mut ChangeRun, _: Turn<'_>, _ticket: &ChangeTicket) -> Ruled<()> {
         Ok(())
     }
@@ -118,7 +120,8 @@ fn gate(planned: &PlannedGate) -> Box<dyn Gate> {
 pub(super) struct GateReading<'a> {
     pub revision: &'a ServiceRevision,
     pub look: ServiceObservation<'a>,
-    /// The verdict on the service's tasks, unless an earlier gate has replaced it with its own wait.
+    /// Whether the rollout has succeeded, has failed or is pending. It starts as the verdict on the service's tasks,
+    /// but an earlier gate may have changed it to pending.
     pub verdict: Convergence,
     pub proof: Proof,
 }
@@ -128,7 +131,8 @@ pub(super) struct GateReading<'a> {
 pub(super) struct Proof {
     /// The probe results of the new tasks, followed by those of a few old tasks for comparison.
     answers: [Vec<ProbeAnswer>; 2],
-    /// True if a gate passed without being able to judge the new tasks. Only an operator can then release a canary.
+    /// True if a gate passed without being able to judge the new tasks. A canary then does not continue automatically,
+    /// but waits for the operator.
     is_undecided: bool,
     pub is_probed: bool,
     /// True if the command in the `pinnace.ready` label succeeded.
@@ -181,8 +185,9 @@ impl Gates {
         Ok(None)
     }
 
-    /// Passes a reading through all gates, which may change its verdict. `Err(Some(_))` ends the watch, and `Err(None)`
-    /// means to ignore the verdict and read again.
+    /// Shows the latest poll of the step's service to each gate in turn. A gate that is still waiting changes
+    /// `sight.verdict` to pending. `Err(Some(_))` ends the wait for the rollout, and `Err(None)` tells the caller to
+    /// ignore the verdict and poll again.
     pub(super) async fn after(
         &mut self,
         run: &mut ChangeRun,

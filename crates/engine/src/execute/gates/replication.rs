@@ -64,8 +64,8 @@ impl ReplicationGate {
         self.seen.insert((run.now(), seen)).1.clone()
     }
 
-    /// Fails the finished steps that gave other instances of the same db node a new image. Returns true if there were
-    /// any.
+    /// Fails the finished steps that gave other instances of the same pgEdge db node a new image. Returns true if there
+    /// were any.
     ///
     /// Those steps passed only because a broken build does not show its replication problem until it runs as the
     /// primary.

@@ -51,7 +51,7 @@ pub struct ClusterList {
     cache: RowCache,
     /// True if nothing changed since the rows were built.
     is_current: bool,
-    /// True if the cluster has not changed since its drifted services were last determined.
+    /// True if the list of drifted services (those that do not run their pinned image) is up to date.
     is_counted: bool,
     /// True if the cursor has been on one of the cluster's rows. The cluster then stays unfolded, so that other rows do
     /// not move.
@@ -182,8 +182,8 @@ pub(crate) fn activate(model: &mut Model, fleet: &mut FleetState, cluster: Clust
     model.active = cluster;
 }
 
-/// Activates the cluster `shown`, which belongs to a screen that is open on top of the fleet screen. Pass `None` once
-/// no such screen is open, to restore the earlier cluster and row.
+/// Keeps the active cluster in step with a screen that is open on top of the fleet screen. `shown` is that screen's
+/// cluster. Pass `None` once no such screen is open, to restore the earlier cluster and row.
 pub(crate) fn follow_screen(model: &mut Model, fleet: &mut FleetState, shown: Option<ClusterId>) {
     if let Some(cluster) = shown {
         if cluster == model.active {
@@ -558,7 +558,7 @@ pub(crate) fn rows_on<'a>(model: &'a Model, fleet: &'a FleetState, lines: Range<
     found
 }
 
-/// Adds up the rows from index `start` to the end of the combined list of all shown clusters.
+/// Returns the totals of the rows from index `start` onwards, in the combined list of all shown clusters.
 pub(crate) fn totals_from(model: &Model, fleet: &FleetState, start: usize) -> RowTotals {
     let (mut sum, mut place) = (RowTotals::default(), 0);
     for (_, list, places) in placed_parts(model, fleet) {

@@ -176,8 +176,8 @@ impl HistoryState {
         Selection { image: Some(image), ..selection }
     }
 
-    /// Creates the screen with its previous filter. The cursor starts on the newest change or deploy of the group
-    /// `newest_of`, or else of the whole cluster.
+    /// Creates the history screen, restoring the filter from its last use. The cursor starts on the newest change or
+    /// deploy of the group `newest_of`, or else of the whole cluster.
     pub fn new(model: &Model, cluster: ClusterId, span: HistoryScope, newest_of: Option<GroupKey>) -> Self {
         let kept = filter_name(&span).and_then(|name| model.filters.get(&(cluster, name)));
         let filter = kept.map(|text| TextFilter::read(text)).unwrap_or_default();
@@ -408,7 +408,8 @@ impl Screen for HistoryState {
     }
 }
 
-/// Gives the pane a fixed height for a description, a reason and a cause, and the remaining lines to the list.
+/// Splits the screen between the list and the pane. The pane has a fixed height that fits an entry's description,
+/// reason and cause.
 fn panes(model: &Model) -> Panes {
     const PANE_LINES: u16 = 4;
     Panes::with_pane_of(model.body(), PANE_LINES)

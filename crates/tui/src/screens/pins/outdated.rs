@@ -37,12 +37,13 @@ const HISTORIES: usize = 20;
 pub(crate) const ACTIONS: &[Action] =
     &[Action::Open, Action::Plan, Action::Edit, Action::Mark, Action::MarkAll, Action::Details];
 
-/// Which updates the screen marks automatically. These marks change as the registries answer.
+/// Which image updates the screen selects without the operator's help. The selection changes as the registries answer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum AutomaticMarks {
     /// The updates that `pinnace refresh` would apply.
     Unattended,
-    /// Also the fixes and rebuilds that `pinnace refresh` skips because their plans have a warning.
+    /// The updates that `pinnace refresh` would apply, plus the bug-fix versions and rebuilt images that it skips
+    /// because their plans have a warning.
     All,
     None,
 }
@@ -51,8 +52,8 @@ enum AutomaticMarks {
 pub struct OutdatedState {
     table: PinTable,
     summary: String,
-    /// The unanswered queries for all services. Until the queried change records are read, the screen may offer an
-    /// image that was rolled back.
+    /// The unanswered queries for all services. They include reads of earlier changes from the journal, so until they
+    /// are answered, the screen may offer an image that was rolled back.
     wants: BTreeSet<FactQuery>,
     /// The queries for the build dates of commit tags, and of tags that have a new digest.
     dates: BTreeSet<FactQuery>,
@@ -145,8 +146,8 @@ impl OutdatedState {
         }
     }
 
-    /// Marks the rows that a refresh would update, and unmarks the others. Rows that the operator set by hand are left
-    /// alone.
+    /// Marks the rows of the automatically chosen updates, and unmarks the others. Rows that the operator marked or
+    /// unmarked by hand are left alone.
     fn mark_choice(&mut self, model: &Model) {
         for row in self.table.rows.clone() {
             let Some(service) = row.services.first().filter(|service| !self.own_marks.contains(*service)) else {

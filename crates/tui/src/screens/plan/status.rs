@@ -62,7 +62,7 @@ fn silent_cluster(model: &Model, screen: &PlanState) -> Option<String> {
     Some(clean(clusters.find(|cluster| matches!(cluster.world.link, ConnectionState::Lost { .. }))?.title()))
 }
 
-/// Describes what an incomplete plan waits for.
+/// Describes the lookup that a plan is still waiting for, such as `Reading signatures …`.
 fn waits(screen: &PlanState) -> String {
     let wants = screen.queries();
     let images: Vec<String> = wants

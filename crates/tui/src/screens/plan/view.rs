@@ -93,8 +93,8 @@ pub(super) fn finding_places(model: &Model, screen: &PlanState) -> Vec<StepPlace
     PlanPane::new(model, screen, false).findings
 }
 
-/// Returns how many warnings have been visible so far, counted from the first, and the position of the first unseen
-/// warning.
+/// Returns how many of the plan's warnings the operator has seen, and the position of the first unseen warning.
+/// Warnings count as seen only in order, so the count stops at the first one that has never been on screen.
 pub(super) fn read_warnings(model: &Model, screen: &PlanState) -> (usize, Option<StepPlace>) {
     let PlanPage { pane, page: ChangePage { panes, .. }, .. } = PlanPage::new(model, screen);
     let in_view = pane.top(&panes)..pane.top(&panes) + panes.pane_lines();

@@ -7,7 +7,8 @@ use crate::swarm::Node;
 pub(in crate::diagnosis::cause) struct PlacementFacts<'a> {
     /// The down or drained nodes whose tasks of this service are not running anywhere else.
     pub left: Vec<&'a Node>,
-    /// The node that a new task had to leave, if that made Docker pause the update.
+    /// The node to blame for a paused update: Docker paused the update because one of the new tasks had to leave this
+    /// node.
     pub paused_by: Option<&'a Node>,
     pub lacks_node: bool,
     /// The restart policy's maximum number of attempts, if Docker has reached it.

@@ -9,19 +9,21 @@ use crate::image::registry::{Build, FactQuery, Facts};
 use crate::reference::ImageRef;
 use crate::reference::commit::{CommitForm, commit_in, names_version};
 
-/// How many build times a sample reads, in addition to those of the images that ran and of the visible rows.
+/// How many commit tags have their build time read when pinnace only samples a repository. Images that have run, and
+/// images in visible rows, are read in addition.
 const SAMPLE: usize = 30;
 /// The maximum number of build times that are read by default for one repository. The cache on disk holds only slightly
 /// more.
 const UNASKED: usize = 1000;
 
-/// How many commit tags to read build times for, at a registry that reports no pull limit.
+/// How many commit tags to look up in a registry that reports no pull limit. A commit id has no order, so such tags can
+/// only be sorted by reading each image's build time.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum DateReach {
     None,
     Sample,
-    /// Read up to 1,000 build times, or only a sample from Docker Hub, whose mirrors hide that each lookup counts as a
-    /// pull.
+    /// Read up to 1,000 build times. For Docker Hub, read only a sample, because each lookup counts towards the pull
+    /// limit even if a mirror does not report that limit.
     #[default]
     Usual,
     All,
@@ -82,7 +84,8 @@ impl CommitTags {
         Build::queries(self.references.iter().take(most).map(String::as_str), facts)
     }
 
-    /// Returns the cheapest query that reveals whether the registry limits pulls. `None` if no such query is needed.
+    /// Returns a digest query for the first tag, as the cheapest way to learn whether the registry limits pulls.
+    /// Returns `None` if no such query is needed, for example because the registry has already answered.
     pub(crate) fn probe(&self, facts: &Facts) -> Option<FactQuery> {
         let first = self.references.first().filter(|text| !facts.head(text).answered())?;
         let is_known = facts.has_heard(&ImageRef::parse(first).ok()?.host) || facts.is_listed_locally(&self.repository);

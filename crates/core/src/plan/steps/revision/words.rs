@@ -4,8 +4,8 @@ use crate::plan::PlannedPart;
 use crate::text::sanitize::clean;
 
 impl PlannedPart {
-    /// Describes what the rollback does with the part: `restored`, `removed`, `stays`, or why the part cannot be
-    /// restored.
+    /// Describes what a rollback does with this part of the spec, such as an environment variable: `restored`,
+    /// `removed`, `stays`, or why the part cannot be restored.
     pub fn fate(&self) -> String {
         match (&self.obstacle, self.is_taken) {
             (Some(why), _) => format!("cannot be restored: {}", clean(why)),

@@ -23,7 +23,8 @@ pub(super) fn check_hosts(managed: &ManagedDatabase) -> Result<(), Problem> {
     Err(Problem::new(why + ", and an update needs all hosts", "start that server again; " + direct()))
 }
 
-/// Refuses requests that would leave or put an image in the database spec while a service is failing with that image.
+/// Refuses to send the control plane a database spec that contains an image with which a service is failing. This
+/// applies even if the spec already has that image.
 pub(super) fn check_failing(
     input: &Inputs<'_>,
     targets: &DatabaseTargets,
@@ -39,9 +40,11 @@ pub(super) fn check_failing(
     Err(Problem::new(why, "fix the service first, or roll back with " + Command::rollback(&input.group.to_string())))
 }
 
-/// Warns if the control plane's next task may deploy the image of a failed update again, before deploying the new
-/// image. There is no such risk if the failure only affected the instance that the control plane updates first, which
-/// is a replica if the db node has any.
+/// Warns that the control plane's last update failed, so its next task may deploy the failed image again before the new
+/// image.
+///
+/// There is no such risk if only one db node failed, and only in the instances that the control plane updates first:
+/// the replicas, or the primary if there are no replicas.
 pub(super) fn note_retry(input: &Inputs<'_>, draft: &mut Draft<'_>, managed: &ManagedDatabase) {
     let Some(failed) = &managed.failed else { return };
     let db_nodes = failed_db_nodes(managed);
@@ -84,7 +87,8 @@ pub(super) fn note_others(input: &Inputs<'_>, draft: &mut Draft<'_>, targets: &D
     }
 }
 
-/// Explains why the database spec has to pin the manifest's image, although the operator asked for no pin.
+/// Explains why the database spec gets a pin although the operator asked for none: without the pin, the control plane
+/// would deploy a different image than the planned one.
 pub(super) fn needed_pin(input: &Inputs<'_>, targets: &DatabaseTargets) -> Option<Finding> {
     let mut wanted = targets.parts.values().map(|target| &target.wanted);
     let (runs, earlier) = wanted.find_map(|entry| Some((short(&entry.runs), short(entry.prevents.as_ref()?))))?;
@@ -93,10 +97,11 @@ pub(super) fn needed_pin(input: &Inputs<'_>, targets: &DatabaseTargets) -> Optio
     Some(input.finding(Severity::Info, Code::PinStays, message).hint(hint))
 }
 
-/// Checks that the database spec can be sent back without losing the settings that the control plane does not return.
+/// Checks that sending the database spec back to the control plane loses nothing. The control plane omits some settings
+/// when the spec is read, so these may have to come from the operator's spec file.
 ///
-/// Returns `None` if the spec is complete, possibly with help from a spec file. Otherwise returns the image with which
-/// the `/upgrade` endpoint makes the same change, or an error if there is no such image.
+/// Returns `None` if the spec is safe to send. Otherwise, returns an image with which the control plane's `/upgrade`
+/// endpoint can make the same change, or an error if there is no such image.
 pub(super) fn check_spec_is_complete(
     input: &Inputs<'_>,
     draft: &mut Draft<'_>,

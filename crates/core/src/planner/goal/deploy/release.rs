@@ -23,7 +23,8 @@ use crate::timeline::Workload;
 /// The maximum number of services or job runs that one finding lists by name.
 const NAMED: usize = 10;
 
-/// Adds the findings about restoring a release, and returns the names of the release's services that are not restored.
+/// Adds the findings for a plan that restores a release (a stored snapshot of a group's specs), such as a secret that
+/// no longer exists. Returns the names of the release's services that are not restored.
 pub(super) fn explain(
     input: &Inputs<'_>,
     draft: &mut Draft<'_>,
@@ -96,8 +97,8 @@ pub(super) fn explain(
     left_out
 }
 
-/// Warns about problems with a service's spec that appeared after release `number` was stored, such as a changed
-/// password or a crash loop.
+/// Warns if the spec stored in release `number` may no longer work, because a password has changed since then, or
+/// because the service later went into a crash loop with that spec.
 fn doubts(input: &Inputs<'_>, proposed: &ProposedService, number: u64) -> Vec<Finding> {
     let service = &proposed.after;
     let releases = input.world.releases(input.group);
@@ -120,8 +121,9 @@ fn doubts(input: &Inputs<'_>, proposed: &ProposedService, number: u64) -> Vec<Fi
     found
 }
 
-/// Adds the release's age to each step that changes a service. Also orders the networks that need a new subnet after
-/// the other networks, so that a new subnet cannot clash with a subnet that is about to be restored.
+/// Completes the steps that restore a stored release. Each step that changes a service gets a note with the release's
+/// age. Networks that need a new subnet are created last among the networks, so that they cannot take a subnet that
+/// another network is about to get back.
 pub(super) fn finish_steps(input: &Inputs<'_>, draft: &mut Draft<'_>, restored: &ProposedRelease) {
     draft
         .steps
@@ -141,8 +143,8 @@ pub(super) fn undoes_rollback(input: &Inputs<'_>, service: &Service, proposed: &
         || returned::brought_back(world, group, service, image, &proposed.content).is_some()
 }
 
-/// Returns how fast a restore replaces the tasks of a long-running service, which is the same as for any rollback.
-/// `None` if no task restarts, or if a canary is used, because a canary has its own update policies.
+/// Returns how fast a long-running service's tasks are replaced when a stored release is restored. The pace is that of
+/// any other rollback. Returns `None` if no task restarts, or with a canary, which has its own update policies.
 pub(super) fn pace(input: &Inputs<'_>, service: &Service, after: &Service, effect: TaskImpact) -> Option<Pace> {
     let care = &input.options.care;
     if effect.restarts == 0 || care.canary.or(care.canary_for).is_some() {

@@ -116,8 +116,8 @@ fn describe_passed<'p, 'a: 'p>(
     all
 }
 
-/// Reports any deploy after `change` that the draft's last step also undoes, although the operator only asked to undo
-/// `change`.
+/// Adds a finding if rolling back `change` also undoes a later deploy of the service. Call this right after adding the
+/// service's step, which must be the draft's last step.
 pub(super) fn name_later_deploy(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Service, change: &ChangeId) {
     let past = input.past(service);
     let Some(later) = past.deploy_in_effect_after(change) else { return };

@@ -85,7 +85,8 @@ impl DatabaseSpec {
     }
 }
 
-/// What the operator's spec file added to a spec that was read from the control plane.
+/// The values that were restored from the operator's spec file, because pgEdge's control plane omits or rounds them
+/// when a database spec is read.
 #[derive(Clone, Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 pub struct SpecCompletion {
     /// The names of the values that were taken from the spec file, never the values themselves.

@@ -74,8 +74,8 @@ impl ImageLayout {
         }
     }
 
-    /// Sets the database's image pin, and also its version if all db nodes share one. The effective image and version
-    /// of each db node stay the same.
+    /// Sets the database-wide image pin. If all db nodes have the same PostgreSQL version, that becomes the
+    /// database-wide version. Each db node keeps its effective image and version, through an override where necessary.
     pub(crate) fn set_database(&mut self, image: Option<String>) {
         let before = self.clone();
         let mut versions = before.nodes.keys().map(|name| before.of_node(name).1);
@@ -105,8 +105,8 @@ impl ImageLayout {
         (Version::parse(own)? < Version::parse(&self.postgres_version)?).then_some(own)
     }
 
-    /// Lists the db nodes with a version override, if that override or the database's version has changed since the
-    /// `earlier` layout.
+    /// Lists the db nodes that set their own PostgreSQL version, and whose version has changed since the `earlier`
+    /// layout. If the database-wide version has changed, lists all db nodes that set their own.
     pub(crate) fn versions_since<'a>(&'a self, earlier: &Self) -> Vec<&'a String> {
         let is_upgraded = self.postgres_version != earlier.postgres_version;
         let is_news = |(name, node): &(&String, &NodeLayout)| {

@@ -51,7 +51,7 @@ enum ControlPlaneTaskState {
     Completed,
     /// The task failed. Holds the index of the affected step, and the reason.
     Failed(usize, Problem),
-    /// A step has failed, so the others are no longer watched.
+    /// pinnace has stopped watching the task, because one of the request's steps has failed.
     Abandoned,
 }
 
@@ -117,14 +117,15 @@ struct RequestedServiceWatch<'a> {
     image: ImageStep,
     /// The ids of the Docker tasks from before the request. `None` if another process sent the request.
     known: Option<BTreeSet<String>>,
-    /// The state of the usual image watch. `None` until the control plane has updated the service.
+    /// The state that is kept while the service's rollout is watched, as for any other image update. `None` until the
+    /// control plane has updated the service.
     memory: Option<ImageMemory>,
     has_converged: bool,
 }
 
 impl RequestedServiceWatch<'_> {
-    /// True once the control plane has finished with the service's spec. Fails if the resulting image is not the
-    /// planned one.
+    /// True once the control plane has updated the service's spec, or has ended its task without needing to. `is_open`
+    /// says whether that task is still running. Fails if the resulting image is not the planned one.
     fn has_arrived(
         &mut self,
         run: &mut ChangeRun,

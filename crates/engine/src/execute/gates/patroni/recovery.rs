@@ -29,7 +29,8 @@ const FAILING: u32 = 3;
 /// The progress of a restarted member towards replicating again.
 #[derive(Default)]
 pub(super) struct MemberRecovery {
-    /// When the member last made progress. The stuck limit applies once to starting, and again to catching up.
+    /// When the member last made progress. This is reset once its task is up and whenever its lag reaches a new low, so
+    /// starting and catching up each get the full `--stuck` time.
     since: Option<Duration>,
     /// The primary's WAL position at the last check.
     mark: Option<u64>,
@@ -102,7 +103,8 @@ impl PatroniGate {
         Ok(GateVerdict::Fail(lack.causing(&format!("not ready after {}", span(run.options.stuck)))))
     }
 
-    /// Checks a restarted member once. Returns a ruling if the wait is over; otherwise records what is still wrong.
+    /// Asks Patroni once whether a restarted member works again. Returns the gate's verdict if the wait is over.
+    /// Otherwise stores what is still wrong, and returns `None`.
     async fn look(&mut self, run: &mut ChangeRun, watch: &mut Watch<'_>) -> Result<Option<GateVerdict>, LeaseLost> {
         let is_waived =
             self.rule.is_blind || run.progress.answered.contains(&ChangeRisk::WithoutPatroni(watch.turn.at));
@@ -161,8 +163,9 @@ impl PatroniGate {
         }
     }
 
-    /// Ends the wait for a member that cannot replicate because the leader is failing. Applies only if this change
-    /// updated that leader or is about to roll it back.
+    /// Ends the wait for a member that cannot replicate because the Patroni leader is failing. The step fails if this
+    /// change updated the leader, and passes if the leader is still to be rolled back. Otherwise returns `None`, and
+    /// the wait continues.
     async fn behind_failing_leader(
         &mut self,
         run: &mut ChangeRun,

@@ -298,8 +298,8 @@ impl<'a> ListedGroup<'a> {
         self.summary.class == Urgency::Healthy
     }
 
-    /// Returns the group's sort key: the most urgent group first, then the largest loss, then a cause before its
-    /// victims, then the name.
+    /// Returns the group's sort key. The most urgent groups come first, and among those the groups with the worst
+    /// outage. Next, a group that causes problems comes before one that only suffers from them. The name breaks ties.
     pub(super) fn place(&self) -> (Urgency, ServiceLoss, bool, &'a str, &'a GroupKey) {
         let is_blamed = self.summary.breaks_other_groups || self.summary.has_own_errors;
         (self.summary.class, self.summary.loss, !is_blamed, &self.key.name, self.key)
@@ -382,7 +382,7 @@ pub struct RowCache {
     since: Time,
     /// True if the rows were built for a flat list, where each row names its group and cluster.
     is_flat: bool,
-    /// True if the last pass left some rows out of date.
+    /// True if the last rebuild reached its limit, and left some off-screen rows out of date.
     is_behind: bool,
     /// The number of rows built so far, for tests.
     built: usize,
@@ -457,8 +457,8 @@ impl RowCache {
         self.built
     }
 
-    /// Starts a pass of building rows, and limits how many off-screen services the pass may rebuild. The limit is 0 if
-    /// `is_awaited` is true, which means that the operator is waiting for a frame.
+    /// Prepares the cache for one rebuild of the list, and limits how many off-screen services get new rows in that
+    /// rebuild. If the operator is waiting for a frame (`is_awaited`), none do.
     ///
     /// Clears the cache if it has expired, or if the list switched to or from the flat view.
     pub(crate) fn begin(&mut self, now: Time, is_flat: bool, is_awaited: bool, in_view: HashSet<GroupKey>) {

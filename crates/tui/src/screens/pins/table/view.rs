@@ -45,8 +45,8 @@ const IN_SPEC: &str = " (spec)";
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum NewestPlace {
     Column,
-    /// In the check column, if the row has no check result to show. In the pin column, the update could be mistaken for
-    /// a pin.
+    /// The update is shown in the check column, if the row has no check result. The pin column is not used, because the
+    /// update could be mistaken for a pin there.
     EmptyCheck,
 }
 
@@ -85,8 +85,8 @@ pub(crate) fn finding_counts(table: &PinTable) -> Vec<(StyleRole, String)> {
     parts
 }
 
-/// Returns the widths of the name, running tag and pin columns. The refresh screen gains rows as registries answer, so
-/// it reserves room for every service.
+/// Returns the widths of the name, running tag and pin columns. A table of all groups' updates gains rows as registries
+/// answer, so its columns are wide enough for every service from the start.
 fn widths(model: &Model, table: &PinTable) -> [usize; 3] {
     let ClusterState { world, widest, .. } = &model.clusters[table.cluster];
     if table.is_of_all_groups {
