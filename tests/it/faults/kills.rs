@@ -66,12 +66,17 @@ impl Images {
 /// Applies the change through a proxy, which may kill the program.
 fn apply(proxy: &Proxy, group: &Group, images: &Images) -> Option<i32> {
     let pins = images.pins();
-    let mut args = vec!["apply", &group.name, "--settle", "0"];
+    // Other cases roll back the same image in their own stacks at the same time.
+    let mut args = vec!["apply", &group.name, "--settle", "0", "--ack=fails-elsewhere"];
     args.extend(pins.iter().map(String::as_str));
     let program = Program::new(&proxy.socket());
     let running = program.start(&args);
     proxy.may_kill(&running);
-    running.end().code
+    let said = running.end();
+    if said.code.is_some_and(|code| code != 0) {
+        println!("{said:#?}");
+    }
+    said.code
 }
 
 /// Returns the services whose update was accepted, in order, with the image of each update.

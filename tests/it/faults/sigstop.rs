@@ -43,7 +43,9 @@ const MEMBERS: [&str; 3] = ["a", "b", "c"];
 fn start(proxy: &Proxy, group: &Group, images: &Images) -> crate::lab::Running {
     let pins = MEMBERS.map(|member| format!("{member}={}", images.new.text));
     let pinned = pins.iter().flat_map(|pin| ["--pin", pin]);
-    let args: Vec<&str> = ["apply", &group.name, "--settle", "0"].into_iter().chain(pinned).collect();
+    // Other cases roll back the same image in their own stacks at the same time.
+    let args: Vec<&str> =
+        ["apply", &group.name, "--settle", "0", "--ack=fails-elsewhere"].into_iter().chain(pinned).collect();
     let running = Program::new(&proxy.socket()).start(&args);
     proxy.may_kill(&running);
     running
