@@ -94,7 +94,8 @@ impl JournalPlace {
         }
     }
 
-    /// Returns a repair that keeps the entry, with the commands that let an operator inspect and remove it.
+    /// Leaves a faulty entry for the operator to deal with. The advice starts with `what`, and names the commands that
+    /// inspect and remove the entry.
     fn by_hand(&self, entry: &str, what: &str) -> JournalRepair {
         let look = match self {
             Self::Swarm => format!("`docker config inspect {entry}`"),

@@ -65,8 +65,8 @@ pub struct ServiceRevision {
     /// The JSON text of the spec, with the service's own update policy. `spec` is the parsed form.
     pub(super) raw: String,
     pub(super) spec: Value,
-    /// The JSON text of the spec that is stored in the swarm, if that spec has a temporary update policy and so differs
-    /// from `raw`.
+    /// The JSON text of the spec as Docker has it, if pinnace has replaced the service's update policy for the duration
+    /// of a change. `raw` then holds the same spec with the service's own policy.
     pub(super) paced: Option<String>,
     /// The JSON text of the service's `PreviousSpec`.
     pub(super) previous: Option<String>,

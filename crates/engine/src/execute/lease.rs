@@ -45,7 +45,8 @@ pub struct LeaseStatus {
     pub sent: Duration,
     /// Why the lease ended, either by takeover or by a write that never succeeded. `None` while the lease is held.
     pub lost: Option<LeaseLost>,
-    /// The boot-clock time at which the current ticket write began, or `None` if no write is in progress.
+    /// When the pending write of the change's progress to the journal began, by the boot clock; `None` if no write is
+    /// pending.
     pub hangs_since: Option<Duration>,
 }
 

@@ -53,7 +53,7 @@ pub(crate) struct Counted {
     /// True if the read reached the end of the log.
     is_over: bool,
     has_start: bool,
-    /// Set by [`TaskLogReader::back_to`] if the allowance ran out before the read reached the requested time.
+    /// True if [`TaskLogReader::back_to`] reached its limit of lines or bytes before it reached the requested time.
     pub is_cut: bool,
 }
 

@@ -236,7 +236,8 @@ fn resolve_for(state: &State, selection: &Selection<'_>, action: Action) -> Reso
     }
 }
 
-/// Resolves an action on the top screen, regardless of an open dialog.
+/// Returns what an action would do on the top screen, or why the action is unavailable there. An open dialog is
+/// ignored.
 fn resolve_on_screen(state: &State, selection: &Selection<'_>, action: Action) -> Resolution {
     match action {
         _ if !carries_out(state.screen_context(), action) => Err(Unavailable::NotHere),

@@ -173,7 +173,8 @@ impl ClusterSign {
         (symbols::role(self.condition), format!("{} {}", self.condition.sign(), self.words).trim_end().to_owned())
     }
 
-    /// Returns a compact status, such as `✖3`. A status without a service count keeps its description.
+    /// Returns the sign and the number of affected services, such as `✖3`. If the number is 0, returns the full text
+    /// instead.
     pub(crate) fn brief(&self) -> (StyleRole, String) {
         let (role, text) = self.text();
         (role, if self.count > 0 { format!("{}{}", self.condition.sign(), self.count) } else { text })

@@ -274,8 +274,8 @@ impl ChooserState {
             || matches!(&choice.source, ChoiceSource::Revision(revision) if !revision.is_now)
     }
 
-    /// Returns one goal per group that pins `image`. A service from a different repository gets the same tag in its own
-    /// repository.
+    /// Returns the goals that pin `image` for the selected service and for the `others`, with one goal for each of
+    /// their groups. A service from a different repository gets the same tag in its own repository.
     fn updates(&self, model: &Model, others: &[PinTarget], image: &str) -> Vec<(ClusterId, Goal)> {
         let tag = ImageRef::parse(image).ok().and_then(|image| image.tag);
         let mut edits: BTreeMap<(ClusterId, GroupKey), Vec<_>> = BTreeMap::new();

@@ -21,7 +21,8 @@ fn choice_name(step: &Step, part: &PlannedPart) -> String {
 }
 
 impl PlanState {
-    /// Returns the part of a rollback under the cursor, together with its step.
+    /// Returns the spec field under the cursor, such as an environment variable that a rollback would restore, and the
+    /// step that edits the field's service.
     pub(super) fn chosen_part(&self) -> Option<(&Step, &PlannedPart)> {
         let step = self.shown.plan.steps.get(self.at)?;
         Some((step, step.parts().get(self.part?)?))

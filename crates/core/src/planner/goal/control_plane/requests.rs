@@ -27,10 +27,12 @@ fn put(layout: &mut ImageLayout, part: &DatabasePart, entry: &ImageSetting, aske
     }
 }
 
-/// Returns the requests to send to the control plane, in order. `order` is the operator's preferred order.
+/// Splits the update of a pgEdge database into requests to its control plane. Each request gives new images to some of
+/// the database's db nodes and supporting services, while the others keep their running images. `order` is the order in
+/// which the operator wants them updated.
 ///
-/// The first request also covers every db node or service that is broken or keeps its image. All other parts stay on
-/// their running images until their own request. The last request sets the database-wide pin.
+/// The first request also includes every db node or service that is broken or needs no new image. The last request sets
+/// the database-wide image.
 pub(super) fn requests(
     managed: &ManagedDatabase,
     targets: &DatabaseTargets,

@@ -51,8 +51,9 @@ impl DatabaseSpec {
         secrets.chain(key).chain(self.is_rounded().then(|| "the exact `memory`".to_owned())).collect()
     }
 
-    /// Restores omitted and rounded values from the operator's `file`, which holds a complete spec or a request that
-    /// contains one.
+    /// Restores the values that the control plane omits or rounds when it returns a spec. They are taken from the
+    /// operator's `file`, which holds a complete spec or a request that contains one. `keeps_secrets` is true if this
+    /// control plane preserves the secrets that an update omits.
     ///
     /// # Errors
     /// Fails if the file lacks a part of the spec, or disagrees with the current spec.

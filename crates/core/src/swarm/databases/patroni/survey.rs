@@ -41,7 +41,8 @@ impl SurveySource {
 pub struct PatroniCluster {
     /// Patroni's name for the cluster; empty if no member responded.
     pub scope: String,
-    /// The db node that this cluster forms; `None` outside a pgEdge database.
+    /// In a pgEdge database, each Patroni cluster serves as one logical "db node". This is the name of that db node;
+    /// `None` outside such a database.
     pub db_node: Option<String>,
     /// True if at least one member's API responded. Otherwise everything here comes from logs.
     pub has_answered: bool,
