@@ -1,6 +1,7 @@
 """Writes ten times a second to etcd or to Redis until SIGTERM; then prints how many writes were acknowledged, failed, and were lost."""
 import base64
 import contextlib
+import http.client
 import itertools
 import json
 import signal
@@ -13,7 +14,7 @@ from typing import Any
 import redis.sentinel
 
 NODES = (1, 2, 3)
-FAULTS = (OSError, redis.RedisError)
+FAULTS = (OSError, http.client.HTTPException, redis.RedisError)
 
 
 class Etcd:
@@ -75,6 +76,14 @@ def await_whole() -> None:
         time.sleep(0.5)
 
 
+def await_stored() -> set[int]:
+    """Waits until a member returns the stored writes. A whole cluster may still be electing its leader."""
+    while True:
+        with contextlib.suppress(*FAULTS):
+            return Client().stored()
+        time.sleep(0.5)
+
+
 def watch() -> None:
     while not stopped.wait(0.5):
         seen.append(Client.members())
@@ -95,4 +104,4 @@ while not stopped.is_set():
         client, failed = None, failed + max(1, round((time.time() - began) * 10))
     stopped.wait(began + 0.1 - time.time())
 await_whole()
-print(json.dumps({"acknowledged": len(acknowledged), "failed": failed, "lost": len(acknowledged - Client().stored()), "fewest_members": min(seen)}))
+print(json.dumps({"acknowledged": len(acknowledged), "failed": failed, "lost": len(acknowledged - await_stored()), "fewest_members": min(seen)}))

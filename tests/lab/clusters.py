@@ -91,6 +91,9 @@ def write(kind: str, stack: str) -> None:
 
 def count(_kind: str, stack: str) -> dict[str, Any]:
     docker("stop", "-t", "120", f"{stack}-writer")
+    code = docker("wait", f"{stack}-writer").strip()
+    if code != "0":
+        raise SystemExit(f"the writer exited with {code}; 137 means that the cluster was not whole within 120 s")
     counted: dict[str, Any] = json.loads(docker("logs", f"{stack}-writer").splitlines()[-1])
     docker("rm", f"{stack}-writer")
     return counted
