@@ -6,6 +6,7 @@
 //! - Texts with the same style are written consecutively, regardless of their position, if that takes fewer bytes.
 //! - The cursor skips unchanged cells with a relative move or a column number. A short gap is rewritten instead, if
 //!   that takes fewer bytes.
+//! - Many blanks at the end of a text are erased instead of written, if they have the default background.
 //! - Colours match the terminal's colour depth: no codes without colour support, and the oldest codes for sixteen
 //!   colours.
 
@@ -17,6 +18,9 @@ use pinnace_tui::wrap::width;
 
 /// The maximum number of unchanged cells that are rewritten instead of skipped with a cursor move.
 const GAP: u16 = 3;
+/// The minimum number of blanks that are erased instead of written. Erasing them and moving past them takes up to 12
+/// bytes.
+const ERASED: u16 = 12;
 /// The modifiers that are visible on a blank cell.
 const ON_BLANKS: Modifier = Modifier::UNDERLINED.union(Modifier::REVERSED).union(Modifier::CROSSED_OUT);
 /// Each SGR code that turns modifiers off, with the modifiers that it affects.
@@ -277,15 +281,31 @@ impl FrameText {
                 }
                 _ => run.style,
             });
-            frame.out.push_str(&run.text);
-            // Some terminals draw non-ASCII characters wider than expected, so the column is certain only after ASCII
-            // text.
-            frame.cursor = Some((run.row, run.end, run.text.is_ascii()));
+            frame.draw(run);
         }
         if frame.style.is_some() {
             frame.set(CellStyle::default());
         }
         frame.out
+    }
+
+    /// Writes a run's text at the cursor, in the current style.
+    fn draw(&mut self, run: &CellRun) {
+        let text = run.text.trim_end_matches(' ');
+        let blanks = u16::try_from(run.text.len() - text.len()).unwrap_or(0);
+        // Some terminals always erase with the default background, and a VT100, which has no colours, cannot erase.
+        let can_erase = self.depth != ColorDepth::None
+            && run.style.ground == Color::Reset
+            && !run.style.modifiers.intersects(ON_BLANKS);
+        let end = if can_erase && blanks >= ERASED {
+            self.out.extend([text, "\x1b[", &blanks.to_string(), "X"]);
+            run.end - blanks
+        } else {
+            self.out.push_str(&run.text);
+            run.end
+        };
+        // Some terminals draw non-ASCII characters wider than expected, so the column is certain only after ASCII text.
+        self.cursor = Some((run.row, end, run.text.is_ascii()));
     }
 
     /// Moves the cursor with the shortest possible escape sequence.
@@ -369,6 +389,19 @@ mod tests {
             ("", &[(1, "日x", plain)], "^[1;2H^[m日x"),
         ] {
             assert_eq!(written(before, parts, ColorDepth::True), expected, "{before}");
+        }
+    }
+
+    #[test]
+    fn many_blanks_are_erased_where_the_terminal_can() {
+        let (plain, blanks) = (Style::new(), " ".repeat(12));
+        for (style, depth, expected) in [
+            (plain, ColorDepth::Ansi16, "^[1;1H^[m^[12X^[14Ca".to_owned()),
+            (plain, ColorDepth::None, format!("^[1;1H^[m{blanks}^[2Ca")),
+            (plain.on_red(), ColorDepth::Ansi16, format!("^[1;1H^[0;41m{blanks}^[2C^[ma")),
+            (plain.underlined(), ColorDepth::Ansi16, format!("^[1;1H^[0;4m{blanks}^[2C^[ma")),
+        ] {
+            assert_eq!(written("xxxxxxxxxxxx●●x", &[(0, &blanks, style), (14, "a", plain)], depth), expected);
         }
     }
 
