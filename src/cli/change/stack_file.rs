@@ -78,7 +78,7 @@ pub async fn write(cli: &CliContext, name: &str, file: &Path, json: bool) -> Res
     if let Some(entry) = world.history(&group).unfinished() {
         let message = format!("not written: a change to {group} is {}, so the pins may still change", entry.outcome());
         let hint = format!(
-            "wait for the change to finish, or end it with {}",
+            "wait for the change to finish; if it was interrupted, end it with {}",
             Command::Resume(entry.ticket.name(), Vec::new())
         );
         return Err(Failure::new(Exit::Choice, message, hint));

@@ -189,7 +189,10 @@ impl StartRefusal {
         match self {
             Self::Stale { .. } => "plan again, and look at what changed".into(),
             Self::GroupBusy { change, .. } => {
-                format!("wait for that change, or finish it first: {}", Command::Resume(change.clone(), Vec::new()))
+                format!(
+                    "wait for that change; if it was interrupted, finish it with {}",
+                    Command::Resume(change.clone(), Vec::new())
+                )
             }
             Self::NotJournaled { .. } => {
                 "free some disk space, or fix the state folder: pinnace records a change before starting it".into()

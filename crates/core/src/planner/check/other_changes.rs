@@ -57,7 +57,7 @@ fn wait_or_end(ticket: &ChangeTicket) -> Hint {
     let lead = if ticket.labels.question().is_some() {
         "end that change first with "
     } else {
-        "wait for that change to finish, or end it with "
+        "wait for that change to finish; if it was interrupted, end it with "
     };
     lead + Command::Resume(ticket.name(), Vec::new())
 }
