@@ -52,7 +52,7 @@ pub async fn run(cli: &CliContext, args: &ReportArgs) -> Result<Exit, Failure> {
         session.cluster.learn_chart(&stack, &mut world).await;
     }
     let period = ReportPeriod::until(clock.now(), since, offset());
-    let mut report = Handover::new(&session.name, &world, &facts, only, period, args.logs);
+    let mut report = Handover::new(&session.name, &world, &facts, only, period, args.logs, &session.out.invocation);
     if args.logs {
         report.logs = logs(&session, &mut world, only, period).await?;
     }
@@ -60,7 +60,7 @@ pub async fn run(cli: &CliContext, args: &ReportArgs) -> Result<Exit, Failure> {
         session.out.json(&report);
     } else {
         for line in report.markdown(offset()).trim_end().lines() {
-            session.out.line(&session.out.invocation.sentence(line));
+            session.out.line(line);
         }
     }
     Ok(Exit::Done)

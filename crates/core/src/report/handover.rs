@@ -27,6 +27,8 @@ use crate::reference::apart;
 use crate::swarm::{GroupKey, GroupKind, Node, NodeState, Service, ServiceMode, Task};
 use crate::text::command::Command;
 use crate::text::grouped_as_met;
+use crate::text::hint::{Hint, HintPiece};
+use crate::text::invocation::Invocation;
 use crate::text::name_list::join_names;
 use crate::text::sanitize::{clean, cut};
 use crate::text::sentence::statement;
@@ -76,7 +78,7 @@ pub struct Handover {
     /// The activity chart of the stack that the user named, or else the charts of the stacks with problems.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub charts: Vec<Chart>,
-    pub wrong: Vec<String>,
+    pub wrong: Vec<Hint>,
     /// The changes and events of the period, oldest first.
     pub changed: Vec<String>,
     /// The importance of each item in `changed`, in the same order. `None` marks an item that is also listed in
@@ -85,11 +87,14 @@ pub struct Handover {
     weights: Vec<Option<Importance>>,
     pub rolled_back: Vec<String>,
     /// Unfinished changes, drained or paused nodes, services scaled to 0, and temporary edits.
-    pub open: Vec<String>,
+    pub open: Vec<Hint>,
     pub unwatched: Vec<String>,
     pub unread_logs: Vec<String>,
     /// The last log lines of each service, by service name. Empty unless the user asked for logs.
     pub logs: BTreeMap<String, Vec<String>>,
+    /// The options that suggested commands need to reach the cluster.
+    #[serde(skip)]
+    invocation: Invocation,
 }
 
 /// The importance of an event in a report. If there are too many events, the lowest weights are left out first.
@@ -179,7 +184,9 @@ impl Handover {
         only: Only<'_>,
         period: ReportPeriod,
         quotes: bool,
+        invocation: &Invocation,
     ) -> Self {
+        let for_cluster = |items: Vec<Hint>| items.iter().map(|item| with_cluster(item, invocation)).collect();
         let subject = match only {
             None => cluster.to_owned(),
             Some((_, Scope::Service(name))) => format!("{name} in {cluster}"),
@@ -192,9 +199,10 @@ impl Handover {
             cluster: clean(&subject),
             since: period.since,
             until: period.now,
-            wrong: wrong(world, facts, only, period, quotes),
+            wrong: for_cluster(wrong(world, facts, only, period, quotes)),
             unread_logs: running_logs::unread(world, services(world, only)),
-            open: open(world, only, period),
+            open: for_cluster(open(world, only, period)),
+            invocation: invocation.clone(),
             ..Self::default()
         };
         let mut entries = incident_entries(world, only);
@@ -256,12 +264,12 @@ impl Handover {
 
     /// Selects the `ITEMS` most important items of `changed`, and returns them in chronological order. Among equally
     /// important items, the newer ones are kept.
-    fn weightiest(&self) -> Vec<String> {
+    fn weightiest(&self) -> Vec<Hint> {
         let mut ranked: Vec<(Importance, usize)> =
             self.weights.iter().zip(0..).filter_map(|(weight, at)| Some(((*weight)?, at))).collect();
         ranked.sort_unstable();
         let kept: BTreeSet<usize> = ranked.into_iter().rev().take(ITEMS).map(|(_, at)| at).collect();
-        kept.into_iter().filter_map(|at| self.changed.get(at).cloned()).collect()
+        kept.into_iter().filter_map(|at| self.changed.get(at).map(Hint::from)).collect()
     }
 
     /// Formats the report as Markdown. `offset` is the local time zone, in seconds east of UTC.
@@ -276,8 +284,8 @@ impl Handover {
         let mut text =
             format!("# Report: {}\n\n{} to {} UTC{zone}\n", plain(&self.cluster), time(self.since), time(self.until));
         text.extend(self.charts.iter().map(|chart| chart_section(chart, offset)));
-        let newest = |items: &[String]| items[items.len().saturating_sub(ITEMS)..].to_vec();
-        let first = |items: &[String]| items[..items.len().min(ITEMS)].to_vec();
+        let newest = |items: &[String]| items[items.len().saturating_sub(ITEMS)..].iter().map(Hint::from).collect();
+        let first = |items: &[Hint]| items[..items.len().min(ITEMS)].to_vec();
         let quiet = if self.rolled_back.is_empty() { "No known events." } else { "" };
         let sections = [
             ("Current problems", self.wrong.len(), first(&self.wrong), "None."),
@@ -297,12 +305,16 @@ impl Handover {
                     1 => String::new(),
                     times => format!(" ({times} times)"),
                 };
-                let _ = writeln!(text, "- {}{times}", plain(&cut(item.clone(), LENGTH)));
+                let _ = writeln!(text, "- {}{times}", item_markdown(item));
             }
             let _ = match more {
                 _ if count == 0 => writeln!(text, "{none}"),
                 0 => Ok(()),
-                _ => writeln!(text, "- and {more} more; {} lists all of them", Command::Report),
+                _ => writeln!(
+                    text,
+                    "- and {more} more; {} lists all of them",
+                    Command::Line(self.invocation.complete(&Command::Report.line()))
+                ),
             };
         }
         if let Some(unread) = running_logs::describe_unread(&self.unread_logs) {
@@ -331,6 +343,35 @@ fn chart_section(chart: &Chart, offset: i32) -> String {
     )
 }
 
+/// Sanitizes an item, and adds the options that select the cluster to each command in the item.
+fn with_cluster(item: &Hint, invocation: &Invocation) -> Hint {
+    item.pieces().into_iter().fold(Hint::default(), |item, piece| match piece {
+        HintPiece::Text(text) => item + clean(&text),
+        HintPiece::Command(command) => item + Command::Line(clean(&invocation.complete(&command.line()))),
+        HintPiece::Verb(verb) => item + verb,
+    })
+}
+
+/// Formats an item as Markdown, and truncates its text to `LENGTH` bytes. A command becomes one piece of code, so that
+/// it can be copied.
+fn item_markdown(item: &Hint) -> String {
+    let (mut markdown, mut room) = (String::new(), LENGTH);
+    for piece in item.pieces() {
+        let text = match piece {
+            HintPiece::Text(text) => text,
+            HintPiece::Verb(verb) => verb.to_string(),
+            HintPiece::Command(command) => {
+                let _ = write!(markdown, "`{}`", command.line().replace('`', "'"));
+                continue;
+            }
+        };
+        let Some(left) = room.checked_sub(text.len()) else { return markdown + &plain(&cut(text, room)) };
+        room = left;
+        markdown += &plain(&text);
+    }
+    markdown
+}
+
 /// Escapes text by putting backquotes around each word that Markdown or a chat would treat as markup, a link or a
 /// mention.
 fn plain(text: &str) -> String {
@@ -356,7 +397,7 @@ fn conditions(world: &World, node: &Node, now: Time) -> String {
     format!("node {}: {}", node.hostname, all.join("; "))
 }
 
-fn wrong(world: &World, facts: &Facts, only: Only<'_>, period: ReportPeriod, quotes: bool) -> Vec<String> {
+fn wrong(world: &World, facts: &Facts, only: Only<'_>, period: ReportPeriod, quotes: bool) -> Vec<Hint> {
     let mut all = Vec::new();
     if let ConnectionState::Lost { why, .. } = &world.link {
         all.push(format!("the cluster is not responding, so this report may be out of date: {why}"));
@@ -370,6 +411,7 @@ fn wrong(world: &World, facts: &Facts, only: Only<'_>, period: ReportPeriod, quo
     for node in world.nodes.values() {
         all.extend(diagnose_node(world, facts, node).map(|found| format!("node {}: {}", node.hostname, found.symptom)));
     }
+    let mut all: Vec<Hint> = all.into_iter().map(Hint::from).collect();
     let is_root = |service: &&Service| causes(world).roots.contains_key(&service.id);
     let mut listed = [services_needing_attention(world, only), services_with_concerns(world, only)].concat();
     let quiet_roots =
@@ -382,13 +424,13 @@ fn wrong(world: &World, facts: &Facts, only: Only<'_>, period: ReportPeriod, quo
         describe_incident(world, facts, incident, period, quotes, has_chart)
     }));
     for service in services(world, only) {
-        all.extend(old_version(world, service).map(|old| format!("{}: {old}", service.name)));
+        all.extend(old_version(world, service).map(|old| format!("{}: {old}", service.name).into()));
         let back = returned::of(world, &GroupKey::of(service), service);
-        all.extend(
-            back.map(|back| format!("{}: {}", service.name, back.describe(|at| format!("at {}", period.clock(at))))),
-        );
+        all.extend(back.map(|back| {
+            format!("{}: {}", service.name, back.describe(|at| format!("at {}", period.clock(at)))).into()
+        }));
     }
-    all.iter().map(|item| clean(item)).collect()
+    all
 }
 
 /// Describes an incident with the most important part first, because a long item is truncated. The error message comes
@@ -400,7 +442,7 @@ fn describe_incident(
     period: ReportPeriod,
     quotes: bool,
     has_chart: bool,
-) -> String {
+) -> Hint {
     let Incident { head, alike, affected, next } = incident;
     let names = |reports: &[&ServiceReport<'_>]| {
         let name = |service: &Service| format!("{} ({})", service.name, Status::of(world, service).word);
@@ -409,12 +451,14 @@ fn describe_incident(
     let mut parts = vec![describe_service(world, head, period)];
     parts.extend((!alike.is_empty()).then(|| format!("The same deploy broke {}", names(alike))));
     parts.extend((!affected.is_empty()).then(|| format!("This affects {}", names(affected))));
-    parts.extend(next.as_ref().map(|next| match &next.command {
-        Some(command) => format!("Next: {} ({})", next.text, command.line()),
-        None => format!("Next: {}", next.text),
-    }));
+    parts.extend(next.as_ref().map(|next| format!("Next: {}", next.text)));
+    let mut item = Hint::from(parts.join(". "));
+    if let Some(command) = next.as_ref().and_then(|next| next.command.clone()) {
+        item = item + " (" + command + ")";
+    }
+
     let error = [head].into_iter().chain(affected).find_map(|report| error_of(world, report));
-    parts.extend(error.filter(|_| quotes).map(|error| format!("Error: {error}")));
+    let mut details = Vec::from_iter(error.filter(|_| quotes).map(|error| format!("Error: {error}")));
     let around = Circumstances::of(world, facts, head.service, &head.attribution);
     let events = around
         .events
@@ -423,8 +467,8 @@ fn describe_incident(
     let events = events.map(|event| format!("{} {}", period.clock(event.at), event.text));
     // For a service that keeps running, the facts would repeat the concerns.
     let known = around.places.iter().chain(around.facts.iter().filter(|_| head.fails()));
-    parts.extend(known.map(|fact| statement(fact).trim_end_matches('.').to_owned()).chain(events));
-    parts.join(". ")
+    details.extend(known.map(|fact| statement(fact).trim_end_matches('.').to_owned()).chain(events));
+    if details.is_empty() { item } else { item + format!(". {}", details.join(". ")) }
 }
 
 fn error_of<'a>(world: &'a World, report: &'a ServiceReport<'_>) -> Option<&'a String> {
@@ -458,30 +502,28 @@ fn describe_service(world: &World, report: &ServiceReport<'_>, period: ReportPer
     format!("{}: {state}{since}, {tasks}: {}{cause}", service.name, diagnosis.symptom)
 }
 
-fn open(world: &World, only: Only<'_>, period: ReportPeriod) -> Vec<String> {
+fn open(world: &World, only: Only<'_>, period: ReportPeriod) -> Vec<Hint> {
     let mut all = Vec::new();
     for entry in world.unfinished() {
         let (labels, id) = (&entry.ticket.labels, entry.ticket.name());
         if only.is_none_or(|(group, _)| labels.group == group.to_string()) {
             let (state, by) = (entry.outcome(), operator_name(&labels.by));
-            all.push(format!(
-                "a change of {} by {by} is {state}: {} (pinnace resume {id})",
-                labels.group, labels.summary
-            ));
+            let text = format!("a change of {} by {by} is {state}: {}", labels.group, labels.summary);
+            all.push(Hint::from(text) + " (" + Command::Resume(id, Vec::new()) + ")");
         }
     }
     let idle = nodes(world).into_iter().filter(|node| node.state == NodeState::Ready);
-    all.extend(idle.map(|node| conditions(world, node, period.now)));
+    all.extend(idle.map(|node| conditions(world, node, period.now).into()));
     let stopped = services(world, only).filter(|service| service.mode == ServiceMode::Replicated(0));
     let mut stopped: Vec<&str> = stopped.map(|service| service.name.as_str()).collect();
     stopped.sort_unstable();
-    all.extend(stopped.chunks(8).map(|names| format!("scaled to 0: {}", names.join(", "))));
+    all.extend(stopped.chunks(8).map(|names| format!("scaled to 0: {}", names.join(", ")).into()));
     for (group, _) in world.groups().filter(|(group, _)| only.is_none_or(|(only, _)| only == *group)) {
         let temporary = export::temporary(group, world).into_iter();
         let meant = temporary.filter(|(service, _)| only.is_none_or(|(_, scope)| scope.holds(service)));
-        all.extend(meant.map(|(service, what)| format!("{}: {what}", service.name)));
+        all.extend(meant.map(|(service, what)| format!("{}: {what}", service.name).into()));
     }
-    all.iter().map(|item| clean(item)).collect()
+    all
 }
 
 /// True if the entry is a rollback, or a change that was at least partly rolled back.

@@ -66,9 +66,16 @@ pub(super) fn advance(state: &mut State, effects: &mut Vec<Effect>) {
         return;
     }
     let cluster_state = &state.model.clusters[cluster];
-    let text =
-        Handover::new(cluster_state.title(), &cluster_state.world, &cluster_state.facts, None, period(state), false)
-            .markdown(state.model.offset);
+    let text = Handover::new(
+        cluster_state.title(),
+        &cluster_state.world,
+        &cluster_state.facts,
+        None,
+        period(state),
+        false,
+        &state.model.invocation(cluster),
+    )
+    .markdown(state.model.offset);
     let dialog = TextDialog::new(TITLE.to_owned(), text.lines().map(str::to_owned).collect());
     let copy = Copyable { what: "the report".to_owned(), text };
     copy_named(&mut state.model, &copy.text, &copy.what, "", effects);

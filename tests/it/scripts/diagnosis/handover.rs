@@ -96,6 +96,10 @@ async fn the_report_has_what_the_next_one_must_know() {
     }
     let text = run("report", 0).await.out;
     assert!(text.contains("## Rolled back") && text.contains("`“@all”`") && !text.contains("## Log"), "{text}");
+    // `run` checks that every command in backquotes names the cluster.
+    for output in [&text, &report.to_string()] {
+        assert!(output.contains("(`pinnace resume shop#"), "{output}");
+    }
     says(&run("report shop_two --logs", 0).await, "## Log of shop_two");
     // In a report about one service, other services appear only in the stack's chart.
     let alone = run("report shop_two --json", 0).await.json();
