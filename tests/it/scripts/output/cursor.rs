@@ -17,11 +17,12 @@ fn selected_lines(desk: &Desk) -> Vec<usize> {
     lines.filter(|(_, cells)| cells.iter().any(|cell| cell.bg == Color::Indexed(237))).map(|(line, _)| line).collect()
 }
 
-/// Returns true if the cursor can rest on a line. Notes below a row and the group headings of a plan are not
-/// selectable.
+/// Returns true if the cursor can rest on a line. Notes below a row, the wrapped lines of a finding and the group
+/// headings of a plan are not selectable.
 fn is_row(line: &str) -> bool {
     let text = line.rsplit("││").next().unwrap().trim_matches(['│', '┃']);
-    let is_note = text.starts_with("       ") && !text.trim().contains("  ");
+    let continues_finding = text.strip_prefix("   ").is_some_and(|rest| rest.starts_with(char::is_lowercase));
+    let is_note = (text.starts_with("       ") || continues_finding) && !text.trim().contains("  ");
     !is_note && !text.trim().is_empty()
 }
 
@@ -32,7 +33,8 @@ async fn the_cursor_is_always_visible_and_down_skips_no_row() {
             for (_swarm, operator) in swarms().into_iter().take(sample::amount(1, 3)) {
                 let mut desk = arrive(&operator, size).await;
                 open(&mut desk, keys).await;
-                if desk.text().contains("no tasks are known for this node") {
+                if ["│ no tasks  ", "no tasks are known for this node"].iter().any(|text| desk.text().contains(text))
+                {
                     continue;
                 }
                 desk.press("page-up page-up page-up");
