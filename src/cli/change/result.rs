@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use pinnace_core::change::{ChangeState, Progress};
 use pinnace_core::diagnosis::Diagnosis;
 use pinnace_core::image::registry::{FactQuery, Facts};
-use pinnace_core::plan::Plan;
+use pinnace_core::plan::{Plan, StepState};
 use pinnace_core::report::outcome::{EndedChange, Outcome, Verdict, running};
 use pinnace_core::swarm::Naming;
 use pinnace_core::wire::v1::{ChangeOutput, DeployOutput, NewErrorEntry};
@@ -48,7 +48,10 @@ impl<'a> ChangeResult<'a> {
                 id = Some(service.id);
                 created.extend(step.creates_service().then_some(service.name));
             }
-            if progress.steps[at].failure.is_some() {
+            // After a takeover, a step may be left unfinished although this process never saw it fail.
+            let is_left_open = matches!(run, RunOutcome::Unfinished(_))
+                && matches!(progress.state(at), StepState::Updating | StepState::RollingBack);
+            if progress.steps[at].failure.is_some() || is_left_open {
                 failed.extend(id);
             }
         }

@@ -151,3 +151,11 @@ async fn a_kill_at_any_write_of_a_failed_rollback_leaves_the_store_serving() {
         );
     }
 }
+
+/// The takeover finds that Docker has paused the update, so the change stays unfinished.
+#[test]
+fn an_unfinished_change_names_the_clients_that_it_broke() {
+    for (seed, kill) in [(123, (7, When::Before)), (129, (6, When::After)), (283, (7, When::Before))] {
+        played(seed, Some(kill)).unwrap_or_else(|story| panic!("{story}"));
+    }
+}
