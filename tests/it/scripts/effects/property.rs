@@ -159,3 +159,16 @@ fn an_unfinished_change_names_the_clients_that_it_broke() {
         played(seed, Some(kill)).unwrap_or_else(|story| panic!("{story}"));
     }
 }
+
+#[tokio::test(start_paused = true)]
+async fn the_json_of_an_unfinished_change_has_the_diagnosis() {
+    let (swarm, change) = world(123).await;
+    let killed = swarm
+        .behind("node-1", |call, when| if call.nth == Some(7) && when == When::Before { Act::Kill } else { Act::Pass });
+    assert_eq!(killed.run(change).await.code, None);
+    let result = swarm.at("node-2").run(&["resume", "shop", "--continue", "--json"]).await.json();
+    assert_eq!(result["outcome"], "unfinished");
+    let failure = &result["failures"][0];
+    assert_eq!(failure["service"], STORE, "{result:#}");
+    assert!(failure["diagnosis"].to_string().contains(WORKER), "{failure:#}");
+}

@@ -9,7 +9,7 @@ use crate::change::{Harm, NewError, Progress, ServiceEffect};
 use crate::diagnosis::Diagnosis;
 use crate::plan::Plan;
 use crate::swarm::{CanaryComparison, ChangeId};
-use crate::text::{Hint, Problem};
+use crate::text::Problem;
 use crate::time::Time;
 use crate::wire::without_spec_hashes;
 
@@ -54,7 +54,7 @@ pub struct StepCheck<'a> {
 pub struct StepFailure<'a> {
     pub service: &'a str,
     pub why: &'a str,
-    pub hint: &'a Hint,
+    pub hint: &'a str,
     pub diagnosis: Option<&'a Diagnosis>,
     /// The last log lines of one of the step's new tasks.
     pub output: Vec<&'a str>,
@@ -185,9 +185,14 @@ impl<'a> ChangeOutput<'a> {
         for (planned, step) in plan.steps.iter().zip(&progress.steps) {
             let service = planned.name.as_str();
             all.checked.extend(step.checked.iter().map(|text| StepCheck { service, text }));
-            if let Some(Problem { why, hint, .. }) = &step.failure {
+            let diagnosis = diagnoses.iter().find(|(name, _)| name == service).map(|(_, found)| found);
+            let failure = match &step.failure {
+                Some(Problem { why, hint, .. }) => Some((why.as_str(), &**hint)),
+                // A step that was left unfinished has no recorded failure, but its service may be failing.
+                None => diagnosis.filter(|found| found.is_wrong).map(|found| (found.symptom.as_str(), "")),
+            };
+            if let Some((why, hint)) = failure {
                 let output = step.output.iter().map(|line| line.text.as_str()).collect();
-                let diagnosis = diagnoses.iter().find(|(name, _)| name == service).map(|(_, found)| found);
                 all.failures.push(StepFailure { service, why, hint, diagnosis, output });
             }
             let notes = step.notes.iter().map(|note| &**note).chain(step.doubt.as_deref());
