@@ -11,8 +11,7 @@ pub(super) fn format(value: &impl Serialize, invocation: &Invocation) -> serde_j
     if invocation.options.is_empty() {
         return serde_json::to_string_pretty(value);
     }
-    // Omit `sudo`, because a program that reads the JSON already has the necessary rights.
-    let invocation = &Invocation { sudo: None, ..invocation.clone() };
+    let invocation = &invocation.for_json();
     serde_json::to_string_pretty(&WithCompletedCommands { field: "", value: &to_raw_value(value)?, invocation })
 }
 

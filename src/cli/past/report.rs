@@ -52,7 +52,8 @@ pub async fn run(cli: &CliContext, args: &ReportArgs) -> Result<Exit, Failure> {
         session.cluster.learn_chart(&stack, &mut world).await;
     }
     let period = ReportPeriod::until(clock.now(), since, offset());
-    let mut report = Handover::new(&session.name, &world, &facts, only, period, args.logs, &session.out.invocation);
+    let invocation = if args.json { &session.out.invocation.for_json() } else { &*session.out.invocation };
+    let mut report = Handover::new(&session.name, &world, &facts, only, period, args.logs, invocation);
     if args.logs {
         report.logs = logs(&session, &mut world, only, period).await?;
     }

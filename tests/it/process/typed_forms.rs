@@ -125,3 +125,12 @@ fn bash_completes_a_name_with_a_blank() {
     shell.press("exit\n");
     assert_eq!(shell.end(SOON), 0);
 }
+
+#[test]
+fn suggested_commands_repeat_sudo_in_text_but_not_in_json() {
+    let machine = Machine::start();
+    machine.says("pinnace apply shop_a --pin $A:2 --settle 0 --canary 1", 5, "held");
+    machine.says("SUDO_USER=ann pinnace report", 0, "`sudo pinnace resume ");
+    let open = machine.json("SUDO_USER=ann pinnace report --json")["open"].to_string();
+    assert!(open.contains("`pinnace resume "), "{open}");
+}

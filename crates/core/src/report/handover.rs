@@ -68,8 +68,8 @@ impl ReportPeriod {
     }
 }
 
-/// A report on a cluster, a group or a service, written for whoever takes over. Each list item is a sentence of plain
-/// text.
+/// A report on a cluster, a group or a service, written for whoever takes over. Each list item is a sentence. In `wrong`
+/// and `open`, a sentence may suggest a command, in backquotes.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
 pub struct Handover {
     pub cluster: String,

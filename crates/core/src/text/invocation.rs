@@ -46,6 +46,12 @@ impl Invocation {
         }
     }
 
+    /// Returns the invocation for commands in JSON output. These omit `sudo`, because a program that reads the JSON
+    /// already has the necessary rights.
+    pub fn for_json(&self) -> Self {
+        Self { sudo: None, ..self.clone() }
+    }
+
     /// Completes a suggested command line with the cluster options, if the command acts on a cluster, and with the
     /// `sudo` prefix.
     pub fn complete(&self, line: &str) -> String {
