@@ -41,11 +41,11 @@ pub struct CliContext {
 }
 
 impl CliContext {
-    /// Reads the user's configuration and prints its warnings. With ready-made swarms from a test or the demo, only the
-    /// `--config` file is read.
+    /// Reads the user's configuration and prints its warnings. With ready-made swarms from a test or the demo, reads
+    /// only the `--config` file, and the keymaps, themes and contracts next to that file.
     ///
     /// # Errors
-    /// If the `--config` file does not exist.
+    /// If the `--config` file does not exist, or is standard input.
     pub fn configuration(&self) -> Result<Configuration, Failure> {
         let config = if self.given.is_empty() { settings(&self.common) } else { named_settings(&self.common) }?.into();
         self.warn_of_mistakes(&config);

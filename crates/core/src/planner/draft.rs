@@ -21,7 +21,7 @@ pub(crate) struct Draft<'a> {
     pub pins_after: Option<String>,
     /// The services whose step changes their task template or update policy, with those changes applied.
     pub projected: BTreeMap<ServiceId, Service>,
-    /// The image, platforms and force-update counter that each service has after its step.
+    /// The image, platforms, force-update counter and update policy that each service has after its step.
     pub targets: BTreeMap<ServiceId, EditableFields>,
     /// The services whose step only adds the digest of the running image to the spec.
     pub kept_builds: BTreeSet<ServiceId>,

@@ -374,7 +374,8 @@ pub struct HistoryChange {
     pub operator: String,
     /// The reason that the operator gave for the change.
     pub reason: Option<String>,
-    /// The kind of the change's plan: `pin`, `rollback` or `redeploy`. `null` if the change's record no longer exists.
+    /// The kind of the change's plan: `pin`, `rollback`, `redeploy`, `scale` or `node`. `null` if the change's record
+    /// no longer exists.
     pub kind: Option<String>,
     /// The state of the change: `running`, `detached`, `done`, `failed`, `rolled-back`, `partial` or `abandoned`. The
     /// value is `newer` if a newer pinnace made the change, and `local-only` if the local log does not know how the

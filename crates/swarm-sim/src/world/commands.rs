@@ -50,8 +50,9 @@ impl World {
         if let Exec::Ended(code) = self.execs.get(id)? { Some(*code) } else { None }
     }
 
-    /// Runs a command that the simulator knows, and returns the output and exit code. Returns `None` for other
-    /// commands, which the image's `Behaviour` simulates instead.
+    /// Runs a command that the simulator knows, and returns the output and exit code. An unknown command for a cluster
+    /// member (`PINNACE_MEMBER`) exits with 127. Returns `None` for other commands, which the image's `Behaviour`
+    /// simulates instead.
     pub(super) fn run_command(&mut self, command: &Value, variables: &[Value], clock: Nanos) -> Option<(String, i64)> {
         if let Some(order) = order_in(command) {
             return Some((self.run_helper(&order, clock), 0));

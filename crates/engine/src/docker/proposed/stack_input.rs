@@ -88,7 +88,7 @@ impl StackInput {
         Ok(all)
     }
 
-    /// Returns the paths of the stack files as the user typed them.
+    /// Returns the paths of the stack files, for use in messages. `-` becomes "standard input".
     pub fn paths(&self) -> Vec<String> {
         self.files.iter().map(|(file, _)| name_of(file)).collect()
     }

@@ -213,7 +213,7 @@ impl ManagedDatabase {
     }
 
     /// Returns a message that lists the subscriptions which `rule` requires but which are not replicating. `None` if
-    /// there are none.
+    /// there are none. Skips the db nodes that the control plane has lost contact with.
     pub fn lacking_subscriptions(&self, rule: &ReplicationRule) -> Option<String> {
         let replicating = self.replicating();
         describe_down(rule.subscriptions.difference(&replicating).filter(|lacking| !self.is_silent(&lacking.to)))

@@ -13,7 +13,7 @@ const REPAIRS: [&str; 3] = ["running pg_rewind", "Removing data directory", "rep
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct ServerStarts {
-    /// The number of attempts to start PostgreSQL since it last ran.
+    /// The number of attempts to start PostgreSQL since it last ran, or since Patroni last repaired its data.
     attempts: usize,
     has_last_failed: bool,
     awaits_pid: bool,
