@@ -1,4 +1,7 @@
 //! The command line, parsed by clap; the doc comments of arguments are their help texts.
+//!
+//! The arguments of some commands are in `args/`: `deploy.rs` has `deploy`, `set` and `wait`, and `refresh.rs` has
+//! `refresh` and `prune`. `releases.rs` and `top.rs` each have one command.
 
 mod deploy;
 mod refresh;

@@ -18,6 +18,10 @@
 //! `args.rs` and `help.rs` define the command line, and `spellings/` translates Docker, kubectl and helm commands.
 //! `connect/` opens a session on a cluster, and `failure.rs` defines the exit codes. `several_clusters.rs` and
 //! `merged_lines.rs` run a command on several clusters.
+//!
+//! `usage_error.rs` prints command-line errors, and `service_table.rs` builds tables with one row per service.
+//! `end_signals.rs` catches the signals that end a command. `docker_plugin.rs` runs the program as `docker pinnace`,
+//! and `docker_cancel.rs` detects that the user has cancelled such a run.
 
 mod change;
 mod connect;

@@ -2,8 +2,9 @@
 //!
 //! A *fact* is an answer from a registry, the credential store or the version manifest. It is unknown, pending, known
 //! or failed, and an unknown fact is never treated as absent. When pure code lacks a fact, or something about the
-//! swarm, it returns a `FactQuery`. This module answers the query, stores the answer in `Facts` or in the `World`, and
-//! calls the pure code again. An answer can lead to further queries, so this repeats until no query is left.
+//! swarm, it returns a `FactQuery` (`pinnace_core::image::registry`). This module answers the query, stores the answer
+//! in `Facts` or in the `World`, and calls the pure code again. An answer can lead to further queries, so this repeats
+//! until no query is left.
 //!
 //! Start at [`Cluster::draft`], which runs that loop for the planner. `Cluster::answer_once` has one match arm for each
 //! kind of query.

@@ -7,10 +7,17 @@
 //!   other tools deploy.
 //! - Answering the queries of core: `fact_lookup` calls on `registry`, `credentials`, `signatures`, `version_manifest`,
 //!   `databases`, `logs` and `usage`.
+//! - Reading logs: `running_logs` counts what a service's tasks log, and `chart_logs` reads logs for the activity
+//!   chart, within a fixed budget.
 //! - Applying a plan: `execute` runs the steps and records them in the `journal`. `sites` and `change_watch` check the
-//!   result.
+//!   result. `task_checks` probes tasks, `helper_image` resolves the image for helper services, and `proposed_logins`
+//!   adds registry credentials to a release or a hotfix.
+//! - Local files: `text_files` reads the user's files within size limits, and `shared_files` rewrites them.
+//!   `private_files` handles files that only their owner may access. `pin_drafts` stores unapplied edits of pins, and
+//!   `watched_times` records when pinnace was watching a cluster.
 //!
-//! Underneath, `docker` is the client for the Docker Engine API, and `http` provides connections.
+//! Underneath, `docker` is the client for the Docker Engine API, and `http` provides connections. `process` supplies
+//! the clock (see `clock`), new ids and the process's name, which tests and the demo replace.
 //!
 //! This crate is internal to pinnace. It is published only so that `cargo install pinnace` works, and any release may
 //! change it.

@@ -8,9 +8,10 @@
 //!
 //! - `world` holds the state of the swarm. It is pure and has its own clock.
 //! - `engine_api`, `registry_api` and `control_plane_api` answer HTTP requests from that state.
-//! - `serve` accepts connections.
+//! - `serve` accepts connections, and `command` is the simulator's command line.
 //! - `faults` injects failures.
 //! - `scenario`, `demo` and `synthetic` build the initial state.
+//! - `background_activity` makes small changes in the demo cluster `edge`, so that the demo looks alive.
 //!
 //! Simulated time follows tokio's clock. While tokio's clock is paused, a rollout of several minutes takes no real
 //! time.

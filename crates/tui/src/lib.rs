@@ -16,6 +16,13 @@
 //! - [`widgets`] is the drawing code that screens and dialogs share.
 //! - [`model`] is the data that all of them may read.
 //!
+//! The other modules support those layers:
+//!
+//! - `action` lists the actions that a key can be bound to, and `config` parses settings, keymaps and themes.
+//! - `prompts` defines a screen's requests for a dialog, and `filter` has the filters that narrow a list.
+//! - `layout` divides the screen, and `motion` moves the cursor and scrolls.
+//! - `wrap` measures and wraps text, `distinct` shortens similar names, and `ascii` converts a frame to ASCII.
+//!
 //! This crate is internal to pinnace. It is published only so that `cargo install pinnace` works, and any release may
 //! change it.
 

@@ -4,11 +4,12 @@
 //! `show_or_apply` (`apply.rs`). Start reading there.
 //!
 //! The output has three parts: `plan_text.rs` prints the plan, `progress_text.rs` the progress, and `outcome_text.rs`
-//! the result, which `result.rs` collects. The core crate decides what a plan and an outcome contain; these files only
-//! lay them out.
+//! the result, which `result.rs` collects. `pinnace_core::plan` (`document.rs`) decides what a printed plan contains,
+//! and `pinnace_core::report::outcome` does so for an outcome. The files here only lay out that content.
 //!
 //! `pin_edit.rs`, `update.rs`, `paused_update.rs` and `trust_coverage.rs` are helpers. Each of the other modules
-//! implements the commands that its first comment names.
+//! implements the command that it is named after. `deploy/` also implements `set` and `rollback --release`, and
+//! `stack_file.rs` implements `pins --write` and `check --stack-file`.
 
 pub(super) mod apply;
 pub(super) mod check;

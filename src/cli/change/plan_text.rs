@@ -1,5 +1,5 @@
-//! Prints a plan: first the differences, then the risks, then the remaining notes. `Plan::document` in the core crate
-//! decides the content.
+//! Prints a plan: first the differences, then the risks, then the remaining notes. `Plan::document` in
+//! `pinnace_core::plan` (`document.rs`) decides the content.
 
 use std::collections::BTreeSet;
 use std::time::Duration;

@@ -8,6 +8,7 @@
 //! - `concerns` finds what is wrong with a service although its tasks run.
 //! - `health_check`, `placement`, `rejections` and `spread` explain unhealthy, pending, rejected and unevenly spread
 //!   tasks.
+//! - `rejoined_nodes` recognises a machine that has left the swarm and joined again under a new node id.
 //! - `change_watch` checks whether a change made each service better or worse.
 //! - `model` and `remedy` define the results.
 //!

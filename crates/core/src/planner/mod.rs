@@ -20,7 +20,8 @@
 //!
 //! The other modules are helpers. `interruptions` lists the tasks that a plan stops or starts, `drain_forecast`
 //! predicts where a node's tasks go, `ways` chooses how to update a pgEdge database, and `before` records the health of
-//! services before the change.
+//! services before the change. `object_steps` builds the steps that create, remove or only watch a service, and
+//! `task_match` predicts whether Docker keeps a task during an update.
 
 mod before;
 pub mod check;

@@ -7,6 +7,7 @@
 //! Start at [`assess_image`] and [`ServiceObservation`].
 //!
 //! - `image`, `scale`, `node` and `unchanged`: the verdict for each kind of step.
+//! - `service_observation`: which tasks are new, and which have failed.
 //! - `verification`: whether a site responds after a deploy.
 //! - `excuse` and `parts`: which crashes a deploy waits out.
 //! - `pull_diagnosis`: why a node could not pull an image.

@@ -1,6 +1,7 @@
 //! The settings in the user's `config.toml`, and the defaults that the commands and the console share.
 //!
-//! Start at [`Settings::parse`]. Each submodule parses one kind of table, such as `[[guard]]` or `[[trust]]`.
+//! Start at [`Settings::parse`]. Each submodule parses the kind of table that it is named after: for example,
+//! `guards.rs` parses `[[guard]]`, and `trust.rs` parses `[[trust]]`.
 //!
 //! This module does no I/O and never rejects a file. Anything invalid becomes a [`ConfigWarning`], and the rest of the
 //! file is used. If a mistake may have disabled a guard (a rule that restricts changes to a cluster), the settings

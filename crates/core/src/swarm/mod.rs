@@ -7,10 +7,17 @@
 //! Start at [`Service`], [`Task`] and [`Node`]. The other files cover these subjects:
 //!
 //! - `group` sorts services into stacks and databases, and `safety_labels` reads the `pinnace.*` labels.
+//!   `label_mistakes` finds misspelled labels and invalid values.
+//! - `health_state` lists the states that a service is shown in, and `naming` chooses its short or full name.
+//! - `service_filter` implements the filters of `docker service ls`, and `manager_votes` counts the managers' quorum.
 //! - `editable_fields`, `spec_names`, `spec_parts` and `spec_difference` edit, summarize and compare specs.
 //! - `placement`, `resources`, `ports`, `rollout_end` and `tasks_ended_by_scaling` predict what Docker will do.
+//! - `assigned_ports` finds the port numbers that Docker chose, and `host_names` finds possible host names in a spec or
+//!   a log line.
+//! - `probe` judges the responses to a probe, and `comparison` compares canary tasks with the old tasks.
 //! - `reason`, `postmortem` and `checkup` describe why a task ended.
 //! - `database` recognizes a database from its spec, and `databases` holds what databases report about themselves.
+//!   `members` decides which services form one cluster, and `container_paths` finds where a database keeps its data.
 //! - `logs` and `usage` hold log lines and resource measurements.
 
 mod api_enums;

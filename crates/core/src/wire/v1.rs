@@ -1,8 +1,16 @@
 //! Version 1 of the JSON formats, which `docs/reference/json.md` describes for users.
 //!
 //! This file has the output of `status`, `history`, `events`, `logs`, `record` and `journal`, starting with
-//! [`StatusOutput`]. The files in `v1/` have the output of the other commands. Plans and change records are re-exported
-//! from their own modules.
+//! [`StatusOutput`]. Plans and change records are re-exported from their own modules.
+//!
+//! The files in `v1/` have the output of the other commands, and are named after their command, except for these:
+//!
+//! - `changes.rs`: the commands that change a swarm.
+//! - `pending.rs`: `why`.
+//! - `image_search.rs`: `where`.
+//! - `images.rs`: `outdated`, `keep`, `prune` and `inspect --tags`.
+//! - `inspection.rs`: the conversion of an image's inspection to the output in `inspect.rs`.
+//! - `tools.rs`: `check` and `config`.
 
 mod changes;
 mod image_search;

@@ -12,16 +12,24 @@
 //! The files, by subject:
 //!
 //! - Connecting: `endpoint` selects the engine, `managers` fails over between managers, and `http_client` pools the
-//!   connections. `bollard_calls` has the few requests that go through `bollard`, on the same transport.
+//!   connections. `bollard_calls` has the few requests that go through `bollard`, on the same transport. `client_file`
+//!   reads the Docker CLI's `config.json`, and `call_monitor` tracks response times and whether the managers accept
+//!   writes.
 //! - Reading: `read`, `service_lists`, `events` and `logs` make the requests, and `json_decoder` converts the responses
-//!   into the types of `pinnace_core`.
+//!   into the types of `pinnace_core`. `service_events` reads the past events that a manager still has.
 //! - Time: `clock_offset` and `node_clocks` estimate how far the swarm's clocks are from this machine's.
 //! - Updating: `service_update` and `node_update` post specs, which `splice` edits. `restore` builds the spec for a
 //!   rollback, and `rollback_pace` adds temporary update policies.
-//! - Comparing specs: `spec_fields`, `spec_parts`, `spec_changes` and `stored_form`.
+//! - Comparing specs: `spec_fields`, `spec_parts`, `spec_changes` and `stored_form`. `shown_settings` lists settings
+//!   whose values cannot be secret, and `amounts` formats resource limits and reservations.
 //! - Deploying: `proposed` works out what a stack file, a release or a hotfix would change, and `releases` stores the
-//!   specs that worked.
+//!   specs that worked. `variables` reads what a hotfix can edit, and `held_specs` keeps possibly secret values in
+//!   memory.
+//! - Images on nodes: `local_images` inspects the connected node's images, and `kept_builds` tags local builds so that
+//!   they stay available for a rollback.
+//! - Cleaning up: `specs_in_use` collects the specs that are running or could be rolled back to.
 //! - Running commands: `jobs` manages temporary helper services for `containers`, `member_commands` and `pull_job`.
+//!   `node_ports` sends requests directly to a node's ports.
 //! - Diagnosing: `task_postmortem`, `task_health`, `task_addresses` and `usage`.
 //! - Storage: `configs` reads and writes the swarm configs that hold the journal and the releases.
 

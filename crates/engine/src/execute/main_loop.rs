@@ -1,5 +1,5 @@
-//! The main loop of a change. It carries out the decisions of core's `next` until the change ends or is left to another
-//! owner.
+//! The main loop of a change. It carries out the decisions of `pinnace_core::change::next` until the change ends or is
+//! left to another owner.
 
 use std::collections::BTreeSet;
 use std::time::Duration;

@@ -5,10 +5,10 @@
 //! *owner*, and keeps a *lease* on the ticket by writing heartbeats. Every write to the swarm is announced in the
 //! ticket first. `docs/development/journal-format.md` describes the protocol.
 //!
-//! The executor decides nothing itself. Its events are folded into a `Progress`, and core's
-//! `next(plan, progress, policy)` decides what happens next. The only other input is an *order*: a command from the
-//! operator, such as stop or roll back. The main loop hands each step to a *driver*, which consults the step's *gates*.
-//! A *takeover* continues another owner's change with the same loop, using the policy from the record and the progress
+//! The executor decides nothing itself. Its events are folded into a `Progress`, and `next(plan, progress, policy)` in
+//! `pinnace_core::change` decides what happens next. The only other input is an *order*: a command from the operator,
+//! such as stop or roll back. The main loop hands each step to a *driver*, which consults the step's *gates*. A
+//! *takeover* continues another owner's change with the same loop, using the policy from the record and the progress
 //! from the ticket.
 //!
 //! - `start.rs` claims a new change, and `resume.rs` takes over an unfinished one.
@@ -20,6 +20,8 @@
 //! - `concurrent_checks.rs` detects interference by other operators.
 //! - `failed_output.rs` and `pull_failures.rs` explain failures.
 //! - `releases.rs` stores releases, and `jobs.rs` tracks helper jobs.
+//! - `edited_object.rs` reads the service or node that a step edits, and retries failed reads.
+//! - `event_log.rs` writes the change's events to pinnace's own log.
 
 mod concurrent_checks;
 mod deadline;

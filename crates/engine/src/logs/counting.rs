@@ -4,7 +4,8 @@
 //! older ones among them. So the readers here request a few lines first, estimate the rate of logging, and request more
 //! if needed.
 //!
-//! A *span* is the standard period over which requests and errors are counted (core's `SPAN`). Start at [`TaskLogReader`].
+//! A *span* is the standard period over which requests and errors are counted (`SPAN` in
+//! `pinnace_core::timeline::activity`). Start at [`TaskLogReader`].
 
 use std::time::Duration;
 

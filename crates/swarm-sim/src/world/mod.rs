@@ -14,8 +14,13 @@
 //! intermediate states of a rollout.
 //!
 //! `model` and `spec` define the swarm's objects, and `render` writes them as JSON. `services`, `nodes`, `configs` and
-//! `networks` handle client requests. What happens inside containers is simulated by `logs`, `crashes`, `dependencies`,
-//! `commands`, `probes`, `usage`, `patroni` and `control_plane`.
+//! `networks` handle client requests. `validate` rejects invalid specs with the engine's messages, and `schema` lists
+//! the known fields of a service spec and their defaults. `roles` promotes and demotes nodes, and `services_change`
+//! simulates another operator's edits and writes that are applied after an error.
+//!
+//! `images` holds the registries, `events` keeps the latest events, and `node_clocks` simulates clock skew. What
+//! happens inside containers is simulated by `logs`, `crashes`, `dependencies`, `commands`, `probes`, `usage`,
+//! `patroni` and `control_plane`.
 
 mod agent;
 mod commands;

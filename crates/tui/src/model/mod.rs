@@ -8,7 +8,16 @@
 //! - `unavailable.rs`: the reasons why an action can be unavailable.
 //! - `widest.rs` and `room.rs`: column widths, and the division of the terminal.
 //!
-//! The other files derive values that several screens show, such as badges, the banner and the rollback target.
+//! The other files derive values that several screens show:
+//!
+//! - `badges.rs` and `banner.rs`: a service's short labels, such as `drift`, and the problem line under the header.
+//! - `rollback.rs` and `root_cause.rs`: the rollback target, and the rollback offered when another service is to blame.
+//! - `returned.rs`: the services to which a rolled-back image or revision was deployed again.
+//! - `failures.rs` and `advised_edit.rs`: the failures that a plan could fix, and the edit that a diagnosis recommends.
+//! - `permanent_fix.rs`: the lines to add to a stack file or database spec, so that the next deploy keeps a change.
+//! - `step_stage.rs` and `timeline.rs`: the stages that a step's row shows, and the history entries to list.
+//! - `shell.rs`: the command that opens a shell in a task's container.
+//! - `tour.rs`: the steps of the demo's guided tour.
 
 pub(crate) mod advised_edit;
 pub mod badges;

@@ -1,5 +1,9 @@
 //! The console's screens, one folder each, and the `Screen` trait that they implement. Start reading at that trait.
 //!
+//! Each folder is named after its screen. `fleet/` is the first screen, which lists clusters, nodes and services.
+//! `chooser/` picks an image, `plan/` previews a plan, and `change/` follows a plan that is being applied. `pins/` also
+//! contains the refresh screen.
+//!
 //! A screen sees the [`Model`] and its own state, but never the stack of screens, a dialog, or another screen. Imports
 //! point one way: `app` knows the screens and dialogs, those know the widgets, and all of them know the model. Whatever
 //! two screens share is in the model, in the widgets, or in one of these files:

@@ -1,8 +1,8 @@
 //! Renders hints for the console.
 //!
-//! A hint from core is a sentence that contains commands, such as `pinnace rollback`. This module replaces each command
-//! with the key that does the same in the operator's keymap. A command without a key is shown as a command line, with
-//! the options that select its cluster.
+//! A hint (`pinnace_core::text::hint`) is a sentence that contains commands, such as `pinnace rollback`. This module
+//! replaces each command with the key that does the same in the operator's keymap. A command without a key is shown as
+//! a command line, with the options that select its cluster.
 
 use pinnace_core::text::command::Command;
 use pinnace_core::text::command::Flag;

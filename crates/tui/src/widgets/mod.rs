@@ -7,7 +7,11 @@
 //!
 //! `styled_text.rs` and `line_builder.rs` are the basic text types, and `symbols.rs` has the status symbols.
 //! `editor.rs` and `line_input.rs` edit text, `popup.rs` draws windows, and `hint.rs` replaces the commands in hints
-//! with keys. The other files each draw one subject, such as a node or a list of tasks.
+//! with keys.
+//!
+//! The other files each draw the subject that they are named after, such as `node_page.rs` or `task_table.rs`.
+//! `counts.rs` summarizes a whole cluster, `timeline_table.rs` draws history entries, and `plan_summary.rs` draws the
+//! summary below a change's steps. `live_log.rs` shows the newest log lines in a pane, with secrets masked.
 
 pub(crate) mod change_page;
 pub(crate) mod chart;

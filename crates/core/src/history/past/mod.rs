@@ -17,7 +17,8 @@
 //!
 //! Start at `Past::of`. `copies.rs` collects the restorable revisions, `signs.rs` reads the sources, and `order.rs`
 //! merges the signs. `queries.rs` lists what must be read first. `docker_rollback.rs` describes Docker's own last
-//! rollback, and `earlier_fields.rs` reconstructs spec fields as of an earlier change.
+//! rollback, and `earlier_fields.rs` reconstructs spec fields as of an earlier change. `revision.rs` defines which
+//! edits create a new revision, and `candidate_source.rs` names the source of a rollback target for users.
 
 pub(super) mod candidate_source;
 mod copies;

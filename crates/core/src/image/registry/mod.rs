@@ -4,7 +4,8 @@
 //! does no I/O, so code that lacks a fact returns a [`FactQuery`]. The caller looks up the answer (`fact_lookup.rs` in
 //! the engine crate), stores the resulting [`FactUpdate`], and calls the code again.
 //!
-//! Start at [`Facts`], a single map from query to answer. The kind of a query determines when the answer expires.
+//! Start at [`Facts`], a single map from query to answer. The kind of a query determines when the answer expires
+//! (`Expiry` in `fact_query.rs`).
 //!
 //! The other files hold the values in the answers, and the conclusions drawn from them:
 //!

@@ -9,7 +9,26 @@
 //!   and `signatures.rs`.
 //!
 //! The last two need no draft, so the pin editor and the choice of a rollback target use them too.
-//! `running_image_checks.rs` checks the images that already run. Every other file covers one topic.
+//! `running_image_checks.rs` checks the images that already run.
+//!
+//! The other checks, by subject:
+//!
+//! - Databases: `stakes.rs` reports risks to data, a primary or a majority. `data_step.rs` checks that a new version
+//!   can use the old data, and `database_order.rs` that the old and new server never run together. `spock.rs` covers
+//!   the PostgreSQL updates that change Spock's settings.
+//! - Updates: `planned_update/` checks the available nodes, a running rollout, the update policy and the owning tool.
+//!   `other_changes.rs` looks for unfinished changes, and `other_causes.rs` warns if a plan may not fix a failure.
+//! - Nodes and scaling: `room.rs` checks that new tasks fit, and `rejecting_nodes.rs` warns about nodes that have
+//!   rejected tasks. `nodes.rs` checks changes to nodes, and `replicas.rs` checks a new replica count.
+//! - Images: `local_images.rs` handles images that are in no registry, `stored_login.rs` detects registry credentials
+//!   that no longer work, and `retries.rs` recognizes a failed image that is retried with other settings.
+//! - Rollbacks: `lost_images.rs` and `rollback_without_registry.rs` cover images that the registry has lost or cannot
+//!   verify. `old_passwords.rs` and `removed_secrets.rs` cover replaced passwords and removed secrets or configs.
+//!   `other_updaters.rs` reports that Shepherd or Gantry may undo a rollback.
+//! - What a stack file would undo: `stack_file.rs`, `file_images.rs` and `newer_release.rs` compare the file's images
+//!   with pins and rollbacks. `decisions.rs` protects an operator's replica count, rollback or hotfix.
+//! - Other risks of a deploy: `docker_traps.rs` reports unset variables and unresolved digests, and `similar_stack.rs`
+//!   a misspelled stack name. `ports.rs` checks published ports, and `other_stacks.rs` the effects on other stacks.
 
 pub(crate) mod data_step;
 pub(crate) mod database_order;

@@ -16,6 +16,10 @@
 //! - `rewrite` describes and applies the change from one spec to another.
 //! - `objects` creates and removes services, and creates networks, secrets and configs.
 //! - `release` proposes a stored release, and `renewal` replaces its references to removed resources.
+//!
+//! In the parent module, `spec_changes` lists the changes in a proposal's preview, and its function `values` selects
+//! the settings that are shown with their values. `shown_settings` has a separate list, for past edits and for the
+//! preview of a rollback to an earlier revision.
 
 mod corrections;
 mod objects;

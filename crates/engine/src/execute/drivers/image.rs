@@ -1,4 +1,6 @@
 //! The driver for steps that give a service a different image or revision.
+//!
+//! `pinnace_core::rollout` (`image.rs`) judges whether the step has succeeded or failed.
 
 use std::collections::BTreeSet;
 

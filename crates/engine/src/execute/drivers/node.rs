@@ -1,5 +1,8 @@
 //! The driver for steps on a node. If a drain or a label change moves tasks, the step waits until they run on their new
 //! nodes.
+//!
+//! `pinnace_core::rollout` (`node.rs`) judges whether the step is done, and `removal_obstacle` in
+//! `pinnace_core::planner` (`check/nodes.rs`) decides whether a node can be removed.
 
 use std::collections::{BTreeMap, BTreeSet};
 

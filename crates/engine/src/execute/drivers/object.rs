@@ -2,6 +2,8 @@
 //!
 //! These writes have no version index. The step's state in the ticket announces the write, and a takeover checks
 //! whether it happened.
+//!
+//! `pinnace_core::rollout` (`image.rs` and `unchanged.rs`) judges the tasks of a service that the step watches.
 
 use async_trait::async_trait;
 use pinnace_core::change::{ChangeEventKind, StepPhase};

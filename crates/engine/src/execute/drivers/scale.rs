@@ -1,4 +1,7 @@
 //! The driver for steps that change a service's number of replicas.
+//!
+//! `pinnace_core::rollout` (`scale.rs`) judges whether the step has succeeded or failed. Before the write, the driver
+//! repeats checks from `pinnace_core::planner::check::replicas`.
 
 use std::collections::BTreeSet;
 use std::time::Duration;

@@ -1,7 +1,8 @@
 //! Shared code for the drivers that watch a service's tasks.
 //!
-//! A driver takes a [`ServiceReading`], passes it through [`ServiceMemory::take_in`], has core judge the result, and hands the
-//! verdict to [`ServiceMemory::follow`]. `service/excuses.rs` sets aside the crashes that a deploy tolerates.
+//! A driver takes a [`ServiceReading`], passes it through [`ServiceMemory::take_in`], has `pinnace_core::rollout` judge
+//! the result, and hands the verdict to [`ServiceMemory::follow`]. `service/excuses.rs` sets aside the crashes that a
+//! deploy tolerates.
 
 mod excuses;
 

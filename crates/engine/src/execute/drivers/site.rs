@@ -1,5 +1,8 @@
 //! The driver for the step that checks a site given with `--verify`. It only sends HTTP requests, and updates no
 //! service.
+//!
+//! The `sites` module sends the requests, and `pinnace_core::rollout` (`verification.rs`) decides whether the site
+//! works.
 
 use async_trait::async_trait;
 use pinnace_core::change::{ChangeEventKind, StepPhase, Wait};

@@ -3,6 +3,8 @@
 //!
 //! The ticket records a hold only after the spec has it, and records the release before the releasing POST is sent. So
 //! if the ticket has a hold and the spec does not, another tool has replaced the spec.
+//!
+//! `pinnace_core::swarm` (`comparison.rs`) compares the canary tasks with the old tasks.
 
 use std::time::Duration;
 

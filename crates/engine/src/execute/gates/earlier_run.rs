@@ -1,5 +1,7 @@
 //! The gate that keeps a deploy from updating a job while it runs, because Docker would stop the job halfway. Docker's
 //! retries of a failed run are not waited for.
+//!
+//! `Timeline::job_state` in `pinnace_core::timeline` (`jobs.rs`) decides whether the job is running.
 
 use std::time::Duration;
 

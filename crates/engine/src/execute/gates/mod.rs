@@ -19,7 +19,8 @@
 //! - `kept_build.rs` tags a local build so that it is kept.
 //! - `two_servers.rs` guards against two database servers on one data directory.
 //!
-//! `peers.rs` has shared code for the gates of clusters.
+//! `peers.rs` has shared code for the gates of clusters. `GateWait` in `pinnace_core::plan` (`steps/gate.rs`) has the
+//! messages that say what a gate is waiting for, except those that the gate writes itself.
 
 mod backup;
 mod canary;

@@ -1,5 +1,7 @@
 //! The gate that probes a service's new tasks. A converged step counts as done only once every new task passes the
 //! probe.
+//!
+//! `pinnace_core::swarm` (`probe.rs`) decides which responses pass, and when a failure is final.
 
 use std::time::Duration;
 

@@ -1,5 +1,7 @@
 //! The gate for a cluster member with the `pinnace.ready` label. The label's command must succeed in all other members
 //! before this member stops, and in this member after its restart.
+//!
+//! `LabelledMember::clearance` in `pinnace_core::swarm::databases::labelled` decides whether the member may stop.
 
 use std::time::Duration;
 

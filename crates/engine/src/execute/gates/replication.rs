@@ -1,5 +1,7 @@
 //! The gate for a pgEdge instance. Before and after the instance restarts, Spock replication between the db nodes must
 //! work as well as it did before the change.
+//!
+//! `pinnace_core::swarm::databases::control_plane` (`instances.rs`) judges the replication.
 
 use std::time::Duration;
 

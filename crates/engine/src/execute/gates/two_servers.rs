@@ -1,5 +1,8 @@
 //! The gate that guards against two database servers on one data directory. This can happen because Docker starts a new
 //! task while the old task is still stopping.
+//!
+//! `shared_database` in `pinnace_core::swarm` (`database.rs`) decides whether two tasks would share their data, and
+//! `ServiceObservation::second_server` in `pinnace_core::rollout` detects that both servers run.
 
 use std::time::Duration;
 

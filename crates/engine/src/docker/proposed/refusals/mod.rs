@@ -1,8 +1,8 @@
 //! Predicts what the engine would reject in the middle of a deploy, so that the deploy can stop before its first write.
 //!
 //! No option overrides a refusal, so each rule must be certain. `tests/it/changes/deploys/refusals.rs` sends a valid
-//! and an invalid case for every rule to a real engine. Mistakes that the Docker CLI rejects never get here, and the
-//! planner checks conflicts between services.
+//! and an invalid case for every rule to a real engine. Mistakes that the Docker CLI rejects never get here, and
+//! `pinnace_core::planner::check` checks conflicts between services.
 //!
 //! Start at `of_service`. `fields` checks single values, `networks` checks networks, and `templates` checks Go
 //! templates.

@@ -3,6 +3,9 @@
 //! pinnace sends the request (`request.rs`) and watches the services as it does after its own updates (`task.rs`). If a
 //! step fails, pinnace cancels the control plane's task. A rollback updates the Docker service directly, because it
 //! must work when the control plane does not.
+//!
+//! `pinnace_core::swarm::databases::control_plane` defines the request (`Delegation`), and interprets the messages of
+//! the control plane's tasks.
 
 mod request;
 mod task;

@@ -1,5 +1,6 @@
 //! Sets aside the crashes that a deploy tolerates, for example while a dependency is still starting. This runs before
-//! each reading is judged, and [`Crash::excuse`] decides which crashes are excused.
+//! each reading is judged, and [`Crash::excuse`] in `pinnace_core::rollout` (`excuse.rs`) decides which crashes are
+//! excused.
 
 use std::time::Duration;
 

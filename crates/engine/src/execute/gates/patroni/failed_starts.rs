@@ -1,5 +1,7 @@
 //! Ends the wait for a member whose PostgreSQL cannot start. Only the log shows this: Patroni keeps retrying, so the
 //! task stays up and may even be healthy.
+//!
+//! `pinnace_core::swarm::databases::patroni` (`server_starts.rs`) decides when the log shows too many failed starts.
 
 use std::time::Duration;
 

@@ -1,8 +1,9 @@
 //! The gate for a member of a Patroni cluster. Start at `PatroniGate::clear_way`.
 //!
 //! Before a step stops a member, the gate checks that the cluster can spare it, and switches over if the member is the
-//! primary. Afterwards the gate waits until the member replicates again. The rules are in core; this module applies
-//! them repeatedly, until they allow the step or time runs out.
+//! primary. Afterwards the gate waits until the member replicates again. The rules are in
+//! `pinnace_core::swarm::databases::patroni` (`rules.rs`); this module applies them repeatedly, until they allow the
+//! step or time runs out.
 //!
 //! - `new_primary.rs` watches the new primary after a switchover.
 //! - `recovery.rs` waits for a restarted member to replicate.

@@ -1,5 +1,8 @@
 //! Watches the new primary after a switchover, before the old primary is updated. If the new image fails as the
 //! primary, it is rolled back while one member still has the working image.
+//!
+//! `pinnace_core::swarm::databases::patroni` (`promotion.rs`) judges the new primary, and sets how long the watch
+//! lasts.
 
 use std::time::Duration;
 

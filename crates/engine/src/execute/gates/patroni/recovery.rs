@@ -1,4 +1,7 @@
 //! Waits for a restarted Patroni member to replicate again.
+//!
+//! `PatroniCluster::gate` in `pinnace_core::swarm::databases::patroni` (`rules.rs`) decides whether the member has
+//! recovered.
 
 use std::time::Duration;
 
