@@ -15,7 +15,8 @@ pub fn tag(image: &str) -> &str {
 /// Simulates deploys five hours apart from a description such as `1 ran, tool 2 paused, pin 3`.
 ///
 /// The author is `tool`, `pin`, `rollback` or `undone` (a change that was rolled back), and `restart` overwrites the
-/// previous spec. `ran` and `crashed` leave a task. Any other word is the rollout's final state in Docker's events.
+/// previous spec. `ran` and `crashed` leave a task. `paused`, `completed` and `updating` set the rollout's final state
+/// in Docker's events.
 pub(crate) fn story(told: &str) -> HistorySample {
     let mut sample = HistorySample::of(&pinned(told.split([' ', ',']).next().unwrap()));
     sample.service.created = Some(at(100));

@@ -35,7 +35,8 @@ fn mistakes(doc: &PinDoc, before: &PinDoc) -> Vec<SpannedFinding> {
     doc.slips.iter().map(finding).collect()
 }
 
-/// Reports services that are pinned under two names. The finding is attached to both pins.
+/// Reports services whose image is pinned twice, such as under `api` and under `shop_api`. The finding is attached to
+/// both pins.
 fn pinned_twice(group: &GroupKey, doc: &PinDoc, before: &PinDoc, world: &World) -> Vec<SpannedFinding> {
     let mut found = Vec::new();
     for service in world.members(group) {

@@ -401,8 +401,8 @@ impl Step {
         self.image().and_then(|image| image.parts.as_ref()).map_or(&[], |parts| &parts.list)
     }
 
-    /// Describes a rollback that keeps the image by the settings that it restores, such as `environment DB_URL`.
-    /// Returns `None` for any other step.
+    /// Names the settings that a rollback restores, such as `environment DB_URL`, if the rollback does not change the
+    /// image. Returns `None` for any other step.
     pub fn parts_alone(&self) -> Option<String> {
         self.image().filter(|image| image.keeps_image()).and_then(ImageStep::restored_parts).map(|words| clean(&words))
     }

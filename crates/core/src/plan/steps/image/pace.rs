@@ -60,7 +60,8 @@ impl PaceChoice {
 }
 
 impl Pace {
-    /// Returns the pace of a rollback to a spec that has the same policies as the current spec.
+    /// Returns the pace of a rollback that leaves the service's update order and rollback order unchanged. `None` for a
+    /// job or a service without replicas.
     pub fn of(service: &Service, choice: PaceChoice) -> Option<Self> {
         Self::toward(service, service.policy.orders(), choice)
     }
