@@ -48,6 +48,7 @@ impl Invocation {
 
     /// Returns the invocation for commands in JSON output. These omit `sudo`, because a program that reads the JSON
     /// already has the necessary rights.
+    #[must_use]
     pub fn for_json(&self) -> Self {
         Self { sudo: None, ..self.clone() }
     }
