@@ -89,13 +89,7 @@ fn services(session: &Session, result: &ChangeResult<'_>) -> Document {
     let steps = || result.plan.active().map(|(at, step)| (step, &result.progress.steps[at]));
     let mut document = Document::default();
     for (step, progress) in steps() {
-        let Some(failure) = &progress.failure else {
-            if let Some(found) = result.diagnosis(&step.name).filter(|found| found.is_wrong) {
-                document.paragraph(Tone::Bad.of("  ✖ "), Tone::Strong.of(step.named(naming) + ": ") + &found.symptom);
-                document.labelled(6, &found.lines());
-            }
-            continue;
-        };
+        let Some(failure) = &progress.failure else { continue };
         document.paragraph(
             Tone::Bad.of("  ✖ "),
             Tone::Strong.of(step.named(naming) + ": ") + Tone::Plain.prose(&failure.why),

@@ -3,12 +3,13 @@
 
 use std::collections::BTreeSet;
 
-use pinnace_core::change::{ChangeState, Progress};
+use pinnace_core::change::{ChangeState, Progress, StepProgress};
 use pinnace_core::diagnosis::Diagnosis;
 use pinnace_core::image::registry::{FactQuery, Facts};
 use pinnace_core::plan::{Plan, StepState};
 use pinnace_core::report::outcome::{EndedChange, Outcome, Verdict, running};
 use pinnace_core::swarm::Naming;
+use pinnace_core::text::problem::Problem;
 use pinnace_core::wire::v1::{ChangeOutput, DeployOutput, NewErrorEntry};
 use pinnace_engine::execute::RunOutcome;
 
@@ -35,7 +36,11 @@ pub struct ChangeResult<'a> {
 }
 
 impl<'a> ChangeResult<'a> {
-    pub async fn read(session: &Session, plan: &'a Plan, progress: Progress, run: RunOutcome, json: bool) -> Self {
+    pub async fn read(session: &Session, plan: &'a Plan, mut progress: Progress, run: RunOutcome, json: bool) -> Self {
+        let is_left_open = |step: &StepProgress| {
+            matches!(run, RunOutcome::Unfinished(_))
+                && matches!(step.state, StepState::Updating | StepState::RollingBack)
+        };
         let mut failed = Vec::new();
         let mut created = Vec::new();
         for (at, step) in plan.steps.iter().enumerate() {
@@ -48,14 +53,18 @@ impl<'a> ChangeResult<'a> {
                 id = Some(service.id);
                 created.extend(step.creates_service().then_some(service.name));
             }
-            // After a takeover, a step may be left unfinished although this process never saw it fail.
-            let is_left_open = matches!(run, RunOutcome::Unfinished(_))
-                && matches!(progress.state(at), StepState::Updating | StepState::RollingBack);
-            if progress.steps[at].failure.is_some() || is_left_open {
+            if progress.steps[at].failure.is_some() || is_left_open(&progress.steps[at]) {
                 failed.extend(id);
             }
         }
         let diagnoses = diagnoses::after_failure(session, &failed).await;
+        // The executor records only the failures that it sees. A step that it left unfinished may have failed under the
+        // change's previous owner, so the state of the step's service decides.
+        for (planned, step) in plan.steps.iter().zip(&mut progress.steps).filter(|(_, step)| is_left_open(step)) {
+            if let Some((_, found)) = diagnoses.iter().find(|(name, found)| *name == planned.name && found.is_wrong) {
+                step.failure.get_or_insert_with(|| Problem::new(&found.symptom, ""));
+            }
+        }
 
         let naming = if json { Naming::Short } else { session.out.naming() };
         let running =

@@ -185,13 +185,8 @@ impl<'a> ChangeOutput<'a> {
         for (planned, step) in plan.steps.iter().zip(&progress.steps) {
             let service = planned.name.as_str();
             all.checked.extend(step.checked.iter().map(|text| StepCheck { service, text }));
-            let diagnosis = diagnoses.iter().find(|(name, _)| name == service).map(|(_, found)| found);
-            let failure = match &step.failure {
-                Some(Problem { why, hint, .. }) => Some((why.as_str(), &**hint)),
-                // A step that was left unfinished has no recorded failure, but its service may be failing.
-                None => diagnosis.filter(|found| found.is_wrong).map(|found| (found.symptom.as_str(), "")),
-            };
-            if let Some((why, hint)) = failure {
+            if let Some(Problem { why, hint, .. }) = &step.failure {
+                let diagnosis = diagnoses.iter().find(|(name, _)| name == service).map(|(_, found)| found);
                 let output = step.output.iter().map(|line| line.text.as_str()).collect();
                 all.failures.push(StepFailure { service, why, hint, diagnosis, output });
             }
