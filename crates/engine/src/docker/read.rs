@@ -235,6 +235,11 @@ pub(super) fn readable<E, T>(what: &str, entries: Vec<E>, read: impl FnMut(E) ->
     let all = entries.len();
     let mut items = Vec::with_capacity(all);
     items.extend(entries.into_iter().filter_map(read));
+    count_unreadable(what, all, items)
+}
+
+/// Makes a listing of the `items` that could be decoded from a list of `all` entries, and logs how many could not.
+pub(super) fn count_unreadable<T>(what: &str, all: usize, items: Vec<T>) -> ApiListing<T> {
     let odd = all - items.len();
     if odd > 0 {
         tracing::warn!(what, odd, all, "entries that cannot be read were left out");

@@ -1,6 +1,7 @@
 //! Lists services. The list is polled often, so an entry is decoded again only if its JSON has changed.
 
 use std::collections::{BTreeSet, HashMap};
+use std::convert::identity;
 use std::sync::{Arc, Mutex};
 
 use bytes::Bytes;
@@ -9,7 +10,7 @@ use pinnace_core::swarm::id::ServiceId;
 use pinnace_core::swarm::{DATABASE, GroupKey, GroupKind, STACK, Service};
 
 use super::client::{filters, strs};
-use super::read::{entries, listing, readable};
+use super::read::{count_unreadable, entries, listing};
 use super::releases::{holds_key, is_key_service};
 use super::service_update::ServiceRevision;
 use super::{ApiListing, Docker, DockerError, hash_of, json_decoder};
@@ -144,7 +145,8 @@ impl Docker {
             fresh
                 .extend(service.as_ref().filter(|service| !is_own(service)).map(|service| (*hash, service.id.clone())));
         }
-        let mut changed = readable(SERVICES, read, |service| service);
+        #[expect(clippy::filter_map_identity, reason = "unlike `flatten`, this reuses the memory of the large list")]
+        let mut changed = count_unreadable(SERVICES, entries.len(), read.into_iter().filter_map(identity).collect());
         self.hide_own(&mut changed.items, is_whole);
         ids.extend(changed.items.iter().map(|service| service.id.clone()));
         if !fresh.is_empty() {
@@ -178,7 +180,8 @@ fn in_halves<E: Sync, T: Send>(entries: &[E], convert: impl Fn(&E) -> T + Sync) 
     let (first, second) = entries.split_at(entries.len() / 2);
     std::thread::scope(|scope| {
         let helper = std::thread::Builder::new().spawn_scoped(scope, || all(second));
-        let mut converted = all(first);
+        let mut converted = Vec::with_capacity(entries.len());
+        converted.extend(first.iter().map(&convert));
         // An overloaded machine may fail to start the thread. Convert the second half here in that case.
         converted.extend(helper.ok().and_then(|helper| helper.join().ok()).unwrap_or_else(|| all(second)));
         converted

@@ -44,10 +44,11 @@ pub(super) fn see(state: &mut State, cluster: ClusterId, seen: Vec<Observation>)
     cluster_state.widest.count_tasks(&cluster_state.world, &touched);
     let world = &cluster_state.world;
     let known = cluster_state.ailing.iter().filter_map(|id| world.services.get(id));
-    let candidates = known.chain(touched.iter().flat_map(|group| world.members(group)));
+    let members: Vec<_> = touched.iter().flat_map(|group| world.members(group)).collect();
+    let candidates = known.chain(members.iter().copied());
     let ailing = candidates.filter(|service| concerns::despite_running(world, service).is_some());
     cluster_state.ailing = ailing.map(|service| service.id.clone()).collect();
-    for service in touched.iter().flat_map(|group| world.members(group)) {
+    for service in members {
         if running_logs::is_unchecked(world, service) {
             cluster_state.unchecked.insert(service.id.clone());
         } else {

@@ -51,8 +51,16 @@ pub struct WidestTexts {
 /// Formats an image for a service's row. The repository's name is omitted if the service's name already ends with it,
 /// or if `is_named` is false, as it is for databases.
 pub(crate) fn image_label(image: &str, service: &str, is_named: bool) -> String {
-    let label = |parsed: ImageRef| parsed.short(is_named && !service.ends_with(parsed.name()));
-    ImageRef::parse(image).map_or_else(|_| image.to_owned(), label)
+    image_labels(image, service)(is_named)
+}
+
+/// Returns [`image_label`] as a function of `is_named`, so that both forms cost only one parse of the image.
+fn image_labels<'a>(image: &'a str, service: &'a str) -> impl Fn(bool) -> String + 'a {
+    let parsed = ImageRef::parse(image);
+    move |is_named| match &parsed {
+        Ok(parsed) => parsed.short(is_named && !service.ends_with(parsed.name())),
+        Err(_) => image.to_owned(),
+    }
 }
 
 impl WidestTexts {
@@ -98,8 +106,9 @@ impl WidestTexts {
         }
         // Include the previous image, because old tasks may still be running it.
         for image in service.previous.iter().map(|previous| previous.image.as_str()).chain([service.image()]) {
-            grow(&mut self.tag, width(&image_label(image, &service.name, false)));
-            grow(&mut self.named_tag, width(&image_label(image, &service.name, !is_instance)));
+            let label = image_labels(image, &service.name);
+            grow(&mut self.tag, width(&label(false)));
+            grow(&mut self.named_tag, width(&label(!is_instance)));
         }
         grow(&mut self.ports, width(&service.describe_ports(&[])));
     }
