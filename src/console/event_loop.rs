@@ -73,16 +73,15 @@ pub fn run(
                 return Ok(());
             }
             taken += 1;
+            // Draw a new list at once. On a large swarm, its tasks can keep arriving as fast as they are taken in.
+            let is_list_new = frames.note_list(list_stage(state));
             next = match () {
-                () if taken >= BATCH => None,
+                () if is_list_new || taken >= BATCH => None,
                 // Draw the response to a key before taking in more observations.
                 () if frames.answers_key => messages.try_recv_first(),
                 () => messages.try_recv(),
             };
         }
-        let world = &state.model.cluster().world;
-        let listed = if world.is_checking { ListStage::Checking } else { ListStage::Checked };
-        frames.note_list(if world.has_nodes_and_services() { listed } else { ListStage::Absent });
         // Compute the consequences of new observations only once per frame.
         if frames.is_due(true) && perform(update::follow_up(state), state, console, &mut carry_out)?.is_break() {
             return Ok(());
@@ -105,6 +104,12 @@ pub fn run(
         }
         frames.dirty |= update::is_behind(state);
     }
+}
+
+fn list_stage(state: &State) -> ListStage {
+    let world = &state.model.cluster().world;
+    let listed = if world.is_checking { ListStage::Checking } else { ListStage::Checked };
+    if world.has_nodes_and_services() { listed } else { ListStage::Absent }
 }
 
 /// Updates the state with the terminal's current size, because a resize message may still be queued or already

@@ -33,16 +33,18 @@ impl FrameScheduler {
         Self { dirty: true, answers_key: false, last: VecDeque::new(), list: ListStage::Absent }
     }
 
-    /// Records how far the service list has loaded.
+    /// Records how far the service list has loaded, and returns true if the list has reached a later stage.
     ///
     /// Each new stage permits another burst of frames. Otherwise, the smaller responses that arrive first would use up
     /// the burst, and delay the frame that shows the list.
-    pub(super) fn note_list(&mut self, list: ListStage) {
-        if list > self.list {
+    pub(super) fn note_list(&mut self, list: ListStage) -> bool {
+        let is_later = list > self.list;
+        if is_later {
             // Keep the newest time, which `wait` uses to estimate when the terminal will be ready.
             self.last.drain(..self.last.len().saturating_sub(1));
         }
         self.list = list;
+        is_later
     }
 
     /// Returns the time until the next frame may be drawn, or [`Duration::MAX`] if nothing has changed.
@@ -104,15 +106,15 @@ mod tests {
         // Frames in the future do not age while the test runs.
         let used_up = VecDeque::from([Instant::now() + Duration::from_secs(1000); AT_ONCE]);
         let mut frames = FrameScheduler { last: used_up.clone(), ..FrameScheduler::new() };
-        frames.note_list(ListStage::Absent);
+        assert!(!frames.note_list(ListStage::Absent));
         assert!(!frames.is_due(true));
 
-        frames.note_list(ListStage::Checking);
+        assert!(frames.note_list(ListStage::Checking));
         assert!(frames.is_due(true));
         assert!(!frames.is_due(false), "the terminal has not taken the last frame");
 
         frames.last = used_up;
-        frames.note_list(ListStage::Checking);
+        assert!(!frames.note_list(ListStage::Checking));
         assert!(!frames.is_due(true), "later lists keep the interval");
     }
 }
