@@ -14,6 +14,7 @@ use std::path::PathBuf;
 use clap::builder::{EnumValueParser, PossibleValuesParser, TypedValueParser};
 use clap::{Arg, Command, CommandFactory as _, FromArgMatches as _, Parser, Subcommand, ValueEnum};
 pub use deploy::{DeployArgs, OnErrors, ProposalArgs, SetArgs, WaitArgs};
+use pinnace_core::admission::Acknowledgement;
 use pinnace_core::finding::Code;
 use pinnace_core::plan::{CareOptions, PartChoice, RollbackOptions};
 use pinnace_core::planner::GUESSES;
@@ -379,9 +380,10 @@ fn usual_reaction() -> impl TypedValueParser<Value = OnFailureArg> {
 #[derive(Clone, Debug, Default, clap::Args)]
 #[command(next_help_heading = "Apply")]
 pub struct AckArgs {
-    /// Accept all warnings of the plan, or the listed ones
+    /// Accept all warnings of the plan, or the listed ones; a loss of data always needs CODE:SERVICE
     #[arg(long = "ack", value_name = "CODE[:SERVICE],…", num_args = 0..=1, require_equals = true, value_delimiter = ',')]
-    pub warnings: Option<Vec<pinnace_core::admission::Acknowledgement>>,
+    #[arg(default_missing_value = Acknowledgement::ALL)]
+    pub warnings: Vec<Acknowledgement>,
     /// Accept an image that no registry confirms: a digest that has run in this swarm, or an image that was built on the nodes
     #[arg(long, alias = "unchecked")]
     pub unverified: bool,

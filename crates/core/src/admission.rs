@@ -19,7 +19,7 @@ use crate::plan::{ImageStep, ObjectStep, Plan, StepAction};
 use crate::planner::{PlanDraft, moved};
 use crate::settings::{ConfigWarning, Settings, WriteProtection};
 use crate::swarm::ChangeId;
-use crate::text::{clean, plural};
+use crate::text::{clean, join_names, plural};
 use crate::world::World;
 
 /// A request to apply a new plan, or to take over an unfinished change.
@@ -86,7 +86,7 @@ pub struct Guard<'a> {
 /// What the operator has confirmed so far, with flags or in the console.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Consent {
-    /// True if the operator acknowledged all warnings at once.
+    /// True if the operator acknowledged all warnings at once. That never covers a loss of data.
     pub warnings: bool,
     pub acknowledged: Vec<Acknowledgement>,
     /// True if the operator accepts images that no registry has verified.
@@ -146,6 +146,9 @@ pub enum Need {
     /// The plan has this many warnings that are not acknowledged yet.
     #[error("acknowledge {0} {noun} first", noun = plural(*.0, "warning"))]
     Warnings(usize),
+    /// The plan would lose data of these services, and the operator has not named them.
+    #[error("the plan puts the data of {} at risk, which you must accept by name", join_names(.0, 4))]
+    DataAtRisk(Vec<String>),
     /// A rollback would start an older database server on data that a newer version has written. The operator
     /// acknowledges this need like a warning.
     #[error("the newer version of {service} has already run, and {older} may not be able to read its data")]
@@ -160,7 +163,14 @@ impl Need {
     /// True if the console asks the operator to meet this need when a plan is applied. Any other need disables the key
     /// that applies the plan.
     pub fn is_question(&self) -> bool {
-        matches!(self, Self::ClusterName(_) | Self::Reason(_) | Self::Partial { .. } | Self::DataChanged { .. })
+        matches!(
+            self,
+            Self::ClusterName(_)
+                | Self::Reason(_)
+                | Self::Partial { .. }
+                | Self::DataAtRisk(_)
+                | Self::DataChanged { .. }
+        )
     }
 }
 
@@ -264,6 +274,7 @@ pub fn plan_needs(draft: &PlanDraft, consent: &Consent) -> Vec<Need> {
         plan.findings.iter().any(|finding| finding.severity == Severity::Error && finding.services.is_empty());
     let unverified = plan.unchecked().count();
     let warnings = acknowledgement::open_warnings(plan, &consent.acknowledged);
+    let unnamed = acknowledgement::unnamed_services(plan, &consent.acknowledged);
     let needs = [
         (blocked > 0 && active > 0 && !consent.partial).then_some(Need::Partial { blocked, all: blocked + active }),
         (!draft.wants.is_empty()).then_some(Need::Lookups(draft.wants.len())),
@@ -272,6 +283,7 @@ pub fn plan_needs(draft: &PlanDraft, consent: &Consent) -> Vec<Need> {
         is_blocked.then_some(Need::PlanBlocked),
         (unverified > 0 && !consent.unverified).then_some(Need::Unverified(unverified)),
         (warnings > 0 && !consent.warnings).then_some(Need::Warnings(warnings)),
+        (!unnamed.is_empty()).then_some(Need::DataAtRisk(unnamed)),
     ];
     needs.into_iter().flatten().collect()
 }

@@ -80,7 +80,8 @@ pub fn service(name: &str, image: &str) -> Service {
         health_start: None,
         health_check: crate::swarm::HealthCheck::Inherited,
         exclusive: false,
-        storage: Vec::new(),
+        mounts: Vec::new(),
+        stays_on: None,
         names: Box::default(),
         own_command: false,
         unreadable_log: None,
@@ -91,6 +92,11 @@ pub fn service(name: &str, image: &str) -> Service {
         completed: Some(0),
         job_started: None,
     }
+}
+
+/// Returns a writable local volume.
+pub fn mount(source: &str, target: &str) -> crate::swarm::Mount {
+    crate::swarm::Mount { source: source.to_owned(), target: target.to_owned(), kind: crate::swarm::MountKind::Local }
 }
 
 /// Returns a task that entered `state` `seconds_ago` seconds ago, and whose desired state is running.
@@ -108,6 +114,7 @@ pub fn task(id: &str, service: &Service, node: &str, state: TaskState, seconds_a
         editable_fields: std::sync::Arc::new(service.editable_fields.clone()),
         reserved: None,
         restart_limit: None,
+        had_stay: false,
         rest: None,
         parts: None,
         state,

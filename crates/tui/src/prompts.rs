@@ -59,6 +59,8 @@ pub enum FooterInputPurpose {
     ReasonFor(ActionToConfirm),
     /// The name of a protected cluster, which the operator types to confirm this action.
     ClusterName(ActionToConfirm),
+    /// The name of a service whose data the plan puts at risk, which the operator types to accept that.
+    ServiceName,
     /// The number of replicas to plan.
     Replicas,
     /// The label to set on a node, as `KEY=VALUE`.
@@ -79,7 +81,7 @@ impl FooterInputPurpose {
     /// True if the input takes effect only when it is submitted. Other inputs, such as filters, take effect with every
     /// key.
     pub(crate) fn counts_once_complete(self) -> bool {
-        matches!(self, Self::Replicas | Self::NodeLabel | Self::LogSince | Self::ClusterName(_))
+        matches!(self, Self::Replicas | Self::NodeLabel | Self::LogSince | Self::ClusterName(_) | Self::ServiceName)
     }
 
     /// Returns the label in front of the input line, and a hint about what to type.
@@ -91,6 +93,7 @@ impl FooterInputPurpose {
             Self::ReasonFor(_) => ("reason ", format!("protected: type a reason, and press {confirm} to continue")),
             // The footer builds this hint itself, because the hint includes the cluster's name.
             Self::ClusterName(_) => ("cluster ", String::new()),
+            Self::ServiceName => ("service ", format!("type its name and press {confirm} to accept the risk")),
             Self::Replicas => ("replicas ", format!("a number, +N or -N, then {confirm}; 0 stops the service")),
             Self::NodeLabel => ("label ", format!("KEY=VALUE, then {confirm} for the plan")),
             Self::LogFilter => {

@@ -32,8 +32,8 @@ const IDENTITY_TIMEOUT: Duration = Duration::from_secs(3);
 /// Collects what the operator has agreed to with flags such as `--ack` and `--partial`.
 pub fn consent(how: &SharedApplyArgs) -> Consent {
     Consent {
-        warnings: how.ack.warnings.as_ref().is_some_and(Vec::is_empty),
-        acknowledged: how.ack.warnings.clone().unwrap_or_default(),
+        warnings: how.ack.warnings.iter().any(Acknowledgement::is_for_all),
+        acknowledged: how.ack.warnings.clone(),
         unverified: how.ack.unverified,
         partial: how.partial,
         cluster: how.ack.cluster.clone(),

@@ -63,6 +63,7 @@ pub async fn run(cli: &CliContext, asked: &PruneArgs) -> Result<Exit, Failure> {
     for node in &all {
         stores.push(Box::pin(read_store(session, &world, node)).await);
     }
+    rule.name_images(&mut stores.iter_mut().flatten().flat_map(|store| &mut store.images).collect::<Vec<_>>());
     let of_all_nodes: Vec<&NodeImage> = stores.iter().flatten().flat_map(|store| &store.images).collect();
 
     let (mut nodes, mut has_failed) = (Vec::new(), false);
@@ -74,7 +75,9 @@ pub async fn run(cli: &CliContext, asked: &PruneArgs) -> Result<Exit, Failure> {
         has_failed |= matches!(old, Err(Unreached::Failed(_)));
         let unreached = old.as_ref().err().map(Unreached::describe);
         let images = old.into_iter().flatten().map(|image| PrunedImage { image, is_removed: false, error: None });
-        nodes.push(PrunedNode { node: node.hostname.clone(), unreached, images: images.collect() });
+        let unused = store.iter().flat_map(|store| &store.images).filter(|image| !image.is_in_use);
+        let nameless = unused.filter(|image| image.names.is_empty()).map(|image| image.id.clone()).collect();
+        nodes.push(PrunedNode { node: node.hostname.clone(), unreached, images: images.collect(), nameless });
     }
     if !asked.json {
         print_plan(session, &nodes);
@@ -126,7 +129,12 @@ async fn read_store(session: &Session, world: &World, node: &Node) -> Result<Sto
     } else {
         docker.writing_engine_of(&node.id).await.ok_or(Unreached::NoNodeHost)?.map_err(Unreached::Failed)?
     };
-    Ok(Store { images: engine.node_images().await?, engine })
+    let mut images = engine.node_images().await?;
+    for image in images.iter_mut().filter(|image| image.names.is_empty() && !image.is_in_use) {
+        let repository = engine.pulled_from(&image.id).await?;
+        image.names.extend(repository.map(|repository| format!("{repository}@{}", image.id)));
+    }
+    Ok(Store { engine, images })
 }
 
 /// Returns the images that were pulled from a registry, sorted by repository and age. Images that were built on the
@@ -213,6 +221,12 @@ fn print_plan(session: &Session, nodes: &[PrunedNode]) {
             Tone::Warning.of("  ! "),
             Tone::Plain.prose(format!("cannot reach {}: {why}", names.join(", "))),
         );
+    }
+    for node in nodes.iter().filter(|node| !node.nameless.is_empty()) {
+        let images = counted(node.nameless.len(), "nameless image");
+        let text =
+            format!("{} keeps {images} of unknown origin; see `docker image ls -f dangling=true` there", node.node);
+        document.paragraph("  ", Tone::Quiet.prose(text));
     }
     session.out.print(&document);
 }

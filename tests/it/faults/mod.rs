@@ -5,3 +5,4 @@ mod concurrency;
 mod kills;
 mod races;
 mod sigstop;
+mod stay;

@@ -8,6 +8,7 @@ mod causes;
 mod changes;
 mod clusters;
 mod cost;
+mod data;
 mod databases;
 mod deploys;
 mod diagnosis;

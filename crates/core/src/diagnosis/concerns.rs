@@ -21,7 +21,7 @@ use crate::text::command::Flag;
 use crate::text::{clean, join_names};
 use crate::timeline::activity::StoppedWork;
 use crate::world::World;
-use crate::world::exposure::{Exposure, Move};
+use crate::world::exposure::{Data, Exposure, Move};
 
 /// The maximum number of services with local data whose task histories are read at a time.
 const DATA_KEEPERS: usize = 32;
@@ -111,16 +111,13 @@ pub fn queries(world: &World, services: &[&Service]) -> BTreeSet<FactQuery> {
     unread.map(|service| FactQuery::Tasks(service.id.clone())).collect()
 }
 
-/// True if a service certainly has data on one node, and could be scheduled on another node.
+/// True if a service has data on one node, and could be scheduled on another node.
 ///
-/// A service that is not a database counts only if it has a single replica and a stack volume. A bind mount may be on a
-/// file server, and several replicas do not share a local volume anyway.
+/// A service with several replicas counts only if it is a database. Other replicas do not share a local volume anyway.
 fn may_leave_data(world: &World, service: &Service) -> bool {
-    let keeps_data = || {
-        (service.mode == ServiceMode::Replicated(1) && service.needs.has_stack_volume)
-            || Database::server(service).is_some()
-    };
-    !service.needs.local_data.is_empty() && keeps_data() && Exposure::of(world, service).may_roam()
+    Data::of(service).is_local()
+        && (service.mode == ServiceMode::Replicated(1) || Database::server(service).is_some())
+        && Exposure::of(world, service).may_roam()
 }
 
 fn data_left(world: &World, service: &Service) -> Option<Concern> {
@@ -135,11 +132,14 @@ fn data_left(world: &World, service: &Service) -> Option<Concern> {
         format!("{when}move {} back to the node with its data", service.name),
         Command::Set(service.name.clone(), vec![Flag::ConstraintAdd(format!("node.hostname=={from}"))]),
     );
-    Some(Concern::new(ConcernKind::DataLeft, &describe_move(exposure, &moved), next))
+    Some(Concern::new(ConcernKind::DataLeft, &describe_move(service, &moved), next))
 }
 
-pub(super) fn describe_move(exposure: Exposure<'_>, Move { from, to }: &Move<'_>) -> String {
-    format!("moved from {from} to {to}; its data in {} stayed on {from}", join_names(exposure.local_data(), 3))
+pub(super) fn describe_move(service: &Service, Move { from, to }: &Move<'_>) -> String {
+    format!(
+        "moved from {from} to {to}; its data in {} stayed on {from}",
+        join_names(&Data::of(service).local_sources(), 3)
+    )
 }
 
 /// Reports that pgEdge's control plane has a different image in its database spec than the service has, so the control

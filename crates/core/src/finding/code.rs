@@ -453,13 +453,14 @@ codes! {
         "this combination of settings is not known to have run, and Docker may discard the earlier revision";
         "Restore all parts with `--with all`, or make sure that the combination works.";
         "Docker's tasks";
-    DatabaseMounts = "database-mounts", "warning":
-        "The change gives a database a different mount, or a different data directory through a setting such as \
-         `PGDATA`. The server may then start with older data, or with an empty directory.";
-        "the rollback restores the mount /data (pg_new → pg_old) of this database, which may then start on different \
-         data";
-        "Check where the newest data is. In a rollback, add `--without mounts` to keep the current mounts.";
-        "pinnace's rollbacks";
+    DatabaseMounts = "database-mounts", "warning, accepted only by name; info for a return to the mounts that last \
+         worked":
+        "The change drops or renames a mount that holds data, or moves the data directory through a setting such as \
+         `PGDATA`. The service may then start with older data, or with an empty directory. This applies to any service, \
+         not only to databases.";
+        "/data gets wiki_pages instead of wiki_data, and the data stays in wiki_data";
+        "Keep the mount, or copy the data first. In a rollback, add `--without mounts` to keep the current mounts.";
+        "observed on Docker Engine 28.5.2: a renamed volume is created empty, without a warning";
     SameDeploy = "same-deploy", "info":
         "Healthy services in the stack were probably deployed together with the failing ones: in the same change, or \
          within two minutes. The plan does not roll back the healthy services unless you add them.";
@@ -728,7 +729,8 @@ codes! {
         "Sign the digest with `cosign sign`, or correct the rule.";
         "Sigstore, cosign's signature and bundle specifications";
     NotUpdated = "not-updated", "info; error if the registry fails":
-        "`--update` skipped a newer version, or could not determine whether there is one.";
+        "`--update` skipped a newer version, or could not determine whether there is one. A deploy \
+         reports this for a service whose label `pinnace.update=hold` keeps it on its build.";
         "8.4.6 was skipped: it changes the data format";
         "If you want the skipped version, pin it explicitly. `pinnace outdated` lists the updates at every level.";
         "the form of the tags, their build times, and the journal";
@@ -777,9 +779,9 @@ codes! {
         "published port 8080:8000 no longer targets port 80, which the probe checks";
         "Correct the port mapping, or point the probe to the new target port.";
         "Docker Engine 28.5, measured through the routing mesh";
-    NameShared = "name-shared", "info":
-        "The service joins a network where a service from another stack has the same DNS name, and a client uses that \
-         name. Docker may resolve the name to either service.";
+    NameShared = "name-shared", "warning, accepted only by name, if the other service has data; otherwise info":
+        "The service joins a network where a service from another stack has the same DNS name. Docker may resolve the \
+         name to either service. If the other service has no data, this is reported only if a client uses the name.";
         "shop_db has the same DNS name on a shared network, so shop_api may reach either service";
         "Use full service names in the clients, such as `shop_db`, or keep the services off the shared network.";
         "moby issues 40129 and 41532";
@@ -822,8 +824,8 @@ codes! {
          a new version";
         "No action is needed.";
         "Docker never changes the content of a secret or a config";
-    MigratedSince = "migrated-since", "info":
-        "Jobs, such as database migrations, have run since the release that you are restoring. A rollback does not \
+    MigratedSince = "migrated-since", "info; warning if a working service would return to an older major version":
+        "Jobs, such as database migrations, have run since the version that you are restoring. A rollback does not \
          undo their effects.";
         "jobs have run since this release, and are not undone: shop_migrate 2.9.0";
         "Make sure that the release works with the current database schema.";
@@ -875,20 +877,22 @@ codes! {
         "the replacement task runs the service's current spec, with 2.9";
         "Roll the service back first, or wait for the rollout to finish.";
         "observed on Docker Engine 28.5.2: drains spread the image of a paused rollout";
-    DataEnds = "data-ends", "warning; info for a new service":
-        "The service's data directory is not on a bind mount or named volume, so the data is lost when the task is \
-         replaced. For example, the mount path has a typo, or the mount is a parent of a volume that the image \
-         declares. In a cluster, the other members may then replicate the empty data. A standalone Redis, Valkey or \
-         KeyDB with no mount is treated as a cache, and is not reported.";
+    DataEnds = "data-ends", "warning, accepted only by name; info if the service only perhaps has data":
+        "The service's data is inside its task, so the data is lost when the task is replaced. For example, the mount \
+         path has a typo, the mount is a parent of a volume that the image declares, or RabbitMQ has no fixed host \
+         name. In a cluster, the other members may then replicate the empty data. The finding is informational if the \
+         only evidence is a volume that the image declares, as with a plain Redis. A refresh skips the service in both \
+         cases.";
         "no persistent mount covers the data directory /var/lib/mysql: the data is lost when the task is replaced";
         "Save the data, then mount a volume at the data directory. If a configuration file already moves the data to a \
          mount, also set that directory with a server option or environment variable, such as `--datadir`. If the data \
          is disposable, add the service label `pinnace.data=disposable`.";
         "observed with PostgreSQL 15, and with Redis 7.0 under Sentinel";
-    DataStays = "data-stays", "warning; info for a new service, a stop, or a rollback that puts no running database at \
-         risk":
+    DataStays = "data-stays", "warning, accepted only by name; info for a new service, a stop, or a deploy or rollback of \
+         replicas that already run on several nodes":
         "The service writes to bind mounts or local volumes, and a task may start on a different node. The data stays \
-         on the old node, so the new task starts with whatever its own node has, such as an empty volume.";
+         on the old node, so the new task starts with whatever its own node has, such as an empty volume. \
+         pinnace keeps a single replica on its node during a change, and warns only if the task cannot stay.";
         "the task moves, but the data in pgdata stays on mgr-3";
         "Make sure that the data is on shared storage or is replicated, or keep the service on its node with a \
          placement constraint. If the data is disposable, add the service label `pinnace.data=disposable`.";

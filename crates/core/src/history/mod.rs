@@ -58,7 +58,7 @@ pub(crate) use past::queries::{past_queries, unread};
 pub use past::revision::Revision;
 pub(crate) use past::revision::is_revision_id;
 pub(crate) use past::{Deploy, Past, last_deploy};
-pub(crate) use tag_versions::tag_versions;
+pub(crate) use tag_versions::{compared_versions, tag_versions};
 pub(crate) use targets::before_last_deploy::{before_last_deploy, before_last_edit, widen_to_last_deploy};
 pub use targets::candidates::{
     EngineCopy, ImageRunOutcome, ListedRevision, Pullable, RollbackCandidate, date_queries, earlier, images_had, known,

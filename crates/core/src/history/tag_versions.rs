@@ -2,7 +2,7 @@
 //! journal.
 
 use crate::image::registry::Facts;
-use crate::image::version_tags::version_of;
+use crate::image::version_tags::{ComparedVersions, VersionClues};
 use crate::plan::TagVersions;
 use crate::reference::tag::guess_mutability;
 use crate::reference::{Digest, ImageRef};
@@ -18,6 +18,18 @@ pub(crate) fn tag_versions(
     running: &ImageRef,
     other: &Digest,
 ) -> Option<TagVersions> {
+    let [from, to] = compared_versions(world, facts, service, running, other)?.versions;
+    (from.is_some() || to.is_some()).then_some(TagVersions { from, to })
+}
+
+/// Like [`tag_versions`], but also tells how far the versions can be trusted.
+pub(crate) fn compared_versions(
+    world: &World,
+    facts: &Facts,
+    service: &Service,
+    running: &ImageRef,
+    other: &Digest,
+) -> Option<ComparedVersions> {
     let own =
         running.digest.as_ref().filter(|own| *own != other && guess_mutability(running.tag_or_latest()).floats())?;
     let recorded = |digest: &Digest| {
@@ -27,6 +39,13 @@ pub(crate) fn tag_versions(
             ends.into_iter().find(|(image, _)| image.digest.as_ref() == Some(digest))?.1.clone()
         })
     };
-    let [from, to] = [own, other].map(|digest| version_of(running, digest, facts).or_else(|| recorded(digest)));
-    (from.is_some() || to.is_some()).then_some(TagVersions { from, to })
+    let mut builds = [own, other].map(|digest| VersionClues::of(running, digest, facts));
+    let found = VersionClues::compare(&builds);
+    if found.versions.iter().all(Option::is_some) {
+        return Some(found);
+    }
+    for (build, digest) in builds.iter_mut().zip([own, other]) {
+        build.certain = build.certain.take().or_else(|| recorded(digest));
+    }
+    Some(VersionClues::compare(&builds))
 }

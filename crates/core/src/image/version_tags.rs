@@ -4,7 +4,7 @@
 
 use std::ops::Range;
 
-use crate::image::registry::{FactQuery, Facts};
+use crate::image::registry::{FactQuery, Facts, ImageInfo};
 use crate::reference::product::{Product, VERSION_LABEL};
 use crate::reference::release::ReleaseTag;
 use crate::reference::tag::TagScheme;
@@ -20,33 +20,81 @@ const AT_ONCE: usize = 8;
 const MOST: usize = 200;
 const LONGEST_VERSION: usize = 64;
 
-/// Returns the version of the build that has `digest`, such as `1.31.2` for the moving tag `latest`. The most precise
-/// version tag with the same digest is preferred to the image's own metadata.
-pub(crate) fn version_of(moving: &ImageRef, digest: &Digest, facts: &Facts) -> Option<String> {
-    let own = ReleaseTag::parse(moving.tag_or_latest()).map(|release| release.version);
-    let precision = |text: &str| {
-        let release = ReleaseTag::parse(text).filter(|_| text != moving.tag_or_latest())?;
-        let is_of_line = own.as_ref().is_none_or(|line| release.version.has_prefix(line));
-        is_of_line.then(|| (release.scheme != TagScheme::Date, release.version.numbers().len()))
-    };
-    let tagged = facts.tags_of_digest(moving.repository(), digest).filter_map(|tag| Some((precision(tag)?, tag)));
-    let tagged = tagged.max_by_key(|(precision, tag)| (*precision, std::cmp::Reverse(tag.len())));
-    tagged
-        .map(|(_, tag)| tag.to_owned())
-        .or_else(|| stated_version(moving, digest, facts).filter(|text| precision(text).is_some()))
+/// The label in which images from before the OCI's annotations state their version, as OpenSearch still does.
+const SCHEMA_VERSION_LABEL: &str = "org.label-schema.version";
+const TITLE_LABEL: &str = "org.opencontainers.image.title";
+
+/// What is known about the version of one build of a moving tag.
+pub(crate) struct VersionClues<'a> {
+    /// The version from a tag with the same digest, or from a known product's environment variable.
+    pub certain: Option<String>,
+    /// The version in the image's labels, which the image may have inherited from its base.
+    label: Option<&'a str>,
+    /// Whether the title in the image's labels fits the repository's name. `None` without a title.
+    has_own_title: Option<bool>,
 }
 
-/// Reads the version from an image's annotations, labels or environment variables.
-fn stated_version(moving: &ImageRef, digest: &Digest, facts: &Facts) -> Option<String> {
-    let about = facts.image_info(&moving.by_digest(digest)).known()?;
-    let configured = Product::of_image(moving).and_then(|product| product.configured_version(&about.config.versions));
-    // Ubuntu labels its images with its name and version, and every image built on Ubuntu inherits both.
-    let is_inherited = !about.annotations.contains_key(VERSION_LABEL)
-        && about.note("org.opencontainers.image.ref.name") == Some("ubuntu")
-        && moving.name() != "ubuntu"
-        && about.note(VERSION_LABEL).is_some_and(|version| version.ends_with(".04") || version.ends_with(".10"));
-    let labelled = about.note(VERSION_LABEL).filter(|version| !is_inherited && version.len() <= LONGEST_VERSION);
-    configured.map(|version| version.to_string()).or(labelled.map(|version| clean(version.trim())))
+/// The versions of the old and the new build of a moving tag.
+pub(crate) struct ComparedVersions {
+    pub versions: [Option<String>; 2],
+    /// True if the versions may be those of a base image. They are then a reason for caution, but prove nothing.
+    pub is_doubtful: bool,
+}
+
+impl<'a> VersionClues<'a> {
+    /// Collects the clues to the version of the build that has `digest`, such as `1.31.2` for the moving tag `latest`.
+    pub(crate) fn of(moving: &ImageRef, digest: &Digest, facts: &'a Facts) -> Self {
+        let own = ReleaseTag::parse(moving.tag_or_latest()).map(|release| release.version);
+        let precision = |text: &str| {
+            let release = ReleaseTag::parse(text).filter(|_| text != moving.tag_or_latest())?;
+            let is_of_line = own.as_ref().is_none_or(|line| release.version.has_prefix(line));
+            is_of_line.then(|| (release.scheme != TagScheme::Date, release.version.numbers().len()))
+        };
+        let tagged = facts.tags_of_digest(moving.repository(), digest).filter_map(|tag| Some((precision(tag)?, tag)));
+        let tagged = tagged.max_by_key(|(precision, tag)| (*precision, std::cmp::Reverse(tag.len())));
+
+        let about = facts.image_info(&moving.by_digest(digest)).known();
+        let configured = || Some(Product::of_image(moving)?.configured_version(&about?.config.versions)?.to_string());
+        let letters = |text: &str| text.to_lowercase().replace(|letter: char| !letter.is_alphanumeric(), "");
+        let is_own = |title: &str| {
+            letters(&moving.path).contains(&letters(title)) || letters(title).contains(&letters(moving.name()))
+        };
+        Self {
+            certain: tagged
+                .map(|(_, tag)| tag.to_owned())
+                .or_else(|| configured().filter(|text| precision(text).is_some())),
+            label: about.and_then(|about| labelled_version(moving, about)).filter(|text| precision(text).is_some()),
+            has_own_title: about.and_then(|about| about.note(TITLE_LABEL)).map(is_own),
+        }
+    }
+
+    /// Whether the label states the same version as a better source. `None` unless both are known.
+    fn confirms_label(&self) -> Option<bool> {
+        let [certain, label] = [self.certain.as_deref()?, self.label?].map(ReleaseTag::parse);
+        Some(certain?.version.compare(&label?.version).is_eq())
+    }
+
+    /// Returns the versions of two builds. A label is never compared with a tag, because the two may count different
+    /// things, unless one of the builds shows that they agree.
+    pub(crate) fn compare(builds: &[Self; 2]) -> ComparedVersions {
+        let has_only_labels = builds.iter().all(|build| build.certain.is_none());
+        let uses_labels = has_only_labels || builds.iter().any(|build| build.confirms_label() == Some(true));
+        let version = |build: &Self| build.certain.clone().or(build.label.filter(|_| uses_labels).map(clean));
+        // An inherited label comes with the base's title, or stays the same when the application changes.
+        let is_own = builds[1].has_own_title.unwrap_or(builds[0].label != builds[1].label);
+        ComparedVersions { versions: builds.each_ref().map(version), is_doubtful: has_only_labels && !is_own }
+    }
+}
+
+/// Reads the version from an image's annotations or labels, unless the version is evidently that of the base image.
+pub(crate) fn labelled_version<'a>(image: &ImageRef, about: &'a ImageInfo) -> Option<&'a str> {
+    // Every image that is built on Ubuntu inherits a label such as `24.04`, and often nothing else that names Ubuntu.
+    let is_of_ubuntu = |version: &str| {
+        let is_release = matches!(version.split_once('.'), Some((year, "04" | "10")) if year.len() == 2);
+        is_release && image.name() != "ubuntu" && !about.annotations.contains_key(VERSION_LABEL)
+    };
+    let mut stated = [VERSION_LABEL, SCHEMA_VERSION_LABEL].into_iter().filter_map(|key| Some(about.note(key)?.trim()));
+    stated.find(|version| version.len() <= LONGEST_VERSION && !is_of_ubuntu(version))
 }
 
 /// The version tags of a repository that may point to the same builds as a moving tag.

@@ -22,6 +22,7 @@
 //! - `sentences.rs` parses what earlier versions stored only as text.
 
 mod audit;
+mod backups;
 mod concurrent_changes;
 mod external_deploy;
 mod external_event;
@@ -41,6 +42,7 @@ mod watched_time;
 
 pub(crate) use audit::AuditedContent;
 pub use audit::{AuditedConfig, FaultyEntry, JournalPlace, JournalRepair, audit};
+pub use backups::BackupState;
 pub(crate) use concurrent_changes::touched_services;
 pub use concurrent_changes::{Interference, may_touch};
 pub use external_deploy::{ExternalDeploy, sightings};

@@ -34,7 +34,7 @@ fn present<'de, D: serde::Deserializer<'de>>(deserializer: D) -> Result<Option<V
 }
 
 impl SpecEdit {
-    pub(crate) fn new(path: &str, before: Option<Value>, after: Option<Value>) -> Self {
+    pub fn new(path: &str, before: Option<Value>, after: Option<Value>) -> Self {
         Self { path: path.to_owned(), before, after, kept: false }
     }
 

@@ -2,7 +2,7 @@
 
 /// The newest journal format that this version of pinnace knows. Journal entries in a newer format are displayed, but
 /// never resumed, closed or pruned.
-pub const VERSION: u32 = BACKUP_VERSION;
+pub const VERSION: u32 = STAY_VERSION;
 
 /// The oldest format. Plans that need no newer feature use this format, so that older pinnace versions can finish the
 /// change.
@@ -33,3 +33,6 @@ pub(crate) const REPLICATION_VERSION: u32 = 10;
 
 /// The format that added the backup command before an update.
 pub(crate) const BACKUP_VERSION: u32 = 11;
+
+/// The format that added the temporary constraint which keeps a single replica with its data.
+pub(crate) const STAY_VERSION: u32 = 12;

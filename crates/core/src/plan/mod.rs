@@ -39,7 +39,7 @@ pub use ended_hold::EndedHold;
 pub use format::VERSION;
 pub(crate) use format::{
     BACKUP_VERSION, DEPLOY_VERSION, FINISH_VERSION, FIRST_VERSION, GATED_VERSION, JOBS_VERSION, REBUILT_VERSION,
-    REPLICATION_VERSION, TAGGED_VERSION, VERIFIED_VERSION,
+    REPLICATION_VERSION, STAY_VERSION, TAGGED_VERSION, VERIFIED_VERSION,
 };
 pub use goal::{DriftResolution, Goal, RedeployImage, ReplicaTarget, RollbackChoice};
 pub use hotfix::{Hotfix, HotfixTargets};
@@ -56,7 +56,7 @@ pub use proposal::{
 pub use saved::{SavedPlan, SavedPlanError};
 pub use scope::Scope;
 pub use steps::expectation::{Expectation, NeededService};
-pub use steps::gate::{Backup, Canary, GateWait, PlannedGate, Pull, STEADY_REPLICATION};
+pub use steps::gate::{Backup, Canary, GateWait, PlannedGate, Pull, STEADY_REPLICATION, Stay};
 pub use steps::image::pace::{Pace, PaceChoice, PaceMeans};
 pub use steps::image::{CredentialOrigin, ImageStep, NoWayBack, Rebuilt, TagVersions};
 pub use steps::impact::Impact;

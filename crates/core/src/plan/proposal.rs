@@ -127,6 +127,8 @@ pub struct ProposedService {
     pub failed_lookup: Option<FailedLookup>,
     /// Set if the image was rebuilt on its node, so the spec has an image id instead of the stack file's tag.
     pub rebuilt: Option<Rebuilt>,
+    /// True if the service's tag has moved, and the label `pinnace.update=hold` keeps the service on its current build.
+    pub is_build_held: bool,
 }
 
 impl ProposedService {

@@ -16,7 +16,7 @@ use crate::swarm::{
 };
 use crate::time::{Time, age};
 use crate::world::World;
-use crate::world::exposure::Exposure;
+use crate::world::exposure::Data;
 use crate::world::rejections::Rejections;
 
 /// Docker's default stop grace period.
@@ -104,7 +104,7 @@ impl<'a> DrainForecast<'a> {
             was_failing,
             member: if is_postgres(service) { database_member(service) } else { String::new() },
             other_instances: (is_postgres(service) && fate != TaskFate::Stays).then(|| self.other_instances(service)),
-            leaves: if has_successor { Exposure::of(self.world, service).local_data().to_vec() } else { Vec::new() },
+            leaves: if has_successor { Data::of(service).local_sources() } else { Vec::new() },
         }
     }
 

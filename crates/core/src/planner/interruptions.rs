@@ -3,9 +3,11 @@
 //! The planner derives all warnings about data at risk, and all gates for cluster members, from this one list. What an
 //! interruption costs, such as lost data, a majority or a primary, is decided in `world::exposure`.
 
+use crate::finding::Finding;
 use crate::plan::{Replicas, Rewrite, Step, TaskFate};
 use crate::planner::{Draft, Inputs};
 use crate::swarm::Service;
+use crate::text::clean;
 
 /// The effect of one step on the tasks of one service.
 #[derive(Clone, Copy)]
@@ -34,6 +36,15 @@ pub(super) enum How {
 }
 
 impl Interruption<'_> {
+    /// Attaches a finding about the interrupted service to the interrupting step, which may be the step of a node.
+    pub(super) fn attach(&self, mut finding: Finding, draft: &Draft<'_>) -> Finding {
+        let step = &draft.steps[self.at];
+        if step.node().is_some() {
+            finding.subject = clean(&self.service.name);
+        }
+        finding.on([step.name.clone()])
+    }
+
     /// True if this kind of interruption takes down a service with a single task, such as a cluster member.
     pub(super) fn stops_member(&self) -> bool {
         !matches!(self.how, How::Start | How::Shrink)

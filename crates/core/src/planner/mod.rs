@@ -39,8 +39,8 @@ mod ways;
 
 use std::collections::BTreeSet;
 
+pub use check::data_at_stake::{data_at_stake, data_at_stake_later, data_queries};
 pub use check::nodes::{REJOIN, removal_obstacle};
-pub use check::stakes::{data_at_stake, data_at_stake_later, data_queries};
 pub use conclusion::overrides::GUESSES;
 pub(crate) use drain_forecast::{DrainForecast, queries as drain_queries, tasks_on};
 pub use freshness::moved;
@@ -930,9 +930,7 @@ mod tests {
         let member = |(name, peer): (&str, &str)| {
             let mut service = sample::service(name, "postgres:16");
             service.labels.insert(crate::swarm::STACK.into(), "s".into());
-            service
-                .storage
-                .push(crate::swarm::WritableMount { source: name.into(), target: "/var/lib/postgresql/data".into() });
+            service.mounts.push(sample::mount(name, "/var/lib/postgresql/data"));
             service.names.aliases = [name].into_iter().collect();
             service.names.hosts = crate::swarm::host_names::HostNames::in_spec(std::iter::empty(), [peer].into_iter());
             service

@@ -32,6 +32,7 @@ use crate::plan::{Plan, Step};
 use crate::planner::check::running_image_checks;
 use crate::reference::{ImageRef, digest_of, short, without_digest};
 use crate::report::updates::{self, Level, Obstacle, Offer, Outdated, UpdateFinder, UpdateRule};
+use crate::swarm::safety_labels::{BACKUP_LABEL, UPDATE_LABEL};
 use crate::swarm::{GroupKey, GroupKind, HealthState, Service, ServiceId};
 use crate::text::command::{Command, Flag};
 use crate::text::hint::Hint;
@@ -39,6 +40,7 @@ use crate::text::name_list::counted;
 use crate::time::Time;
 use crate::timeline::Workload;
 use crate::world::World;
+use crate::world::exposure::Data;
 
 /// The maximum number of rate-limited registry requests that inspecting one update needs: an index and a manifest for
 /// each of the two images.
@@ -107,12 +109,18 @@ impl<'a> Chooser<'a> {
             let hint = withheld.filter(|_| hold.hint.is_empty()).unwrap_or(hold.hint);
             return self.say(RemarkKind::Held, unit, text, hint);
         }
+        let careful = unit.iter().copied().find(|service| takes_only_patches(service));
         let mut moves = Vec::new();
         for (service, row) in unit.iter().zip(rows) {
             self.found.wants.extend(row.version_queries.iter().cloned());
             self.found.wants.extend(row.date_queries.iter().cloned());
             self.remark_on(service, row, unit[0]);
-            moves.extend(row.allowed(self.level).map(|offer| (*service, row, offer)));
+            let offer = row.all_allowed(self.level).find(|offer| careful.is_none() || offer.is_proven_patch);
+            if let Some((keeper, best)) = careful.zip(row.allowed(self.level)).filter(|(_, best)| Some(*best) != offer)
+            {
+                self.withhold(service, keeper, row, best);
+            }
+            moves.extend(offer.map(|offer| (*service, row, offer)));
         }
 
         let objection = moves.iter().find_map(|(service, row, offer)| self.objection(unit, rows, service, row, offer));
@@ -126,6 +134,20 @@ impl<'a> Chooser<'a> {
         for service in unit.iter().filter(|service| moves.iter().all(|(moved, ..)| moved.id != service.id)) {
             self.note_base(service);
         }
+    }
+
+    /// Explains that `service` does not get `offer`, because the offer is not a proven patch and `keeper` has data.
+    fn withhold(&mut self, service: &'a Service, keeper: &Service, row: &Outdated, offer: &Offer) {
+        if offer.level == Level::Digest {
+            // The images may state their versions.
+            self.read_details(row, offer);
+        }
+        let size = if offer.size > Level::Patch { "is more than a patch" } else { "is not known to be a patch" };
+        let owner = if keeper.id == service.id { "the service" } else { &keeper.name };
+        let text = format!("{} {size}, and {owner} has data without a backup", offer.name());
+        let hint = Hint::from(format!("add the label `{BACKUP_LABEL}` or `{UPDATE_LABEL}=minor`; "))
+            + by_hand(&service.name, offer);
+        self.say(RemarkKind::LeftOut, &[service], text, hint);
     }
 
     /// Returns the reason, if any, why `service` must not be updated to `offer`. All services in `unit` are then
@@ -281,6 +303,12 @@ impl<'a> Chooser<'a> {
         let services = services.iter().map(|service| service.name.clone()).collect();
         self.found.remarks.push(Remark { kind, services, text, hint: hint.into(), is_reminder: false });
     }
+}
+
+/// True if the service gets only proven patches, because a rollback does not restore data that a larger update has
+/// converted. A backup command or an update label lifts that limit.
+fn takes_only_patches(service: &Service) -> bool {
+    Data::of(service).is_mounted() && !service.has_backup_command() && service.safety_label(UPDATE_LABEL).is_none()
 }
 
 fn by_hand(service: &str, offer: &Offer) -> Hint {

@@ -61,9 +61,9 @@ pub fn objection(draft: &PlanDraft, consent: &Consent) -> Option<Remark> {
         ));
     }
     // In a scheduled refresh, `--ack` is given before anyone has read the warning, so it does not cover these risks.
-    if let Some(loss) =
-        plan.to_acknowledge().find(|finding| finding.is(Code::DataEnds) || finding.is(Code::OldImageGone))
-    {
+    // Data that is only perhaps inside the task counts too, although its finding is not a warning.
+    let ending = plan.findings.iter().find(|finding| finding.is(Code::DataEnds));
+    if let Some(loss) = ending.or_else(|| plan.to_acknowledge().find(|finding| finding.is(Code::OldImageGone))) {
         return Some(remark(RemarkKind::LeftOut, &loss.message, loss.hint.clone()));
     }
     if let Some(note) = plan.steps.iter().flat_map(|step| &step.notes).find(|note| note.code == "older-build") {
@@ -77,7 +77,7 @@ pub fn objection(draft: &PlanDraft, consent: &Consent) -> Option<Remark> {
         return Some(remark(kind, &error.message, error.hint.clone()));
     }
     Some(match plan_needs(draft, consent).first()? {
-        Need::Warnings(_) => {
+        Need::Warnings(_) | Need::DataAtRisk(_) => {
             let warnings: Vec<&str> = plan.to_acknowledge().map(|finding| finding.message.as_str()).collect();
             let hint = format!("`--ack={}` accepts the risk", Acknowledgement::list_in_swarm(plan));
             remark(RemarkKind::LeftOut, &warnings.join("; "), hint.into())

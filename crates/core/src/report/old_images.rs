@@ -7,16 +7,18 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::Serialize;
 
 use crate::history::unread;
-use crate::image::registry::FactQuery;
+use crate::image::registry::{FIRST_TIME, FactQuery};
 use crate::journal::GroupHistory;
 use crate::reference::ImageRef;
+use crate::reference::tag::leading;
 use crate::time::Time;
 use crate::world::World;
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
 pub struct NodeImage {
     pub id: String,
-    /// The image's tags, followed by its `repository@digest` names.
+    /// The image's tags, followed by its `repository@digest` names. containerd's image store keeps no name for an image
+    /// whose tag has moved; [`PruneRule::name_images`] finds one.
     pub names: Vec<String>,
     pub created: Time,
     /// The number of bytes that the image shares with no other image.
@@ -40,14 +42,21 @@ pub struct PruneRule {
     spared: BTreeSet<String>,
     /// The repositories that the images in `spared` belong to.
     repositories_in_use: BTreeSet<String>,
-    /// The digests and tags that any service is known to have used.
-    earlier: BTreeSet<String>,
+    /// The digests and tags that any service is known to have used, each with its repository.
+    earlier: BTreeMap<String, String>,
+    /// For each repository, the highest version in the tag of a current spec.
+    highest_versions: BTreeMap<String, Vec<u64>>,
 }
 
 /// Returns the key by which images are compared: the digest, or `repository:tag` if the reference has no digest.
 fn identity(image: &ImageRef) -> String {
     let by_tag = || format!("{}:{}", image.canonical_repository(), image.tag_or_latest());
     image.digest.as_ref().map_or_else(by_tag, |digest| digest.as_str().to_owned())
+}
+
+/// Returns the numbers of the version in an image's tag. Empty if the tag has none.
+fn version(image: &ImageRef) -> Vec<u64> {
+    image.tag.as_deref().and_then(leading).map(|version| version.numbers().to_vec()).unwrap_or_default()
 }
 
 impl PruneRule {
@@ -64,6 +73,10 @@ impl PruneRule {
         kept.for_each(|image| rule.spare(image));
         for service in world.services.values() {
             world.tasks(&service.id).iter().for_each(|task| rule.include(&task.image));
+            if let Ok(image) = ImageRef::parse(service.image()) {
+                let highest = rule.highest_versions.entry(image.canonical_repository()).or_default();
+                *highest = version(&image).max(std::mem::take(highest));
+            }
         }
         for entry in world.histories().flat_map(GroupHistory::newest_first) {
             for step in entry.record.iter().flat_map(|record| &record.plan.steps) {
@@ -80,7 +93,7 @@ impl PruneRule {
     fn include(&mut self, image: &str) {
         if let Ok(image) = ImageRef::parse(image) {
             self.repositories.insert(image.canonical_repository());
-            self.earlier.insert(identity(&image));
+            self.earlier.insert(identity(&image), image.repository().to_owned());
         }
     }
 
@@ -97,6 +110,19 @@ impl PruneRule {
         self.spared.contains(&image.id) || image.references().any(|name| self.spared.contains(&identity(&name)))
     }
 
+    /// Gives each nameless image the name `repository@digest`, if a task, the journal or another node knows its
+    /// repository. In containerd's image store, an image's id is its digest in the registry.
+    pub fn name_images(&self, images: &mut [&mut NodeImage]) {
+        let mut repositories = self.earlier.clone();
+        for name in images.iter().flat_map(|image| image.references()) {
+            repositories.insert(identity(&name), name.repository().to_owned());
+        }
+        for image in images.iter_mut().filter(|image| image.names.is_empty()) {
+            let name = repositories.get(&image.id).map(|repository| format!("{repository}@{}", image.id));
+            image.names.extend(name);
+        }
+    }
+
     /// Selects the removable images from `own`, which lists the images on one node. The caller must still exclude
     /// images that were built on the node.
     pub fn old_images<'a>(&self, own: &'a [NodeImage], of_all_nodes: &[&NodeImage]) -> Vec<&'a NodeImage> {
@@ -107,13 +133,16 @@ impl PruneRule {
                 *newest = image.created.max(*newest);
             }
         }
-        // An image that no service has used may have been pulled for the next deploy, unless it is older than the
-        // images in use.
+        // An image that no service has used may have been pulled for the next deploy, unless it is known to be older
+        // than the images in use. A reproducible build has no real date, and a patch may be newer than the next version.
         let is_outdated = |image: &NodeImage, name: &ImageRef| {
             let repository = name.canonical_repository();
+            let is_earlier = |newest: &Time| (FIRST_TIME..*newest).contains(&image.created);
+            let highest = self.highest_versions.get(&repository).filter(|highest| !highest.is_empty());
+            let is_higher = highest.is_some_and(|highest| image.references().any(|name| version(&name) > *highest));
             !self.repositories_in_use.contains(&repository)
-                || newest_spared.get(&repository).is_some_and(|newest| image.created <= *newest)
-                || (name.digest.is_some() && self.earlier.contains(&identity(name)))
+                || (newest_spared.get(&repository).is_some_and(is_earlier) && !is_higher)
+                || (name.digest.is_some() && self.earlier.contains_key(&identity(name)))
         };
         let is_old = |image: &&NodeImage| {
             let ours = image.references().filter(|name| self.repositories.contains(&name.canonical_repository()));
@@ -139,17 +168,21 @@ mod tests {
         }
         rule.include(&format!("redis@{}", digest("f")));
         rule.include("r.io/removed:1");
+        rule.highest_versions.insert(ImageRef::parse("redis").unwrap().canonical_repository(), vec![7]);
         let image = |names: &str, id: &str, created, is_in_use| NodeImage {
             id: digest(id),
             names: names.split_whitespace().map(|name| name.replace('#', &digest(id))).collect(),
-            created: Time(created),
+            created: Time(FIRST_TIME.0 + created),
             size: 0,
             is_in_use,
         };
         let running = image("redis:7 redis@#", "a", 5, false);
         for (candidate, goes) in [
             (image("redis@#", "b", 4, false), true),
-            (image("docker.io/library/redis:6@#", "b", 5, false), true),
+            (image("docker.io/library/redis:6@#", "b", 4, false), true),
+            (image("redis@#", "b", 5, false), false),
+            (image("redis@#", "b", -1, false), false),
+            (image("redis:8 redis@#", "b", 4, false), false),
             (image("r.io/removed:2 r.io/removed@#", "b", 9, false), true),
             (image("redis@#", "f", 9, false), true),
             (image("r.io/app:1 r.io/app@#", "b", 1, false), false),
@@ -169,5 +202,17 @@ mod tests {
                 "{candidate:?}"
             );
         }
+    }
+
+    #[test]
+    fn a_nameless_image_is_named_by_the_swarms_past_or_by_another_node() {
+        let [of_task, of_node, unknown] = ["a", "b", "c"].map(|digit| format!("sha256:{}", digit.repeat(64)));
+        let mut rule = PruneRule::default();
+        rule.include(&format!("r.io/app:latest@{of_task}"));
+        let mut images = [&of_task, &of_node, &unknown].map(|id| NodeImage { id: id.clone(), ..NodeImage::default() });
+        let mut classic = NodeImage { names: vec![format!("r.io/web@{of_node}")], ..NodeImage::default() };
+        rule.name_images(&mut images.iter_mut().chain([&mut classic]).collect::<Vec<_>>());
+        let wanted = [format!("r.io/app@{of_task}"), format!("r.io/web@{of_node}"), String::new()];
+        assert_eq!(images.map(|image| image.names.concat()), wanted);
     }
 }

@@ -1,27 +1,17 @@
-//! Paths inside a container: where the mounts are, and where environment variables and options put a database's data.
+//! Paths inside a container: where the mounts are, and where environment variables and options put a program's data.
 
 use std::path::{Component, Path};
 
-use super::hash;
+use super::{TaskPair, hash};
 use crate::reference::product::directory_setting;
 
-/// System folders that hold no data, whatever the image.
-const SYSTEM_FOLDERS: [&str; 11] = [
-    "/dev",
-    "/etc",
-    "/proc",
-    "/run",
-    "/sys",
-    "/tmp",
-    "/usr/local/etc",
-    "/var/cache",
-    "/var/log",
-    "/var/run",
-    "/var/tmp",
-];
+/// The system's folders for devices, sockets, logs and caches, and the files that give a container the host's time zone.
+const SCRATCH_FOLDERS: [&str; 9] =
+    ["/dev", "/etc/localtime", "/etc/timezone", "/proc", "/run", "/sys", "/var/cache", "/var/log", "/var/run"];
+/// Folder names and file extensions of sockets, logs and caches.
+const SCRATCH_ENDINGS: [&str; 8] = ["cache", "log", "logs", "node_modules", "run", "sock", "temp", "tmp"];
 
-/// Folder names and file extensions that suggest something other than a program's data, such as backups or
-/// configuration.
+/// Folder names and file extensions that suggest something other than a program's data directory.
 #[rustfmt::skip]
 const BESIDE_DATA: &[&str] = &[
     // Copies of the data.
@@ -29,17 +19,25 @@ const BESIDE_DATA: &[&str] = &[
     // Configuration. The `d` is that of `conf.d` and `docker-entrypoint-initdb.d`.
     "certs", "cfg", "cnf", "conf", "config", "configdb", "crt", "d", "ini", "json", "key", "pem", "sh", "sql", "ssl", "tls",
     "toml", "xml", "yaml", "yml",
-    // What the program or its image can produce again.
-    "cache", "log", "logs", "node_modules", "run", "sessions", "sock", "static", "temp", "tmp", "vendor",
 ];
+/// The folder in which all images of linuxserver.io keep their state.
+const LINUXSERVER_STATE: &str = "/config";
 
-/// True if the name of a path shows that it does not hold a program's data, such as `/var/cache/nginx`, `/backups` or
-/// `/app/redis.conf`.
+fn ending(path: &str) -> &str {
+    path.trim_end_matches('/').rsplit(['/', '.']).next().unwrap_or_default()
+}
+
+/// True if the name of a path shows that nobody would miss its files, as with a socket, a log or a cache.
+pub(crate) fn is_scratch(path: &str) -> bool {
+    SCRATCH_ENDINGS.contains(&ending(path)) || SCRATCH_FOLDERS.iter().any(|folder| Path::new(path).starts_with(folder))
+}
+
+/// True if the name of a path shows that it is not a database's data directory, such as `/backups` or `/app/redis.conf`.
+/// Its files may still be worth keeping.
 pub(crate) fn is_beside_data(path: &str) -> bool {
-    let ending = path.trim_end_matches('/').rsplit(['/', '.']).next().unwrap_or_default();
-    BESIDE_DATA.contains(&ending)
-        || path.starts_with("/docker-entrypoint")
-        || SYSTEM_FOLDERS.iter().any(|folder| Path::new(path).starts_with(folder))
+    let is_configuration = path.starts_with("/docker-entrypoint") || path.contains("/etc/");
+    let is_state = Path::new(path) == Path::new(LINUXSERVER_STATE);
+    !is_state && (is_scratch(path) || is_configuration || BESIDE_DATA.contains(&ending(path)))
 }
 
 /// An absolute path, kept as the hashes of the path and its parents. The text is not kept, because it may be the value
@@ -73,7 +71,7 @@ impl HashedPath {
     }
 }
 
-/// An environment variable or option that sets the data directory of a known database, such as `PGDATA` or `--datadir`.
+/// An environment variable or option that sets the data directory of a known program, such as `PGDATA` or `--datadir`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct DirectorySetting {
     pub name: &'static str,
@@ -95,18 +93,50 @@ impl DirectorySetting {
         let default = words.contains(&"--configsvr").then_some(("--dbpath", "/data/configdb"));
         let setting = |(name, value): (&str, &str)| {
             let name = directory_setting(name)?;
-            let value = value.trim_matches(['"', '\'', ';']);
+            // Kafka takes a list of directories.
+            let value = value.split(',').next()?.trim_matches(['"', '\'', ';']);
             Some(Self { name, directory: value.starts_with('/').then(|| HashedPath::of(value)) })
         };
         variables.filter_map(|entry| entry.split_once('=')).chain(default).chain(options).filter_map(setting).collect()
     }
 }
 
+/// The host name under which a program such as RabbitMQ stores its data. Only a hash is kept, because the name may be
+/// the value of an environment variable.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum DataHostName {
+    /// Each task has a name of its own. This is Docker's default.
+    #[default]
+    OfTask,
+    Fixed(u64),
+}
+
+impl DataHostName {
+    /// Reads the name from a spec's `Hostname` and environment variables (`NAME=value`).
+    pub fn of<'a>(hostname: &str, mut variables: impl Iterator<Item = &'a str>) -> Self {
+        // RabbitMQ appends the host name to a node name that has none.
+        let node_name = variables.find_map(|entry| entry.strip_prefix("RABBITMQ_NODENAME=")).unwrap_or("rabbit");
+        let (program, host) = node_name.split_once('@').unwrap_or((node_name, hostname));
+        if host.is_empty() || differs_between(host, TaskPair::OldAndNew) {
+            return Self::OfTask;
+        }
+        Self::Fixed(hash([program, "@", host].into_iter().flat_map(str::bytes)))
+    }
+}
+
+/// True if the engine expands the templates in `text`, such as `{{.Task.Slot}}`, differently for the two tasks.
+fn differs_between(text: &str, tasks: TaskPair) -> bool {
+    let has = |field: &str| text.split("{{").skip(1).any(|template| template.contains(field));
+    has(".Task.ID") || has(".Task.Name") || (tasks == TaskPair::Replicas && has(".Task.Slot"))
+}
+
 /// What becomes of the files in a mount when the task ends.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum MountKind {
-    /// A bind mount, a named volume or a cluster volume, whose files outlast the task.
-    Persistent,
+    /// A bind mount or a local volume, whose files stay on the task's node.
+    Local,
+    /// A network file system, a plugin's volume or a cluster volume, whose files any node can reach.
+    Shared,
     /// Swarm removes an anonymous volume with its task.
     Anonymous,
     Tmpfs,
@@ -115,12 +145,30 @@ pub enum MountKind {
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct MountPoint {
+pub struct Mount {
+    /// The path on the host, or the volume's name and any subpath. Empty if the mount has no source.
+    pub source: String,
     /// The path in the container.
     pub target: String,
     pub kind: MountKind,
-    /// True if an environment variable or an argument in the spec is a path inside this mount.
-    pub is_named_in_spec: bool,
+}
+
+impl Mount {
+    /// True if the task writes to the mount, and the files outlast the task.
+    pub fn is_persistent(&self) -> bool {
+        matches!(self.kind, MountKind::Local | MountKind::Shared)
+    }
+
+    /// True if the two tasks would mount the same source.
+    pub(crate) fn is_shared_by(&self, tasks: TaskPair) -> bool {
+        !differs_between(&self.source, tasks)
+    }
+
+    /// True if both mounts show the same files at the same place in the container.
+    pub(crate) fn has_same_files(&self, other: &Self) -> bool {
+        let is_same = |one: &str, other: &str| Path::new(one) == Path::new(other);
+        is_same(&self.source, &other.source) && is_same(&self.target, &other.target)
+    }
 }
 
 #[cfg(test)]
@@ -146,8 +194,35 @@ mod tests {
         for path in ["/etc/localtime", "/backups/", "/docker-entrypoint-initdb.d/a", "/app/redis.conf", "/app/.cache"] {
             assert!(is_beside_data(path), "{path}");
         }
-        for path in ["/data", "/etcd-data", "/var/lib/mariadb", "/app/shop.db", "/catalog"] {
+        for path in ["/data", "/etcd-data", "/var/lib/mariadb", "/app/shop.db", "/catalog", "/config"] {
             assert!(!is_beside_data(path), "{path}");
+        }
+    }
+
+    #[test]
+    fn only_sockets_logs_and_caches_are_scratch() {
+        for path in ["/var/run/docker.sock", "/var/log/nginx", "/app/logs/", "/var/cache/nginx", "/app/.cache", "/tmp"]
+        {
+            assert!(is_scratch(path), "{path}");
+        }
+        for path in ["/config", "/etc/pihole", "/backups", "/letsencrypt/acme.json", "/tmp/loki", "/catalog"] {
+            assert!(!is_scratch(path), "{path}");
+        }
+    }
+
+    #[test]
+    fn a_host_name_is_fixed_unless_it_changes_with_the_task() {
+        for (hostname, variable, is_fixed) in [
+            ("", "", false),
+            ("mq", "", true),
+            ("mq-{{.Task.Slot}}", "", true),
+            ("{{.Task.Name}}", "", false),
+            ("", "RABBITMQ_NODENAME=rabbit@localhost", true),
+            ("", "RABBITMQ_NODENAME=rabbit", false),
+            ("mq", "RABBITMQ_NODENAME=rabbit@{{.Task.ID}}", false),
+        ] {
+            let name = DataHostName::of(hostname, [variable].into_iter());
+            assert_eq!(name != DataHostName::OfTask, is_fixed, "{hostname} {variable}");
         }
     }
 }

@@ -3,30 +3,11 @@
 //!
 //! All other code relies on this module for both questions. Start at `Database::of`.
 
-use super::container_paths::is_beside_data;
+use super::container_paths::{Mount, is_beside_data};
 use super::{Clustering, ROLE, Service, is_postgres, member_of};
 use crate::reference::ImageRef;
 use crate::reference::product::Product;
 use crate::text::{Problem, clean};
-
-/// A bind mount or a named volume that the tasks of a service write to.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct WritableMount {
-    /// The path on the host, or the volume's name.
-    pub source: String,
-    /// The path in the container.
-    pub target: String,
-}
-
-impl WritableMount {
-    /// True if the two tasks would mount the same source. The engine expands templates such as `{{.Task.Slot}}`, which
-    /// can give each task a different source.
-    pub(crate) fn is_shared_by(&self, tasks: TaskPair) -> bool {
-        let has = |field: &str| self.source.split("{{").skip(1).any(|template| template.contains(field));
-        let is_own = has(".Task.ID") || has(".Task.Name") || (tasks == TaskPair::Replicas && has(".Task.Slot"));
-        !is_own
-    }
-}
 
 /// Two tasks of one service that run at the same time.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -36,9 +17,6 @@ pub enum TaskPair {
     /// A task and its replacement, in the same slot.
     OldAndNew,
 }
-
-/// The database products that are often used as a cache.
-const CACHES: [&str; 3] = ["Redis", "Valkey", "KeyDB"];
 
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Database<'a> {
@@ -89,7 +67,7 @@ impl<'a> Database<'a> {
             || has_data_variable(service)
             || is_postgres(service)
             || MemberRole::of(service) != MemberRole::Unknown;
-        let product = of_image.or_else(|| service.storage.iter().find_map(product_in));
+        let product = of_image.or_else(|| service.storage().find_map(product_in));
         (is_server || product.is_some()).then_some(Self { service, product, is_server })
     }
 
@@ -122,18 +100,16 @@ impl<'a> Database<'a> {
     }
 
     /// Returns the writable mounts that may hold the database's data.
-    pub(crate) fn data_mounts(self) -> impl Iterator<Item = &'a WritableMount> {
-        let mounts = &self.service.storage;
+    pub(crate) fn data_mounts(self) -> impl Iterator<Item = &'a Mount> {
+        let mounts = self.service.storage();
         // If one mount is a known data directory, the other mounts hold backups, archives or certificates.
-        let has_known = mounts.iter().any(|mount| product_in(mount).is_some());
+        let has_known = self.service.storage().any(|mount| product_in(mount).is_some());
         let settings = &self.service.names.directory_settings;
-        let is_beside = move |mount: &WritableMount| {
+        let is_beside = move |mount: &Mount| {
             let mut directories = settings.iter().filter_map(|setting| setting.directory.as_ref());
             is_beside_data(&mount.target) && !directories.any(|directory| directory.is_in(&mount.target))
         };
-        mounts
-            .iter()
-            .filter(move |mount| product_in(mount).is_some() || (!has_known && self.is_server && !is_beside(mount)))
+        mounts.filter(move |mount| product_in(mount).is_some() || (!has_known && self.is_server && !is_beside(mount)))
     }
 
     /// True if the service's tasks run a database server that holds data. False for Redis Sentinel, and for a database
@@ -153,7 +129,7 @@ impl<'a> Database<'a> {
     pub(crate) fn is_client(self) -> bool {
         let command = &self.service.names.command;
         let has_data = if command.dumps {
-            self.service.storage.iter().any(|mount| product_in(mount).is_some())
+            self.service.storage().any(|mount| product_in(mount).is_some())
         } else {
             self.data_mounts().next().is_some()
         };
@@ -164,10 +140,6 @@ impl<'a> Database<'a> {
     /// client tools.
     pub(crate) fn server(service: &'a Service) -> Option<Self> {
         Self::of(service).filter(|database| !database.is_client())
-    }
-
-    pub(crate) fn may_be_cache(&self) -> bool {
-        CACHES.iter().any(|name| self.is(name))
     }
 
     pub(crate) fn is_sentinel(&self) -> bool {
@@ -192,7 +164,7 @@ fn has_data_variable(service: &Service) -> bool {
     service.names.environment.iter().any(|name| name == "PGDATA")
 }
 
-fn product_in(mount: &WritableMount) -> Option<&'static Product> {
+fn product_in(mount: &Mount) -> Option<&'static Product> {
     Product::all_of_data_directory(&mount.target).next().filter(|product| product.is_database)
 }
 
@@ -208,9 +180,8 @@ mod tests {
     use crate::sample;
 
     fn with_mounts(image: &str, mounts: &[(&str, &str)]) -> Service {
-        let mount =
-            |(source, target): &(&str, &str)| WritableMount { source: (*source).into(), target: (*target).into() };
-        Service { storage: mounts.iter().map(mount).collect(), ..sample::service("web", image) }
+        let mounts = mounts.iter().map(|(source, target)| sample::mount(source, target));
+        Service { mounts: mounts.collect(), ..sample::service("web", image) }
     }
 
     #[test]

@@ -17,7 +17,7 @@
 //! - `probe` judges the responses to a probe, and `comparison` compares canary tasks with the old tasks.
 //! - `reason`, `postmortem` and `checkup` describe why a task ended.
 //! - `database` recognizes a database from its spec, and `databases` holds what databases report about themselves.
-//!   `members` decides which services form one cluster, and `container_paths` finds where a database keeps its data.
+//!   `members` decides which services form one cluster, and `container_paths` describes mounts and data directories.
 //! - `logs` and `usage` hold log lines and resource measurements.
 
 mod api_enums;
@@ -55,6 +55,7 @@ mod task;
 mod tasks_ended_by_scaling;
 pub mod usage;
 
+use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
@@ -62,8 +63,9 @@ pub use api_enums::{Availability, FailureAction, NodeState, RestartCondition, Ro
 pub(crate) use checkup::CheckFault;
 pub use checkup::Checkup;
 pub use comparison::{CanaryComparison, ComparisonQuery, LogCount, Side, describe_spread};
+pub use container_paths::{Mount, MountKind};
 pub(crate) use database::{Database, MemberRole};
-pub use database::{TaskPair, WritableMount, shared_database};
+pub use database::{TaskPair, shared_database};
 pub use databases::control_plane::settings::ControlPlaneSettings;
 pub use editable_fields::{
     AVAILABILITY, CONSTRAINTS, CPU_LIMIT, FORCE, IMAGE, MEMORY_LIMIT, MODE, PLACEMENT, PLATFORMS, REPLICAS,
@@ -377,8 +379,10 @@ pub struct Service {
     pub replicas: Option<serde_json::Value>,
     /// The spec's `RollbackConfig` as raw JSON, for use in edits; `None` if absent.
     pub rollback_config: Option<Box<serde_json::Value>>,
-    /// The placement constraints, exactly as in the spec.
+    /// The placement constraints, exactly as in the spec, but without the temporary constraint of `stays_on`.
     pub constraints: Vec<String>,
+    /// The node to which pinnace has temporarily constrained the service, so that a new task finds the service's data.
+    pub stays_on: Option<NodeId>,
     /// The resources, plugins, ports and volumes that each task needs on its node.
     pub needs: TaskNeeds,
     /// The memory limit of each task, in bytes; `None` if unlimited.
@@ -397,8 +401,7 @@ pub struct Service {
     /// True if two tasks of the service would conflict on one node, because it uses host ports, writable bind mounts or
     /// writable volumes.
     pub exclusive: bool,
-    /// The bind mounts and named volumes that the service's tasks write to.
-    pub storage: Vec<WritableMount>,
+    pub mounts: Vec<Mount>,
     /// The ports, mounts, networks, secrets, configs and environment variables that the spec names, without any values.
     pub names: Box<SpecNames>,
     /// True if the spec overrides the image's command or arguments.
@@ -426,6 +429,25 @@ impl Service {
 
     pub fn label(&self, key: &str) -> Option<&str> {
         self.labels.get(key).map(String::as_str)
+    }
+
+    /// Iterates over the mounts that the service's tasks write to, and whose files outlast a task.
+    pub(crate) fn storage(&self) -> impl Iterator<Item = &Mount> {
+        self.mounts.iter().filter(|mount| mount.is_persistent())
+    }
+
+    /// Iterates over the constraints that the scheduler obeys, including a temporary one.
+    pub(crate) fn constraints_in_force(&self) -> impl Iterator<Item = Cow<'_, str>> {
+        let temporary = self.stays_on.iter().map(|node| format!("node.id=={node}").into());
+        self.constraints.iter().map(Cow::from).chain(temporary)
+    }
+
+    /// True if a task of the service may have been started under a temporary constraint, or may be in the next change.
+    ///
+    /// Docker keeps a task whose placement differs from the spec even if the published ports change. So a change of
+    /// this service's ports has to force a restart.
+    pub fn may_ignore_new_ports(&self) -> bool {
+        self.mode == ServiceMode::Replicated(1) && self.mounts.iter().any(|mount| mount.kind == MountKind::Local)
     }
 
     pub fn has_limit(&self) -> bool {

@@ -142,12 +142,6 @@ pub struct TaskNeeds {
     pub ports: Vec<Port>,
     /// The maximum number of tasks on one node; 0 means no limit.
     pub max_per_node: u64,
-    /// The bind mounts and local volumes that the task writes to, by path or name. Their data stays on the node when
-    /// the task moves.
-    pub local_data: Vec<String>,
-    /// True if the task writes to a stack's volume that is known to be a local folder on each node, rather than a
-    /// network share.
-    pub has_stack_volume: bool,
     /// The names of the cluster volumes (CSI) that the task mounts. pinnace does not know which nodes can mount these
     /// volumes.
     pub cluster_volumes: Vec<String>,

@@ -69,11 +69,6 @@ impl Service {
         self.safety_label(DATA_LABEL).is_some_and(|value| value.trim().eq_ignore_ascii_case(DISPOSABLE))
     }
 
-    /// True if the service has a mount for data that should outlast its tasks.
-    pub(crate) fn keeps_data(&self) -> bool {
-        !(self.is_disposable() || (self.storage.is_empty() && self.needs.cluster_volumes.is_empty()))
-    }
-
     /// True if the label `pinnace.data` says that all nodes see the same data in the service's mounts.
     pub(crate) fn has_shared_data(&self) -> bool {
         self.safety_label(DATA_LABEL).is_some_and(|value| value.trim().eq_ignore_ascii_case(SHARED))
@@ -90,6 +85,11 @@ impl Service {
             self.safety_label(label).is_some_and(|own| own.trim().eq_ignore_ascii_case(value))
         };
         EXCLUSIONS.into_iter().find(is_set).map(|(label, value)| format!("{label}={value}"))
+    }
+
+    /// True if the label `pinnace.update` is `hold`.
+    pub fn holds_its_build(&self) -> bool {
+        self.safety_label(UPDATE_LABEL).is_some_and(|value| value.trim().eq_ignore_ascii_case(HOLD))
     }
 
     pub(crate) fn has_backup_command(&self) -> bool {

@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 
 use crate::swarm::PublishedPort;
-use crate::swarm::container_paths::{DirectorySetting, MountPoint};
+use crate::swarm::container_paths::{DataHostName, DirectorySetting};
 use crate::swarm::host_names::HostNames;
 use crate::swarm::secret_reference::SecretReference;
 
@@ -49,10 +49,9 @@ pub struct SpecNames {
     /// The secrets and configs that the spec uses, with their ids.
     pub references: Vec<SecretReference>,
     pub command: CommandSigns,
-    /// Where the mounts are in the container, and whether they keep their files.
-    pub mount_points: Vec<MountPoint>,
-    /// The environment variables and options that move a database's data directory.
+    /// The environment variables and options that move a known program's data directory.
     pub directory_settings: Vec<DirectorySetting>,
+    pub data_host_name: DataHostName,
     /// The names and addresses under which the service can be reached in its networks.
     pub aliases: HostNames,
     /// The possible host names in the service's environment variables and arguments.
@@ -81,6 +80,8 @@ pub struct CommandSigns {
     pub starts_app_server: bool,
     /// True if the command runs a program that dumps a database.
     pub dumps: bool,
+    /// True if an option asks Redis or one of its forks to write its data to disk.
+    pub persists: bool,
     pub clustering: Option<Clustering>,
 }
 

@@ -11,7 +11,7 @@ use serde::{Deserialize, Serialize};
 use sha2::{Digest as _, Sha256};
 
 use super::SettingChange;
-use super::{PlacementRules, Port, SpecDifference, UntouchedHash, WritableMount};
+use super::{Mount, PlacementRules, Port, SpecDifference, UntouchedHash};
 use crate::swarm::secret_reference::SecretKind;
 use crate::text::hash::hex;
 use crate::text::passwords::{may_be_secret, password_of_connection, suggests_secret};
@@ -167,8 +167,7 @@ pub struct TemplateParts {
     pub parts: Vec<SpecPart>,
     /// The template's placement constraints and node requirements, without ports.
     pub rules: PlacementRules,
-    /// The bind mounts and named volumes that the template's tasks write to.
-    pub storage: Vec<WritableMount>,
+    pub mounts: Vec<Mount>,
 }
 
 /// The parts of a spec outside the task template: published ports and labels. Tasks keep no copy of these parts.

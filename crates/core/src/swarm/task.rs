@@ -44,6 +44,8 @@ pub struct Task {
     pub rest: Option<Arc<UntouchedHash>>,
     /// The task's template split into parts, without the editable fields. Known whenever `rest` is known.
     pub parts: Option<Arc<TemplateParts>>,
+    /// True if the task started under pinnace's temporary constraint, which `rest` and `parts` leave out.
+    pub had_stay: bool,
     pub state: TaskState,
     pub desired: TaskState,
     pub message: ArcStr,

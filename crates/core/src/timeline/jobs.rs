@@ -105,7 +105,7 @@ impl<'a> Timeline<'a> {
 
     /// True if a one-off service has finished: it does not use Docker's job modes, one of its tasks has completed, and
     /// no task is still active.
-    pub(crate) fn has_finished(&self) -> bool {
+    pub fn has_finished(&self) -> bool {
         self.has_completed_outside_job_mode() && self.last_runs().all(|run| run.task.state.is_over())
     }
 

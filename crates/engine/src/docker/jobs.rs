@@ -108,17 +108,22 @@ impl Docker {
 
     /// Polls until the job's task has ended, and returns the task's JSON. The caller has to apply a timeout.
     pub(super) async fn end_of_job(&self, job: &ServiceId) -> Result<Value, DockerError> {
-        let path = format!("/tasks?{}", filters(&[("service", &[job.as_str()])]));
         loop {
-            let tasks: Value = self.get("running a helper service", &path).await?;
-            let has_ended = |task: &&Value| {
-                matches!(task["Status"]["State"].as_str(), Some("complete" | "failed" | "rejected" | "shutdown"))
-            };
-            match tasks.as_array().into_iter().flatten().find(has_ended) {
-                Some(task) => return Ok(task.clone()),
+            match self.ended_task(job).await? {
+                Some(task) => return Ok(task),
                 None => tokio::time::sleep(LOOK).await,
             }
         }
+    }
+
+    /// Returns the JSON of the task of the job with this id or name, or `None` if the task has not ended.
+    pub(super) async fn ended_task(&self, job: &str) -> Result<Option<Value>, DockerError> {
+        let tasks: Value =
+            self.get("running a helper service", &format!("/tasks?{}", filters(&[("service", &[job])]))).await?;
+        let has_ended = |task: &&Value| {
+            matches!(task["Status"]["State"].as_str(), Some("complete" | "failed" | "rejected" | "shutdown"))
+        };
+        Ok(tasks.as_array().into_iter().flatten().find(has_ended).cloned())
     }
 
     /// Lists pinnace's helper jobs, as pairs of service name and change id.

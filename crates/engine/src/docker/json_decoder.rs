@@ -7,28 +7,29 @@
 //! exactly, because they are compared and sent back. Pass an image reference through `clean` before displaying it.
 //!
 //! In the submodules, `task_decoder` has a typed model for tasks, because there are so many. `placement_inputs` reads
-//! what the scheduler compares, and `command_signs` infers from a command which program a service runs.
+//! what the scheduler compares, and `mounts` where a mount keeps its files. `command_signs` infers from a command which
+//! program a service runs.
 
 mod command_signs;
+mod mounts;
 mod placement_inputs;
 mod task_decoder;
 
 use std::collections::BTreeMap;
-use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
 use pinnace_core::reference::Platform;
-use pinnace_core::swarm::container_paths::{DirectorySetting, MountKind, MountPoint};
+use pinnace_core::swarm::container_paths::{DataHostName, DirectorySetting};
 use pinnace_core::swarm::host_names::HostNames;
 use pinnace_core::swarm::label_mistakes::is_for_pinnace;
 use pinnace_core::swarm::safety_labels::EXCLUSIONS;
 use pinnace_core::swarm::secret_reference::{SecretKind, SecretReference};
 use pinnace_core::swarm::service_filter::UpdaterScope;
 use pinnace_core::swarm::{
-    Availability, ComparedSpecs, FailureAction, HealthCheck, Node, NodeState, OuterParts, PORTS, PlacementRules,
+    Availability, ComparedSpecs, FailureAction, HealthCheck, Mount, Node, NodeState, OuterParts, PORTS, PlacementRules,
     PublishMode, PublishedPort, REPLICAS, RestartCondition, Role, RollbackPolicy, Service, ServiceMode, SpecContent,
-    SpecDifference, SpecNames, TemplateParts, UpdatePolicy, UpdateState, UpdateStatus, WritableMount, is_bookkeeping,
+    SpecDifference, SpecNames, TemplateParts, UpdatePolicy, UpdateState, UpdateStatus, is_bookkeeping,
 };
 use pinnace_core::text::sanitize::clean;
 use pinnace_core::time::{ClockOffset, Time};
@@ -37,6 +38,7 @@ use serde_json::Value;
 use serde_json::value::RawValue;
 pub(super) use task_decoder::{TaskDecoder, TaskEntry};
 
+use super::stay::TemporaryConstraint;
 use super::{spec_fields, spec_parts};
 
 /// Returns the value at a path such as `/Spec/Name`, or `None` if a field is absent. Unlike a JSON pointer, the path
@@ -161,6 +163,8 @@ impl ServiceJson<'_> {
         let mut spec: Value = serde_json::from_str(self.spec.get()).ok()?;
         let mut previous: Option<Value> =
             self.previous.and_then(|raw| serde_json::from_str(raw.get()).ok()).filter(Value::is_object);
+        let stay = TemporaryConstraint::take_from_spec(&mut spec);
+        previous.as_mut().and_then(TemporaryConstraint::take_from_spec);
         let moment = |value: &Value| offset.read(value.as_str()?);
         let previous_differs =
             previous.as_ref().map(|previous| spec_fields::differences(&spec, previous)).unwrap_or_default();
@@ -175,7 +179,7 @@ impl ServiceJson<'_> {
         let compared = previous.as_mut().and_then(|previous| compared(&mut spec, previous, &previous_differs));
         let edited = compared.as_ref().filter(|_| previous_differs.iter().any(SpecDifference::is_in_template));
         let previous_template = edited.map(|specs| specs.previous.text.clone());
-        let health_check = health_check(&spec);
+        let (health_check, mounts) = (health_check(&spec), mounts::read(&spec));
         Some(Service {
             id: self.id.as_str().into(),
             name: Some(text(&spec, "/Name")).filter(|name| !name.is_empty())?,
@@ -196,6 +200,7 @@ impl ServiceJson<'_> {
             replicas: member(&spec, REPLICAS).cloned(),
             rollback_config: spec.get("RollbackConfig").cloned().map(Box::new),
             constraints: rules.constraints,
+            stays_on: stay.map(|stay| stay.node),
             needs: rules.needs,
             cpu_limit: number(&spec, "/TaskTemplate/Resources/Limits/NanoCPUs").filter(|limit| *limit > 0),
             memory_limit: number(&spec, "/TaskTemplate/Resources/Limits/MemoryBytes").filter(|limit| *limit > 0),
@@ -206,8 +211,9 @@ impl ServiceJson<'_> {
             health_start: matches!(health_check, HealthCheck::Defined { .. })
                 .then(|| nanos(&spec, "/TaskTemplate/ContainerSpec/Healthcheck/StartPeriod").unwrap_or_default()),
             health_check,
-            exclusive: published.iter().any(|port| port.mode == PublishMode::Host) || writable(&spec).next().is_some(),
-            storage: storage(&spec),
+            exclusive: published.iter().any(|port| port.mode == PublishMode::Host)
+                || mounts.iter().any(Mount::is_persistent),
+            mounts,
             names: Box::new(spec_names(&spec, self.endpoint.map_or("", RawValue::get), published)),
             own_command: ["/TaskTemplate/ContainerSpec/Command", "/TaskTemplate/ContainerSpec/Args"]
                 .iter()
@@ -251,14 +257,8 @@ pub(super) fn content(spec: &mut Value) -> SpecContent {
     let mut rules = placement(spec, &ports(spec));
     let outer = OuterParts { parts: spec_parts::outer(spec), host_ports: std::mem::take(&mut rules.needs.ports) };
     let template =
-        TemplateParts { parts: spec_parts::of_template(&spec["TaskTemplate"]), rules, storage: storage(spec) };
+        TemplateParts { parts: spec_parts::of_template(&spec["TaskTemplate"]), rules, mounts: mounts::read(spec) };
     SpecContent { template: Arc::new(template), text, outer }
-}
-
-fn storage(spec: &Value) -> Vec<WritableMount> {
-    writable(spec)
-        .map(|mount| WritableMount { source: text(mount, "/Source"), target: text(mount, "/Target") })
-        .collect()
 }
 
 fn placement(spec: &Value, ports: &[PublishedPort]) -> PlacementRules {
@@ -334,14 +334,6 @@ fn ports(spec: &Value) -> Vec<PublishedPort> {
     PublishedPort::of_endpoint(&spec["EndpointSpec"])
 }
 
-/// Returns the bind mounts and named volumes that the service writes to.
-fn writable(spec: &Value) -> impl Iterator<Item = &Value> {
-    let mounts = list(spec, "/TaskTemplate/ContainerSpec/Mounts").iter();
-    mounts
-        .filter(|mount| ["bind", "volume"].contains(&text(mount, "/Type").as_str()))
-        .filter(|mount| !flag(mount, "/ReadOnly") && !exact(mount, "/Source").is_empty())
-}
-
 fn update(value: &Value, offset: ClockOffset) -> Option<UpdateStatus> {
     let state = text(value, "/State");
     (!state.is_empty()).then(|| UpdateStatus {
@@ -401,7 +393,7 @@ fn spec_names(spec: &Value, endpoint: &str, ports: Vec<PublishedPort>) -> SpecNa
         environment: container("/Env").filter_map(variable).collect(),
         references: secrets.chain(configs).collect(),
         command: command_signs::read(spec),
-        mount_points: container("/Mounts").map(|mount| mount_point(mount, variables().chain(command()))).collect(),
+        data_host_name: DataHostName::of(&text(spec, "/TaskTemplate/ContainerSpec/Hostname"), variables()),
         directory_settings: DirectorySetting::find_all(variables(), command()),
         safety_labels,
         updater_scope: UpdaterScope::read(variables()),
@@ -423,22 +415,6 @@ fn reference(entry: &Value, kind: SecretKind, key: &str) -> SecretReference {
     ];
     let (id, name) = (text(entry, &format!("/{key}ID")), text(entry, &format!("/{key}Name")));
     SecretReference { kind, id, name, options: options.concat() }
-}
-
-/// Reads the target and kind of a mount. `texts` are the spec's environment variables and arguments, which are searched
-/// for the target path.
-fn mount_point<'a>(mount: &Value, texts: impl Iterator<Item = &'a str>) -> MountPoint {
-    let kind = match text(mount, "/Type").as_str() {
-        _ if flag(mount, "/ReadOnly") => MountKind::ReadOnly,
-        _ if text(mount, "/VolumeOptions/DriverConfig/Options/type") == "tmpfs" => MountKind::Tmpfs,
-        "tmpfs" => MountKind::Tmpfs,
-        "image" => MountKind::ReadOnly,
-        _ if exact(mount, "/Source").is_empty() => MountKind::Anonymous,
-        _ => MountKind::Persistent,
-    };
-    let target = text(mount, "/Target");
-    let mut words = texts.flat_map(|text| text.split(['=', ' ', ',', ':', '"', '\'']));
-    MountPoint { is_named_in_spec: words.any(|word| Path::new(word).starts_with(&target)), target, kind }
 }
 
 fn mount(mount: &Value) -> String {

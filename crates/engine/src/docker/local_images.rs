@@ -52,6 +52,13 @@ impl Docker {
         Ok(if was_tagged || was_built { LocalOrigin::Built } else { origin(&image) })
     }
 
+    /// Returns the repository from which the image `id` was pulled. Only containerd's image store records that, from
+    /// API 1.53 on.
+    pub async fn pulled_from(&self, id: &str) -> Result<Option<String>, DockerError> {
+        let image = self.image_json(id).await?.unwrap_or_default();
+        Ok(image["Identity"]["Pull"][0]["Repository"].as_str().map(pinnace_core::text::sanitize::clean))
+    }
+
     /// Lists the tags of `repository` whose images may have been built on the connected node, with the newest last.
     pub(crate) async fn built_tags(&self, repository: &str) -> Result<Vec<String>, DockerError> {
         let Ok(wanted) = ImageRef::parse(repository) else { return Ok(Vec::new()) };

@@ -1,10 +1,9 @@
-//! Runs the commands that users put in service labels, such as `pinnace.ready` and `pinnace.backup`.
+//! Runs the commands that users put in service labels, such as `pinnace.ready`. `backup.rs` builds on this.
 //!
 //! A *member* is a service that forms a cluster with other services, such as one instance of a replicated database. The
 //! commands may contain passwords, so neither the commands nor their output leave this module.
 
 use std::collections::BTreeMap;
-use std::time::Duration;
 
 use futures_util::future::join_all;
 use pinnace_core::swarm::databases::labelled::{CommandAnswer, LabelledMember};
@@ -16,21 +15,17 @@ use serde::Deserialize as _;
 use serde_json::{Value, json};
 
 use super::client::encoded;
-use super::http_client::EngineCallLimits;
 use super::jobs::{COMMAND_TIMEOUT, EVICTED};
 use super::{Container, Docker, DockerError, HelperCommand};
 
 /// The environment variable that gives a label's command the IP address of the cluster member.
-const MEMBER: &str = "PINNACE_MEMBER";
+pub(super) const MEMBER: &str = "PINNACE_MEMBER";
 /// The container settings that a helper job copies from the cluster member, in addition to image, user and networks.
 const COPIED: [&str; 7] = ["Env", "Secrets", "Configs", "Dir", "Groups", "Hosts", "DNSConfig"];
 
-/// How often to check whether a long-running command has finished.
-const LOOK: Duration = Duration::from_millis(500);
-
 /// Converts a label's command into arguments. As in a Dockerfile, a JSON list runs without a shell, so
 /// `$PINNACE_MEMBER` is replaced with `address` here.
-fn words(command: &str, address: &str) -> Vec<String> {
+pub(super) fn words(command: &str, address: &str) -> Vec<String> {
     let fill = |word: String| word.replace(&format!("${{{MEMBER}}}"), address).replace(&format!("${MEMBER}"), address);
     match serde_json::from_str::<Vec<String>>(command) {
         Ok(words) if !words.is_empty() => words.into_iter().map(fill).collect(),
@@ -39,7 +34,7 @@ fn words(command: &str, address: &str) -> Vec<String> {
 }
 
 /// Returns the container's address in a network that `all` containers share, or else its first address.
-fn address<'a>(container: &'a Container, all: &[Container]) -> Option<&'a str> {
+pub(super) fn address<'a>(container: &'a Container, all: &[Container]) -> Option<&'a str> {
     let is_shared = |(network, _): &&(String, String)| {
         all.iter().all(|other| other.addresses.iter().any(|(known, _)| known == network))
     };
@@ -48,7 +43,7 @@ fn address<'a>(container: &'a Container, all: &[Container]) -> Option<&'a str> {
 
 /// Builds the task template of a job on node `host` with the container's image, networks and settings, and one
 /// additional environment variable.
-fn job_beside(container: &Container, host: &NodeId, job: &HelperCommand, variable: &str) -> Value {
+pub(super) fn job_beside(container: &Container, host: &NodeId, job: &HelperCommand, variable: &str) -> Value {
     let mut template = container.job_template(job, &[]);
     let own = &container.template["ContainerSpec"];
     for key in COPIED.into_iter().filter(|key| !own[key].is_null()) {
@@ -57,6 +52,34 @@ fn job_beside(container: &Container, host: &NodeId, job: &HelperCommand, variabl
     template["ContainerSpec"]["Env"].as_array_mut().into_iter().for_each(|all| all.push(variable.into()));
     template["Placement"] = json!({ "Constraints": [format!("node.id=={host}")] });
     template
+}
+
+/// Reads the exact text of a command label. The labels in [`pinnace_core::swarm::Service`] cannot be used, because they
+/// have lost their line breaks.
+pub(super) fn command_in(spec: &Value, label: &str) -> Option<String> {
+    let [own, of_container] = [&spec["Labels"], &spec["TaskTemplate"]["ContainerSpec"]["Labels"]]
+        .map(|labels| BTreeMap::deserialize(labels).unwrap_or_default());
+    safety_labels::value_of(label, &own, &of_container).filter(|text| !text.trim().is_empty()).map(str::to_owned)
+}
+
+/// Returns the result of an exec, or `None` if it has not ended.
+pub(super) fn answer_of_exec(exec: &Value) -> Option<CommandAnswer> {
+    exec["ExitCode"].as_i64().filter(|_| exec["Running"] != true).map(CommandAnswer::of_exit)
+}
+
+/// Interprets the `Status` of a helper job's task that has ended.
+pub(super) fn answer_of_job(status: &Value) -> CommandAnswer {
+    let error = status["Err"].as_str().unwrap_or_default();
+    match status["ContainerStatus"]["ExitCode"].as_i64() {
+        _ if status["State"] == "complete" => CommandAnswer::Exit(0),
+        _ if status["State"] == "shutdown" => CommandAnswer::NotAsked(EVICTED.to_owned()),
+        Some(code) if reports_exit(error) => CommandAnswer::of_exit(code),
+        // The engine's error for a container that did not start quotes the command, which may contain a password.
+        _ if status["State"] == "failed" => {
+            CommandAnswer::NotAsked("the command's program cannot be started".to_owned())
+        }
+        _ => CommandAnswer::NotAsked(format!("the helper service did not start: {}", clean(error))),
+    }
 }
 
 impl Docker {
@@ -94,7 +117,7 @@ impl Docker {
                 _ if is_here => self.exec_to_end(container, &command, variable).await,
                 Some(host) => {
                     let job = HelperCommand { name: format!("{}-{}", job.name, nth + 1), command, ..job.clone() };
-                    self.job_to_end(job_beside(container, host, &job, &variable), job, COMMAND_TIMEOUT).await
+                    self.job_to_end(job_beside(container, host, &job, &variable), job).await
                 }
                 None => Ok(CommandAnswer::NotAsked("none of the members' nodes can run a helper service".to_owned())),
             };
@@ -103,16 +126,9 @@ impl Docker {
         Ok(Some(join_all(asked.iter().enumerate().map(ask)).await))
     }
 
-    /// Reads the exact text of a command label. The labels in [`pinnace_core::swarm::Service`] cannot be used, because
-    /// they have lost their line breaks.
-    async fn member_command(&self, service: &ServiceId, label: &str) -> Result<Option<String>, DockerError> {
+    pub(super) async fn member_command(&self, service: &ServiceId, label: &str) -> Result<Option<String>, DockerError> {
         let read: Value = self.get("reading a service", &format!("/services/{}", encoded(service))).await?;
-        let spec = &read["Spec"];
-        let [own, of_container] = [&spec["Labels"], &spec["TaskTemplate"]["ContainerSpec"]["Labels"]]
-            .map(|labels| BTreeMap::deserialize(labels).unwrap_or_default());
-        Ok(safety_labels::value_of(label, &own, &of_container)
-            .filter(|text| !text.trim().is_empty())
-            .map(str::to_owned))
+        Ok(command_in(&read["Spec"], label))
     }
 
     async fn exec_to_end(
@@ -122,106 +138,21 @@ impl Docker {
         variable: String,
     ) -> Result<CommandAnswer, DockerError> {
         let (id, _) = self.exec_with(container, command, &[variable]).await?;
-        let ended = self.end_of_exec(&id).await?;
+        let ended = answer_of_exec(&self.inspect_exec(&id).await?);
         Ok(ended.unwrap_or_else(|| CommandAnswer::NotAsked("Docker reported no exit code".to_owned())))
     }
 
-    async fn end_of_exec(&self, id: &str) -> Result<Option<CommandAnswer>, DockerError> {
-        let ended: Value = self.get("reading the end of a command", &format!("/exec/{}/json", encoded(id))).await?;
-        Ok(ended["ExitCode"].as_i64().filter(|_| ended["Running"] != true).map(CommandAnswer::of_exit))
+    pub(super) async fn inspect_exec(&self, id: &str) -> Result<Value, DockerError> {
+        self.get("reading the end of a command", &format!("/exec/{}/json", encoded(id))).await
     }
 
-    /// Runs a service's backup command once. The command runs inside a task if the task's engine is reachable, and
-    /// otherwise in a helper job with the task's mounts.
-    pub(crate) async fn back_up(&self, service: &ServiceId, job: HelperCommand, timeout: Duration) -> CommandAnswer {
-        match tokio::time::timeout(timeout, Box::pin(self.run_backup(service, job, timeout))).await {
-            Ok(answer) => answer.unwrap_or_else(|fault| CommandAnswer::NotAsked(fault.why())),
-            Err(_) => CommandAnswer::TimedOut(timeout),
-        }
-    }
-
-    async fn run_backup(
-        &self,
-        service: &ServiceId,
-        job: HelperCommand,
-        timeout: Duration,
-    ) -> Result<CommandAnswer, DockerError> {
-        let (command, containers, info) = tokio::try_join!(
-            self.member_command(service, safety_labels::BACKUP_LABEL),
-            self.containers(std::slice::from_ref(service)),
-            self.info()
-        )?;
-        let Some(command) = command else { return Ok(CommandAnswer::NotAsked("the label was removed".to_owned())) };
-        let is_here = |container: &Container| container.node == info.engine.node;
-        let Some(container) = containers.iter().max_by_key(|container| is_here(container)) else {
-            return Ok(CommandAnswer::NoTask);
-        };
-        let engine = if is_here(container) {
-            Some(self.clone())
-        } else {
-            self.writing_engine_of(&container.node).await.and_then(Result::ok)
-        };
-        let address = address(container, &[]).unwrap_or("127.0.0.1");
-        let (command, variable) = (words(&command, address), format!("{MEMBER}={address}"));
-        if let Some(engine) = engine {
-            return engine.exec_detached(container, &command, variable).await;
-        }
-
-        let job = HelperCommand { command, ..job };
-        let mut template = job_beside(container, &container.node, &job, &variable);
-        if let Some(mounts) = container.template["ContainerSpec"].get("Mounts") {
-            // Docker would expand the template with the helper's name, and mount a new, empty volume.
-            if mounts.to_string().contains("{{") {
-                let why = "the service's mounts use a template, so the command must run in the task; set `node_host`";
-                return Ok(CommandAnswer::NotAsked(why.to_owned()));
-            }
-            template["ContainerSpec"]["Mounts"] = mounts.clone();
-        }
-        self.job_to_end(template, job, timeout).await
-    }
-
-    /// Runs a long command in a container, and polls for its exit code. The output is discarded, because it could be a
-    /// whole database dump.
-    async fn exec_detached(
-        &self,
-        container: &Container,
-        command: &[String],
-        variable: String,
-    ) -> Result<CommandAnswer, DockerError> {
-        let (what, limits) = ("running a command in a container", EngineCallLimits::seconds(COMMAND_TIMEOUT.as_secs()));
-        let id = self.create_exec(container, &json!({ "Cmd": command, "Env": [variable] })).await?;
-        self.post_to_engine(what, &format!("/exec/{}/start", encoded(&id)), &json!({ "Detach": true }), limits).await?;
-        loop {
-            if let Some(answer) = self.end_of_exec(&id).await? {
-                return Ok(answer);
-            }
-            tokio::time::sleep(LOOK).await;
-        }
-    }
-
-    async fn job_to_end(
-        &self,
-        template: Value,
-        job: HelperCommand,
-        timeout: Duration,
-    ) -> Result<CommandAnswer, DockerError> {
+    async fn job_to_end(&self, template: Value, job: HelperCommand) -> Result<CommandAnswer, DockerError> {
         let docker = self.clone();
-        let task = self.removing_job(job.name.clone(), timeout, async move {
+        let task = self.removing_job(job.name.clone(), COMMAND_TIMEOUT, async move {
             let made = docker.create_job(&job.name, &job.change, template, None).await?;
             docker.end_of_job(&made).await
         });
-        let status = task.await?["Status"].take();
-        let error = status["Err"].as_str().unwrap_or_default();
-        Ok(match status["ContainerStatus"]["ExitCode"].as_i64() {
-            _ if status["State"] == "complete" => CommandAnswer::Exit(0),
-            _ if status["State"] == "shutdown" => CommandAnswer::NotAsked(EVICTED.to_owned()),
-            Some(code) if reports_exit(error) => CommandAnswer::of_exit(code),
-            // The engine's error for a container that did not start quotes the command, which may contain a password.
-            _ if status["State"] == "failed" => {
-                CommandAnswer::NotAsked("the command's program cannot be started".to_owned())
-            }
-            _ => CommandAnswer::NotAsked(format!("the helper service did not start: {}", clean(error))),
-        })
+        Ok(answer_of_job(&task.await?["Status"]))
     }
 }
 

@@ -19,7 +19,7 @@
 //!   into the types of `pinnace_core`. `service_events` reads the past events that a manager still has.
 //! - Time: `clock_offset` and `node_clocks` estimate how far the swarm's clocks are from this machine's.
 //! - Updating: `service_update` and `node_update` post specs, which `splice` edits. `restore` builds the spec for a
-//!   rollback, and `rollback_pace` adds temporary update policies.
+//!   rollback, `rollback_pace` adds temporary update policies, and `stay` a temporary constraint.
 //! - Comparing specs: `spec_fields`, `spec_parts`, `spec_changes` and `stored_form`. `shown_settings` lists settings
 //!   whose values cannot be secret, and `amounts` formats resource limits and reservations.
 //! - Deploying: `proposed` works out what a stack file, a release or a hotfix would change, and `releases` stores the
@@ -28,12 +28,13 @@
 //! - Images on nodes: `local_images` inspects the connected node's images, and `kept_builds` tags local builds so that
 //!   they stay available for a rollback.
 //! - Cleaning up: `specs_in_use` collects the specs that are running or could be rolled back to.
-//! - Running commands: `jobs` manages temporary helper services for `containers`, `member_commands` and `pull_job`.
-//!   `node_ports` sends requests directly to a node's ports.
+//! - Running commands: `jobs` manages temporary helper services for `containers`, `member_commands`, `backup` and
+//!   `pull_job`. `node_ports` sends requests directly to a node's ports.
 //! - Diagnosing: `task_postmortem`, `task_health`, `task_addresses` and `usage`.
 //! - Storage: `configs` reads and writes the swarm configs that hold the journal and the releases.
 
 mod amounts;
+mod backup;
 mod bollard_calls;
 mod call_monitor;
 mod client;
@@ -74,6 +75,7 @@ mod spec_fields;
 mod spec_parts;
 mod specs_in_use;
 mod splice;
+mod stay;
 mod stored_form;
 mod task_addresses;
 mod task_health;
@@ -84,6 +86,7 @@ mod variables;
 
 use std::hash::{BuildHasher as _, BuildHasherDefault, DefaultHasher, Hash};
 
+pub(crate) use backup::BackupRun;
 pub use client::Docker;
 pub(crate) use configs::ConfigObject;
 pub(crate) use containers::{Container, HelperCommand};

@@ -20,10 +20,25 @@ use super::{json_decoder, spec_fields, splice};
 /// A service update that is ready to post. It is valid only for the service version that it was built from.
 pub struct PacedUpdate {
     body: String,
-    is_engine_rollback: bool,
+    kind: UpdateKind,
     /// The update policy that pinnace puts into the spec for this rollout only. `None` if the spec keeps the service's
     /// own policy.
     pub policy: Option<TemporaryPolicy>,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum UpdateKind {
+    Plain,
+    EngineRollback,
+    /// The update only adds the temporary constraint, so that the spec which Docker would roll back to has it too. The
+    /// step's own update follows.
+    OnlyStay,
+}
+
+impl PacedUpdate {
+    fn plain(body: String) -> Self {
+        Self { body, kind: UpdateKind::Plain, policy: None }
+    }
 }
 
 fn with_policy(raw: &str, before: Option<&Value>, after: Option<&Value>) -> Result<String, String> {
@@ -107,20 +122,23 @@ impl ServiceRevision {
     /// Builds the update that ends a canary and updates the remaining tasks. A failure action of `rollback` is
     /// temporarily changed to `pause`, because Docker would roll back to the canary's spec.
     pub(crate) fn released(&self) -> Result<PacedUpdate, String> {
-        let own = self.spec.pointer(UPDATE_POLICY);
-        let Some(mut policy) =
-            own.cloned().filter(|_| json_decoder::policy(&self.spec).on_failure == FailureAction::Rollback)
-        else {
-            return Ok(PacedUpdate { body: self.raw.clone(), is_engine_rollback: false, policy: None });
-        };
+        self.without_engine_rollback(self.raw.clone())
+    }
+
+    /// Builds an update to the spec in `body`, during which Docker pauses instead of rolling back.
+    fn without_engine_rollback(&self, body: String) -> Result<PacedUpdate, String> {
+        let spec: Value = serde_json::from_str(&body).map_err(|_| "the spec cannot be read")?;
+        let own = spec.pointer(UPDATE_POLICY);
+        let rolls_back = json_decoder::policy(&spec).on_failure == FailureAction::Rollback;
+        let Some(mut policy) = own.cloned().filter(|_| rolls_back) else { return Ok(PacedUpdate::plain(body)) };
         policy["FailureAction"] = "pause".into();
-        self.with_temporary(&self.raw, own, policy)
+        self.with_temporary(&body, own, policy)
     }
 
     fn with_temporary(&self, body: &str, own: Option<&Value>, temporary: Value) -> Result<PacedUpdate, String> {
         let body = with_policy(body, own, Some(&temporary))?;
         let policy = TemporaryPolicy { service: self.service.id.clone(), temporary, own: own.cloned() };
-        Ok(PacedUpdate { body, is_engine_rollback: false, policy: Some(policy) })
+        Ok(PacedUpdate { body, kind: UpdateKind::Plain, policy: Some(policy) })
     }
 
     /// Builds the service update that applies or reverts a step at the given `pace`. Docker's own rollback is used only
@@ -135,17 +153,25 @@ impl ServiceRevision {
         known: &[TemporaryPolicy],
     ) -> Result<PacedUpdate, String> {
         let body = self.planned(step, direction, source)?;
-        let Some(pace) = pace else { return Ok(PacedUpdate { body, is_engine_rollback: false, policy: None }) };
+        let Some(pace) = pace else {
+            return match (self.stays.is_new(), step.engine_rolls_back && !self.service.is_rollout_paused()) {
+                (false, _) => Ok(PacedUpdate::plain(body)),
+                (true, true) => Ok(PacedUpdate { body: self.raw.clone(), kind: UpdateKind::OnlyStay, policy: None }),
+                (true, false) => self.without_engine_rollback(body),
+            };
+        };
         let planned: Value = serde_json::from_str(&body).map_err(|_| "the spec cannot be read")?;
         let service = Service { policy: json_decoder::policy(&planned), ..self.service.clone() };
         let is_previous = || {
             pace.by == PaceMeans::EngineRollback
                 && !self.service.may_act_on_failure()
+                && self.stays.previous == self.stays.next
                 && self.previous_spec().is_some_and(|previous| is_same(previous, planned.clone()))
         };
         let by = pace.with_means(&service, is_previous).by;
         if by != PaceMeans::TemporaryPolicy {
-            return Ok(PacedUpdate { body, is_engine_rollback: by == PaceMeans::EngineRollback, policy: None });
+            let kind = if by == PaceMeans::EngineRollback { UpdateKind::EngineRollback } else { UpdateKind::Plain };
+            return Ok(PacedUpdate { body, kind, policy: None });
         }
         let own = planned.pointer(UPDATE_POLICY).cloned();
         let mut policy = TemporaryPolicy { service: service.id.clone(), temporary: temporary(&service, pace, 0), own };
@@ -167,7 +193,7 @@ impl ServiceRevision {
             }
         }
         let body = with_policy(&body, policy.own.as_ref(), Some(&policy.temporary))?;
-        Ok(PacedUpdate { body, is_engine_rollback: false, policy: Some(policy) })
+        Ok(PacedUpdate { body, kind: UpdateKind::Plain, policy: Some(policy) })
     }
 }
 
@@ -211,7 +237,9 @@ impl Docker {
     ) -> Result<UpdateReply, DockerError> {
         let what = format!("updating service {}", revision.service.name);
         // The engine ignores the body of a rollback, except that it refuses a body that refers to a removed secret.
-        let query = if update.is_engine_rollback { "&rollback=previous" } else { "" };
+        let query = if update.kind == UpdateKind::EngineRollback { "&rollback=previous" } else { "" };
+        // With new credentials, the constraint would replace the task.
+        let auth = if update.kind == UpdateKind::OnlyStay { &UpdateCredentials::Stored } else { auth };
         self.post_body(&what, revision, update.body.clone(), auth, query).await
     }
 

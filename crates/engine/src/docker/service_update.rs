@@ -25,6 +25,7 @@ use serde_json::Value;
 use super::client::{Docker, encoded};
 use super::error::DockerError;
 use super::json_decoder::ServiceJson;
+use super::stay::{Stays, TemporaryConstraint};
 use super::{spec_fields, splice};
 use crate::credentials::Redacted;
 
@@ -62,7 +63,7 @@ pub struct ServiceRevision {
     pub service: Service,
     /// The API version of the engine that returned the service.
     api: String,
-    /// The JSON text of the spec, with the service's own update policy. `spec` is the parsed form.
+    /// The JSON text of the spec, with the service's own update policy and constraints. `spec` is the parsed form.
     pub(super) raw: String,
     pub(super) spec: Value,
     /// The JSON text of the spec as Docker has it, if pinnace has replaced the service's update policy for the duration
@@ -70,6 +71,7 @@ pub struct ServiceRevision {
     pub(super) paced: Option<String>,
     /// The JSON text of the service's `PreviousSpec`.
     pub(super) previous: Option<String>,
+    pub(super) stays: Stays,
 }
 
 impl fmt::Debug for ServiceRevision {
@@ -81,8 +83,8 @@ impl fmt::Debug for ServiceRevision {
 impl ServiceRevision {
     pub(super) fn read(body: &[u8], api: String, offset: ClockOffset) -> Option<Self> {
         let body: ServiceJson<'_> = serde_json::from_slice(body).ok()?;
-        let raw = body.spec.get().to_owned();
-        let previous = body.previous.map(|previous| previous.get().to_owned());
+        let (raw, present) = TemporaryConstraint::split(body.spec.get());
+        let (previous, in_previous) = body.previous.map(|previous| TemporaryConstraint::split(previous.get())).unzip();
         Some(Self {
             service: body.service(offset)?,
             api,
@@ -90,6 +92,7 @@ impl ServiceRevision {
             raw,
             paced: None,
             previous,
+            stays: Stays { next: present.clone(), present, previous: in_previous.flatten() },
         })
     }
 
@@ -170,8 +173,8 @@ impl Docker {
         self.post_body(&what, revision, body, &UpdateCredentials::Stored, "").await
     }
 
-    /// Posts `body` as the service's new spec, at the revision's version. `query` is appended to the query string, for
-    /// example `&rollback=previous`.
+    /// Posts `body` as the service's new spec, at the revision's version and with its temporary constraint. `query` is
+    /// appended to the query string, for example `&rollback=previous`.
     pub(super) async fn post_body(
         &self,
         what: &str,
@@ -194,6 +197,10 @@ impl Docker {
         let headers = match auth {
             UpdateCredentials::Operator(header) => vec![("x-registry-auth", header.reveal().to_owned())],
             UpdateCredentials::Stored | UpdateCredentials::Previous => Vec::new(),
+        };
+        let body = match &revision.stays.next {
+            Some(stay) => stay.added_to(&body).map_err(|refused| DockerError::bad(what, refused))?,
+            None => body,
         };
         let answer = self.post_spec(what, &revision.api, &path, body, &headers).await?;
         let response = serde_json::from_slice::<UpdateJson>(&answer).ok().and_then(|response| response.warnings);

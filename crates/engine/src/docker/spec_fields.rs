@@ -17,6 +17,8 @@ use pinnace_core::text::sanitize::clean;
 use serde_json::{Map, Value};
 
 use super::shown_settings;
+use super::stay::TemporaryConstraint;
+
 /// Extracts the fields of a service spec that an image update edits.
 ///
 /// The image reference is not sanitized, because it is compared with the engine's and posted back.
@@ -98,8 +100,11 @@ pub(super) fn template_hash(template: &mut Value) -> UntouchedHash {
     UntouchedHash(sorted_hash(template))
 }
 
+/// Wraps a task's template in a service spec, without pinnace's temporary constraint.
 pub(super) fn with_template(template: Value) -> Value {
-    Map::from_iter([("TaskTemplate".to_owned(), template)]).into()
+    let mut spec = Map::from_iter([("TaskTemplate".to_owned(), template)]).into();
+    TemporaryConstraint::take_from_spec(&mut spec);
+    spec
 }
 
 /// Removes the fields that a template's hash ignores: the image, the platforms, `ForceUpdate` and `Runtime`.

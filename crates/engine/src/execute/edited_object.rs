@@ -36,6 +36,11 @@ pub(crate) trait VersionedSpec: Sized + Send + Sync {
         self
     }
 
+    /// Returns the service or node prepared for the writes of `step`, with the step's temporary constraint.
+    fn for_step(self, _: &Step) -> Self {
+        self
+    }
+
     /// Applies the step's edits to this spec, and posts the result at this version index.
     async fn post(&self, docker: &Docker, turn: Turn<'_>, prepared: &Preparation) -> Result<(), DockerError>;
 
@@ -93,6 +98,10 @@ impl VersionedSpec for ServiceRevision {
 
     fn behind(self, policies: &[TemporaryPolicy]) -> Self {
         self.behind(policies)
+    }
+
+    fn for_step(self, step: &Step) -> Self {
+        self.staying_on(step.stay().map(|stay| &stay.node))
     }
 
     async fn post(&self, docker: &Docker, turn: Turn<'_>, prepared: &Preparation) -> Result<(), DockerError> {

@@ -7,6 +7,16 @@ use super::run::ChangeRun;
 use crate::docker::DockerError;
 use pinnace_core::text::command::Command;
 
+/// The purpose in the name of a job that runs a backup.
+pub(super) const BACKUP: &str = "backup";
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum HelperJobs {
+    All,
+    /// A backup that an earlier owner started is waited for, because stopping it would leave half a dump.
+    ExceptBackups,
+}
+
 impl ChangeRun {
     /// Returns the name for a new helper job, after storing that name in the change's ticket (its progress in the
     /// journal). Fails if this process no longer owns the change.
@@ -20,13 +30,13 @@ impl ChangeRun {
         Ok(name)
     }
 
-    pub(super) async fn remove_jobs(&mut self) {
+    pub(super) async fn remove_jobs(&mut self, which: HelperJobs) {
         if self.keeper.stored().job().is_none() {
             return;
         }
         let removed = async {
             for (name, change) in self.cluster.docker.jobs().await? {
-                if change == *self.record.change {
+                if change == *self.record.change && (which == HelperJobs::All || !name.contains(BACKUP)) {
                     self.cluster.docker.remove_job(&name).await?;
                 }
             }

@@ -9,6 +9,7 @@ use pinnace_core::journal::local_log::LoggedEventKind;
 use pinnace_core::plan::{Direction, Inverse, StepState};
 
 use super::gates::Gates;
+use super::jobs::HelperJobs;
 use super::lease::LeaseLost;
 use super::run::ChangeRun;
 
@@ -122,7 +123,8 @@ impl ChangeRun {
     ///
     /// `kept` lists the steps that an automatic rollback did not undo.
     async fn end(&mut self, state: ChangeState, kept: &[usize]) -> Result<RunOutcome, LeaseLost> {
-        self.remove_jobs().await;
+        self.remove_jobs(HelperJobs::All).await;
+        Box::pin(self.end_stays()).await?;
         let mut plan = self.record.plan.clone();
         if state == ChangeState::Partial {
             // Summarize only the steps that are in effect. The other services are as they were before the change.

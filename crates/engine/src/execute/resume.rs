@@ -21,6 +21,7 @@ use tokio::sync::mpsc;
 
 use super::concurrent_checks::absent_nodes;
 use super::gates::Gates;
+use super::jobs::HelperJobs;
 use super::lease::{LeaseLost, TicketWriter};
 use super::run::ChangeRun;
 use super::start::{may_update, reached_nodes, refuse_if_stale};
@@ -189,7 +190,7 @@ pub(super) async fn begin(
     if let Some(post) = ticket.labels.post {
         run.emit(ChangeEventKind::Announced { unit: post.unit, index: post.index });
     }
-    run.remove_jobs().await;
+    run.remove_jobs(HelperJobs::ExceptBackups).await;
     if let Err(LeaseLost::TakenOver(why) | LeaseLost::Stuck(why)) = Gates::take_over(&mut run, &ticket).await {
         return Err(StartRefusal::Unknown { why });
     }

@@ -46,8 +46,10 @@ impl World {
         Some(output)
     }
 
-    pub fn exit_of_exec(&self, id: &str) -> Option<i64> {
-        if let Exec::Ended(code) = self.execs.get(id)? { Some(*code) } else { None }
+    /// Returns the exit code of an exec instance, which is null until the instance has run. Returns `None` if the id is
+    /// unknown.
+    pub fn exit_of_exec(&self, id: &str) -> Option<Value> {
+        Some(if let Exec::Ended(code) = self.execs.get(id)? { (*code).into() } else { Value::Null })
     }
 
     /// Runs a command that the simulator knows, and returns the output and exit code. An unknown command for a cluster

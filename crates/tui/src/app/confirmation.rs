@@ -1,11 +1,11 @@
 //! The questions that the console asks before it applies a plan or sends a decision to a change.
 //!
 //! On a protected cluster, the operator must give a reason and type the cluster's name before a plan is applied or an
-//! unfinished change is taken over.
+//! unfinished change is taken over. If a plan puts a service's data at risk, the operator must type the service's name.
 
 use std::collections::BTreeSet;
 
-use pinnace_core::admission::{Need, Request};
+use pinnace_core::admission::{Acknowledgement, Need, Request};
 use pinnace_core::finding::Severity;
 use pinnace_core::text::sanitize::clean;
 
@@ -19,12 +19,36 @@ use crate::screens::change::{self, shown};
 use crate::screens::plan::{self, PlanState, readiness};
 use crate::screens::usage;
 
-/// Starts the confirmation of an action. On a protected cluster, first asks for a reason and for the cluster's name.
-/// Then asks for a confirmation, and finally performs the action. Questions that are not needed are skipped.
+/// Starts the confirmation of an action. First asks for the name of each service whose data is at risk, and on a
+/// protected cluster for a reason and the cluster's name. Then asks for a confirmation, and finally performs the action.
+/// Questions that are not needed are skipped.
 pub(super) fn begin(state: &mut State, what: ActionToConfirm, effects: &mut Vec<Effect>) {
-    if !prompt_if_protected(state, what) {
+    if let Some(service) = service_to_name(state).filter(|_| what == ActionToConfirm::Apply) {
+        state.model.say(Severity::Warning, format!("this plan puts the data of {service} at risk"), "");
+        input_line::open(state, FooterInputPurpose::ServiceName, None);
+    } else if !prompt_if_protected(state, what) {
         ask(state, what, true, effects);
     }
+}
+
+/// Returns the first service whose data the plans on screen put at risk, and that the operator has not named yet.
+fn service_to_name(state: &State) -> Option<String> {
+    let Some(OpenScreen::Plan(screen)) = state.screens.last() else { return None };
+    let mut plans = screen.each().filter(|plan| !plan.is_left_out());
+    plans.find_map(|plan| plan.services_to_name().into_iter().next())
+}
+
+/// Accepts the risk to a service's data if the operator typed the service's name, and continues with the next question.
+pub(super) fn take_service_name(state: &mut State, typed: &str, effects: &mut Vec<Effect>) -> Result<(), String> {
+    let Some(service) = service_to_name(state) else { return Ok(()) };
+    if typed.trim() != service {
+        return Err(format!("not confirmed: the service whose data is at risk is {service}"));
+    }
+    if let Some(OpenScreen::Plan(screen)) = state.screens.last_mut() {
+        screen.each_mut(|plan| plan.acknowledged.extend(Acknowledgement::of_data_in(&service)));
+    }
+    begin(state, ActionToConfirm::Apply, effects);
+    Ok(())
 }
 
 /// Applies a plan that had to wait while the previous change was still watching for side effects. If the operator has

@@ -10,7 +10,7 @@ use ratatui::Frame;
 use ratatui::layout::Rect;
 
 use crate::action::Action;
-use crate::app::confirmation::{self, prompt_if_protected, take_name};
+use crate::app::confirmation::{self, prompt_if_protected, take_name, take_service_name};
 use crate::app::input_line::{self, complete, help_with_filter, take_line};
 use crate::app::stack::{self, OpenScreen};
 use crate::app::{Dialog, State, go_to, perform, reading_time, resolve_on_screen};
@@ -173,6 +173,7 @@ fn enter_line(state: &mut State, effects: &mut Vec<Effect>) {
             prompt_if_protected(state, what);
             Ok(())
         }
+        FooterInputPurpose::ServiceName => take_service_name(state, text, effects),
         FooterInputPurpose::ClusterName(what) => {
             take_name(state, what, text, effects);
             Ok(())

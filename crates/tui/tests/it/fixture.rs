@@ -8,7 +8,7 @@ use pinnace_core::change::{ChangeRecord, ChangeState};
 use pinnace_core::journal::{ChangeTicket, TicketContent};
 use pinnace_core::plan::{ImageStep, Plan, PlanKind, SpecImage, Step, StepAction, StepKind, StepState};
 use pinnace_core::reference::{ImageRef, Platform};
-use pinnace_core::swarm::container_paths::{MountKind, MountPoint};
+use pinnace_core::swarm::container_paths::{Mount, MountKind};
 use pinnace_core::swarm::logs::{ColouredText, LogEntry, LogNews, LogOrigin, LoggedTask};
 use pinnace_core::swarm::{
     Availability, COMPONENT, DATABASE, DB_NODE, EditableFields, Node, NodeDescription, NodeState, Resources,
@@ -115,7 +115,8 @@ impl One {
             health_start: None,
             health_check: pinnace_core::swarm::HealthCheck::Inherited,
             exclusive: false,
-            storage: Vec::new(),
+            mounts: Vec::new(),
+            stays_on: None,
             names: Box::default(),
             own_command: true,
             unreadable_log: None,
@@ -135,9 +136,7 @@ impl One {
 
     /// Adds a volume on shared storage.
     pub fn stores(mut self, target: &str) -> Self {
-        self.service.storage.push(pinnace_core::swarm::WritableMount { source: "data".into(), target: target.into() });
-        let mount = MountPoint { target: target.into(), kind: MountKind::Persistent, is_named_in_spec: false };
-        self.service.names.mount_points.push(mount);
+        self.service.mounts.push(Mount { source: "data".into(), target: target.into(), kind: MountKind::Shared });
         self
     }
 
@@ -168,6 +167,7 @@ impl One {
             editable_fields: self.service.editable_fields.clone().into(),
             reserved: Some(std::sync::Arc::new(self.service.needs.reserved.clone())),
             restart_limit: None,
+            had_stay: false,
             is_end_doubtful: false,
             rest: None,
             parts: None,

@@ -13,7 +13,7 @@ impl Swarm {
     }
 
     /// Points a tag to the image of another tag.
-    fn retag(&self, tag: &str, of: &str) {
+    pub(in crate::scripts) fn retag(&self, tag: &str, of: &str) {
         let of = reference(&format!("{HUB}/{of}")).unwrap();
         self.sim.with(|world| world.registries.get_mut(HUB).unwrap().tag(tag, &of, None)).unwrap();
     }

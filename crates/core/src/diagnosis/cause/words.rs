@@ -19,7 +19,7 @@ use crate::text::{clean, join_names, quoted};
 use crate::time::{Time, span};
 use crate::timeline::limits::FIRST_FAILURE;
 use crate::timeline::{Surplus, Workload};
-use crate::world::exposure::Exposure;
+use crate::world::exposure::{Data, Exposure};
 
 pub(crate) const CONVERTED_DATA: &str = "the newer version may have converted the data";
 /// The advice when the service still crashes after a rollback, possibly because the newer version converted the data.
@@ -374,7 +374,7 @@ impl Trouble<'_> {
             reasons.push(format!("Tasks of {} failed there too.", join_names(&others, 3)));
         }
         let exposure = Exposure::of(world, self.service);
-        let can_move = exposure.may_roam() && exposure.local_data().is_empty();
+        let can_move = exposure.may_roam() && !Data::of(self.service).is_local();
         let next = suspect_node_step(node, can_move || self.service.mode == ServiceMode::Global);
         Worded::new(SuspectKind::Node, host, format!("the node {host}"), next).because(reasons.join(" "))
     }

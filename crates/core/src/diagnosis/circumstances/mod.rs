@@ -278,6 +278,5 @@ fn moved_tag(facts: &Facts, trouble: &Trouble<'_>) -> Option<String> {
 }
 
 fn left_data(world: &World, service: &Service) -> Option<String> {
-    let exposure = Exposure::of(world, service);
-    Some(describe_move(exposure, &exposure.move_from_data()?))
+    Some(describe_move(service, &Exposure::of(world, service).move_from_data()?))
 }

@@ -81,7 +81,7 @@ pub(super) fn of(service: &Service, judged: &[JudgedNode<'_>]) -> Vec<PlacementC
         refusals().any(|refusal| matches!(refusal, SchedulerRefusal::Plugin(missing) if missing == *plugin))
     };
     found.extend(needs.plugins.iter().filter(is_missing).cloned().map(PlacementCondition::Plugin));
-    found.extend(service.constraints.iter().cloned().map(PlacementCondition::Constraint));
+    found.extend(service.constraints_in_force().map(|text| PlacementCondition::Constraint(text.into_owned())));
     let platforms = admitted_platforms(&service.editable_fields);
     found.extend((!platforms.is_empty()).then_some(PlacementCondition::Platform(platforms)));
     found.extend(needs.ports.iter().cloned().map(PlacementCondition::HostModePort));

@@ -8,7 +8,7 @@ use crate::diagnosis::rejoined_nodes::{hostname, successor};
 use crate::swarm::reason::reports_failed_start;
 use crate::swarm::{Node, NodeId, Task, TaskState, share_slot, tasks_by_slot};
 use crate::text::{clean, join_names};
-use crate::world::exposure::Exposure;
+use crate::world::exposure::Data;
 
 /// A task that was created within this time of its service is one of the service's first tasks.
 const FIRST: Duration = Duration::from_secs(1);
@@ -71,11 +71,11 @@ impl<'a> LastNodes<'a> {
     }
 
     fn is_data_at_stake(&self) -> bool {
-        let PlacementInput { world, service, waiting, .. } = self.input;
+        let PlacementInput { service, waiting, .. } = self.input;
         let is_first =
             |task: &&Task| task.created.zip(service.created).is_some_and(|(task, service)| task.since(service) < FIRST);
         let never_ran = self.ids.is_empty() && !waiting.is_empty() && waiting.iter().all(is_first);
-        !never_ran && !Exposure::of(world, service).local_data().is_empty()
+        !never_ran && Data::of(service).is_local()
     }
 
     /// Describes what starting the task on one of `nodes` would mean for the service's local data. An empty `nodes`
@@ -85,7 +85,7 @@ impl<'a> LastNodes<'a> {
             return None;
         }
         let PlacementInput { world, service, .. } = self.input;
-        let data = clean(&Exposure::of(world, service).local_data().join(", "));
+        let data = clean(&Data::of(service).local_sources().join(", "));
         // A machine that rejoined the swarm may have been reinstalled.
         let is = if self.rejoined.is_empty() { "is" } else { "is likely" };
         if !nodes.is_empty() && nodes.iter().all(|judged| self.contains(judged.node)) {
@@ -138,7 +138,7 @@ mod tests {
     fn advice(constraint: &str, nodes: Vec<Node>, has_history: bool) -> Vec<String> {
         let mut service = sample::service("db", "r/db:1");
         service.constraints = vec![constraint.to_owned()];
-        service.needs.local_data = vec!["keys".to_owned()];
+        service.mounts = vec![sample::mount("keys", "/keys")];
         let mut tasks = vec![Task { node: None, ..sample::task("waits", &service, "a", TaskState::Pending, 5) }];
         if has_history {
             let error = "assigned node no longer meets constraints".into();

@@ -180,6 +180,12 @@ pub fn diagnose(world: &World, service: &Service) -> PlacementDiagnosis {
         let (noun, names) = (plural(volumes.len(), "cluster volume"), volumes.join(", "));
         notes.push(format!("the service mounts the {noun} {names}, and pinnace cannot tell which nodes support that"));
     }
+    if let Some(node) = &service.stays_on {
+        let restart = crate::text::command::Command::Redeploy(service.name.clone(), Vec::new());
+        notes.push(format!(
+            "pinnace added node.id=={node} to keep the service with its data; the next change, such as {restart}, removes it"
+        ));
+    }
     if unread > 0 {
         let services = counted(unread, "service");
         notes.push(format!("the tasks of {services} are still loading: nodes may have less room than shown"));

@@ -3,8 +3,8 @@
 //! A *gate* is a check that runs before a step, and at each observation after a service is updated. A gate passes,
 //! waits, fails, or asks the operator. The engine crate implements each gate in a file of its own, in `execute/gates/`.
 //!
-//! [`PlannedGate`] lists the gates that a plan stores: pulling the image, a backup, Patroni, Patroni's last leader,
-//! Spock's replication, the end of a control plane task, the commands in a member's labels, a probe and a canary. The
+//! [`PlannedGate`] lists the gates that a plan stores: pulling the image, a backup, staying on a node, Patroni and its last
+//! leader, Spock's replication, the end of a control plane task, the commands in a member's labels, a probe and a canary. The
 //! executor also has gates that tag a local build to keep it, that check for two database servers on the same data, and
 //! that check for a job which is still running.
 
@@ -31,6 +31,7 @@ pub const STEADY_REPLICATION: Duration = Duration::from_secs(10);
 pub enum PlannedGate {
     Pull(Pull),
     Backup(Backup),
+    Stay(Stay),
     /// Checks the Patroni cluster of a member that the step stops. A step has one such gate for each member.
     Patroni(MemberRule),
     /// When a stopped Patroni cluster is started, delays this member until the former leader has become the leader
@@ -69,6 +70,14 @@ pub struct Backup {
     pub timeout_seconds: u64,
 }
 
+/// Keeps a single replica on the node that has its data, with a temporary constraint. The constraint is removed when the
+/// change ends, so it also covers a rollback of the step.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Stay {
+    pub node: NodeId,
+    pub host: String,
+}
+
 /// Updates only a few tasks first. Docker has no canaries, so pinnace sets an update policy with the longest possible
 /// delay. Docker then replaces one batch of tasks and waits.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -91,6 +100,10 @@ impl PlannedGate {
                 step.short_name(),
                 span(Duration::from_secs(*timeout_seconds))
             )),
+            Self::Stay(Stay { host, .. }) => Some(clean(&format!(
+                "stays with its data on {host}; the temporary constraint replaces Docker's previous spec, so put \
+                 `node.hostname == {host}` in the stack file"
+            ))),
             Self::Cancel(_) => Some("cancel the control plane's task, and wait for it to end".to_owned()),
             Self::Patroni(rule) if rule.switches_over => {
                 let name =
@@ -131,7 +144,7 @@ impl Step {
     pub(crate) fn add_gates(&mut self, gates: impl IntoIterator<Item = PlannedGate>) {
         self.gates.extend(gates);
         self.gates.sort_by_key(|gate| match gate {
-            PlannedGate::Pull(_) | PlannedGate::Leader { .. } | PlannedGate::Cancel(_) => 0,
+            PlannedGate::Pull(_) | PlannedGate::Stay(_) | PlannedGate::Leader { .. } | PlannedGate::Cancel(_) => 0,
             PlannedGate::Backup(_) | PlannedGate::Ready(_) => 1,
             PlannedGate::Patroni(_) => 2,
             PlannedGate::StepDown(_) | PlannedGate::Replication(_) => 3,
@@ -146,6 +159,10 @@ impl Step {
 
     pub fn backup(&self) -> Option<Backup> {
         self.gates.iter().find_map(|gate| if let PlannedGate::Backup(backup) = gate { Some(*backup) } else { None })
+    }
+
+    pub fn stay(&self) -> Option<&Stay> {
+        self.gates.iter().find_map(|gate| if let PlannedGate::Stay(stay) = gate { Some(stay) } else { None })
     }
 
     pub fn members(&self) -> impl Iterator<Item = &MemberRule> {
@@ -199,6 +216,8 @@ pub enum GateWait {
     Pulls { open: Vec<String>, all: usize },
     #[display("the backup command is running")]
     Backup,
+    #[display("waiting for the task to start on the node with its data")]
+    TaskWithData,
     /// A database cluster is not ready. The text gives the reason that its members report.
     #[display("{_0}")]
     Cluster(String),

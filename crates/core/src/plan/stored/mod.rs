@@ -160,7 +160,9 @@ pub(super) fn oldest_format(step: &Step) -> u32 {
     let parks = step.stage() == Stage::Logins && step.expects.workload == Workload::Periodic;
     let asks_control_plane = |gate: &PlannedGate| matches!(gate, PlannedGate::Replication(_) | PlannedGate::Cancel(_));
     let is_guarded_request = step.via().is_some_and(|request| request.first.is_some() || step.member_rule().is_some());
-    if step.backup().is_some() {
+    if step.stay().is_some() {
+        super::STAY_VERSION
+    } else if step.backup().is_some() {
         super::BACKUP_VERSION
     } else if is_guarded_request || step.gates.iter().any(asks_control_plane) {
         super::REPLICATION_VERSION

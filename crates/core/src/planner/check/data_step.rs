@@ -6,15 +6,17 @@ use std::cmp::Ordering;
 use std::collections::BTreeSet;
 
 use crate::finding::{Code, FindingWithoutSubject, Severity};
-use crate::history::{evidence, last_healthy, ran_here};
+use crate::history::{evidence, last_healthy, ran_here, tag_versions};
 use crate::image::registry::{Fact, FactQuery, FactSource, ImageInfo};
+use crate::image::version_tags::labelled_version;
 use crate::plan::StepState;
 use crate::planner::check::image_check_input::{ImageCheckInput, ImageCheckReason};
 use crate::reference::product::release_lines::ReleaseLines;
-use crate::reference::product::{Product, Upgrade, UpgradeRules, VERSION_LABEL, earlier_majors_in};
+use crate::reference::product::{Product, Upgrade, UpgradeRules, earlier_majors_in};
 use crate::reference::tag::{Version, leading};
 use crate::reference::{ImageRef, same};
 use crate::swarm::{GroupKey, HealthState, Service, has_started, is_postgres};
+use crate::world::exposure::Data;
 
 /// Identifies the product, such as PostgreSQL, from the service's labels or the image's name.
 pub(crate) fn named_product(service: &Service, image: &ImageRef) -> Option<&'static Product> {
@@ -22,7 +24,7 @@ pub(crate) fn named_product(service: &Service, image: &ImageRef) -> Option<&'sta
 }
 
 fn has_versioned_data(product: &Product, service: &Service) -> bool {
-    product.data_step.is_some() || (product.has_dump_formats() && service.keeps_data())
+    product.data_step.is_some() || (product.has_dump_formats() && Data::of(service).is_mounted())
 }
 
 /// Compares the image being checked with a current or earlier image of the same service.
@@ -95,7 +97,7 @@ impl<'a> ImageComparison<'a> {
 
     /// Returns the products whose data directories the service mounts.
     fn mounted_products(&self) -> impl Iterator<Item = &'static Product> {
-        self.service.storage.iter().flat_map(|mount| Product::all_of_data_directory(&mount.target))
+        self.service.storage().flat_map(|mount| Product::all_of_data_directory(&mount.target))
     }
 
     /// Identifies the product that wrote the service's data.
@@ -112,16 +114,22 @@ impl<'a> ImageComparison<'a> {
     /// Returns the product's version in the earlier image and in the image being checked, in that order.
     pub fn versions(&self, product: &Product) -> (Option<Version>, Option<Version>) {
         let is_named = self.named_product().is_some();
-        let of = |image: &ImageRef, about: Option<&ImageInfo>| {
+        let of = |image: &ImageRef, about: Option<&ImageInfo>, behind_tag: Option<String>| {
             // The tag of a custom-named image is that image's own version, not the product's version.
             let named = if is_named || Product::of_image(image).is_some() {
-                product.named_version(image, about.and_then(|about| about.note(VERSION_LABEL)))
+                let exact = behind_tag.map(|tag| ImageRef { tag: Some(tag), ..image.clone() });
+                let label = about.and_then(|about| labelled_version(image, about));
+                exact.and_then(|exact| product.named_version(&exact, None)).or(product.named_version(image, label))
             } else {
                 None
             };
             about.and_then(|about| product.configured_version(&about.config.versions)).or(named)
         };
-        (of(&self.before, self.about_before()), of(self.case.image, self.case.image_info()))
+        let ImageCheckInput { world, facts, image, .. } = *self.case;
+        let new = facts.digest(&image.text).filter(|_| image.without_digest() == self.before.without_digest());
+        let moved = new.and_then(|new| tag_versions(world, facts, self.service, &self.before, &new));
+        let (from, to) = moved.map_or((None, None), |moved| (moved.from, moved.to));
+        (of(&self.before, self.about_before(), from), of(image, self.case.image_info(), to))
     }
 
     /// Returns the old and new product if the image switches to a different product, and the old product's data format
@@ -159,7 +167,7 @@ impl<'a> ImageComparison<'a> {
     /// version 18.
     fn has_old_postgres_mount(&self) -> bool {
         self.case.image.path.rsplit('/').next() == Some("postgres")
-            && self.service.storage.iter().any(|mount| mount.target.trim_end_matches('/') == "/var/lib/postgresql/data")
+            && self.service.storage().any(|mount| mount.target.trim_end_matches('/') == "/var/lib/postgresql/data")
             && !self.service.names.environment.iter().any(|name| name == "PGDATA")
     }
 
@@ -286,7 +294,7 @@ fn unknown_origin(comparison: &ImageComparison<'_>) -> Option<FindingWithoutSubj
     let step = product.data_step.as_ref().filter(|step| step.upgrade == Upgrade::Migration)?;
     let (None, Some(new)) = comparison.versions(product) else { return None };
     let description = before.digest.as_ref().map(|digest| case.facts.image_info(&before.by_digest(digest)));
-    if service.storage.is_empty() || description.is_some_and(|fact| fact.failed().is_none()) {
+    if !Data::of(service).is_mounted() || description.is_some_and(|fact| fact.failed().is_none()) {
         return None;
     }
     let (name, new) = (product.name, step.series(&new));
@@ -306,7 +314,8 @@ fn unknown_origin(comparison: &ImageComparison<'_>) -> Option<FindingWithoutSubj
 /// reach.
 fn unknown_target(comparison: &ImageComparison<'_>) -> Option<FindingWithoutSubject> {
     let ImageComparison { case, service, before } = comparison;
-    let product = comparison.product().filter(|product| product.data_step.is_some() && service.keeps_data())?;
+    let product =
+        comparison.product().filter(|product| product.data_step.is_some() && Data::of(service).is_mounted())?;
     let (_, None) = comparison.versions(product) else { return None };
     let Fact::Known { value, via, .. } = case.facts.image(&case.image.text) else { return None };
     let description = case.facts.image_info(&case.image.by_digest(&value.digest));

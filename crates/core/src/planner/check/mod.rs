@@ -13,7 +13,9 @@
 //!
 //! The other checks, by subject:
 //!
-//! - Databases: `stakes.rs` reports risks to data, a primary or a majority. `data_step.rs` checks that a new version
+//! - Data: `data_at_stake.rs` reports data that ends with a task or stays on its node, and `data_mounts.rs` a spec that
+//!   no longer reaches the data. `major_versions.rs` covers major versions of any program.
+//! - Databases: `stakes.rs` reports risks to a primary or a majority. `data_step.rs` checks that a new version
 //!   can use the old data, and `database_order.rs` that the old and new server never run together. `spock.rs` covers
 //!   the PostgreSQL updates that change Spock's settings.
 //! - Updates: `planned_update/` checks the available nodes, a running rollout, the update policy and the owning tool.
@@ -30,6 +32,8 @@
 //! - Other risks of a deploy: `docker_traps.rs` reports unset variables and unresolved digests, and `similar_stack.rs`
 //!   a misspelled stack name. `ports.rs` checks published ports, and `other_stacks.rs` the effects on other stacks.
 
+pub(super) mod data_at_stake;
+mod data_mounts;
 pub(crate) mod data_step;
 pub(crate) mod database_order;
 mod decisions;
@@ -41,6 +45,7 @@ mod image_content;
 mod images_by_pin;
 pub(crate) mod local_images;
 mod lost_images;
+mod major_versions;
 mod newer_release;
 pub(super) mod nodes;
 pub(crate) mod old_passwords;
@@ -63,7 +68,7 @@ pub(crate) mod signatures;
 pub mod similar_stack;
 mod spock;
 pub mod stack_file;
-pub(crate) mod stakes;
+mod stakes;
 mod step_checks;
 mod stored_login;
 mod tags;
@@ -98,11 +103,14 @@ pub(super) struct CheckResult {
     pub concurrent: Vec<ChangeId>,
 }
 
-pub(super) const CHECKS: [fn(&Inputs<'_>, &Draft<'_>) -> CheckResult; 13] = [
+pub(super) const CHECKS: [fn(&Inputs<'_>, &Draft<'_>) -> CheckResult; 16] = [
+    data_at_stake::check,
+    data_mounts::check,
     decisions::check,
     docker_traps::check,
     file_images::check,
     lost_images::check,
+    major_versions::check,
     nodes::check,
     other_changes::check,
     other_stacks::check,

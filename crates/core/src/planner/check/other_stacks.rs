@@ -9,6 +9,7 @@ use crate::plan::{ObjectStep, Proposal, Resource, Rotation, ServiceFate};
 use crate::planner::{Draft, Inputs, NAMED, about};
 use crate::swarm::{GroupKey, Service};
 use crate::text::{clean, join_names};
+use crate::world::exposure::{Data, DataPlace};
 
 pub(super) fn check(input: &Inputs<'_>, draft: &Draft<'_>) -> CheckResult {
     let mut checked = CheckResult::default();
@@ -20,7 +21,8 @@ pub(super) fn check(input: &Inputs<'_>, draft: &Draft<'_>) -> CheckResult {
             ServiceFate::Changed { before, .. } => Some(&**before),
             ServiceFate::Unchanged => continue,
         };
-        checked.findings.extend(shared_name(input, draft, &proposed.after, before));
+        let taken = name_of_data_service(input, &proposed.after, before);
+        checked.findings.extend(taken.or_else(|| shared_name(input, draft, &proposed.after, before)));
     }
     checked
 }
@@ -64,6 +66,24 @@ fn old_versions(input: &Inputs<'_>, proposal: &Proposal) -> Vec<Finding> {
         }
     }
     found
+}
+
+/// Warns if the service takes the DNS name of another stack's service that has data. No client has to be known, because
+/// a client's address is often in a secret or a configuration file.
+fn name_of_data_service(input: &Inputs<'_>, after: &Service, before: Option<&Service>) -> Option<Finding> {
+    let world = input.world;
+    let rivals_of = |service: &'_ Service| -> BTreeSet<String> {
+        let answering = service.names.aliases.iter().flat_map(|name| world.answering(service, name));
+        let has_data = |other: &&Service| Data::of(other).place(world, None) != DataPlace::Nowhere;
+        answering.filter(|other| is_foreign(input, other)).filter(has_data).map(|other| other.name.clone()).collect()
+    };
+    let rivals = Vec::from_iter(&rivals_of(after) - &before.map(rivals_of).unwrap_or_default());
+    let message = format!(
+        "takes the DNS name of {} on a shared network, so writes that are meant for one may reach the other",
+        join_names(Some(&rivals).filter(|rivals| !rivals.is_empty())?, NAMED)
+    );
+    let hint = "keep the service off the shared network, or give it another name in the file";
+    Some(about(after, Severity::Warning, Code::NameShared, clean(&message)).hint(hint))
 }
 
 /// Reports a DNS name that a client uses, and that would resolve to both this service and another stack's service after

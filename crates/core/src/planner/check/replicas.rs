@@ -89,7 +89,7 @@ fn shared_storage(service: &Service, from: u64, to: u64) -> Option<FindingWithou
     if to <= from.max(1) || service.has_shared_data() || shared_database(service, TaskPair::Replicas).is_some() {
         return None;
     }
-    let shared = service.storage.iter().filter(|mount| mount.is_shared_by(TaskPair::Replicas));
+    let shared = service.storage().filter(|mount| mount.is_shared_by(TaskPair::Replicas));
     let mounts: Vec<String> = shared.map(|mount| format!("`{}`", clean(&mount.source))).collect();
     let first = mounts.first()?;
     let more = if mounts.len() > 1 { format!(" and {} more", mounts.len() - 1) } else { String::new() };
@@ -204,7 +204,7 @@ pub(crate) fn place<'a>(
 mod tests {
     use super::*;
     use crate::sample;
-    use crate::swarm::{ServiceMode, TaskState, UpdateStatus, WritableMount};
+    use crate::swarm::{ServiceMode, TaskState, UpdateStatus};
     use crate::world::Observation;
 
     fn world(service: &Service) -> World {
@@ -234,7 +234,7 @@ mod tests {
     }
 
     fn with_mount(target: &'static str) -> impl Fn(&mut Service) {
-        move |service| service.storage = vec![WritableMount { source: "vol".into(), target: target.into() }]
+        move |service| service.mounts = vec![sample::mount("vol", target)]
     }
 
     #[test]
@@ -257,7 +257,7 @@ mod tests {
             (web(label("traefik.enable")), 1, 2, vec![]),
         ];
         for (service, from, to, wanted) in cases {
-            assert_eq!(told(&service, from, to), wanted, "{from} to {to}: {:?} {:?}", service.labels, service.storage);
+            assert_eq!(told(&service, from, to), wanted, "{from} to {to}: {:?} {:?}", service.labels, service.mounts);
         }
     }
 

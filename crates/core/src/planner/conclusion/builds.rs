@@ -11,6 +11,7 @@ use crate::planner::{Draft, Inputs};
 use crate::reference::commit::names_version;
 use crate::reference::tag::guess_mutability;
 use crate::reference::{ImageRef, apart, short, without_digest};
+use crate::world::exposure::Data;
 
 /// Returns the notes that compare the step's old and new build. `goes_back` is true for a rollback, whose target is
 /// expected to be older.
@@ -116,14 +117,24 @@ pub(super) fn versions(input: &Inputs<'_>, draft: &mut Draft<'_>, step: &ImageSt
     let (facts, from) = (input.facts, ImageRef::parse(&step.from.image).ok()?);
     let tag = from.without_digest();
     let new = facts.digest(&step.to.image).filter(|_| without_digest(&step.to.image) == tag)?;
-    let found = tag_versions(input.world, facts, input.world.services.get(&step.service)?, &from, &new);
+    let service = input.world.services.get(&step.service)?;
+    let found = tag_versions(input.world, facts, service, &from, &new);
 
     let has_moved = from.digest.as_ref()? != &new && guess_mutability(from.tag.as_ref()?).floats();
     let is_complete = found.as_ref().is_some_and(|found| found.from.is_some() && found.to.is_some());
-    if has_moved && !is_complete && !input.is_rollback() && facts.image(tag).known().is_some() {
+    // For a service with data, the versions decide whether the plan warns, so they are worth every lookup.
+    let has_data = Data::of(service).is_mounted() && facts.image(&step.to.image).known().is_some();
+    if has_moved && !is_complete && !input.is_rollback() && (has_data || facts.image(tag).known().is_some()) {
         draft.want(input, FactQuery::Tags(from.repository().to_owned()));
+        if has_data {
+            let digests = from.digest.iter().chain([&new]);
+            draft.want_all(input, digests.map(|digest| FactQuery::ImageInfo(from.by_digest(digest))));
+        }
         if let Some(tags) = facts.tags(from.repository()).known() {
-            draft.want_all(input, VersionTags::of(&from, &tags.names).queries(facts));
+            let tags = VersionTags::of(&from, &tags.names);
+            let usual = tags.queries(facts);
+            let lacks_old = has_data && usual.is_empty() && found.as_ref().is_some_and(|found| found.to.is_some());
+            draft.want_all(input, if lacks_old { tags.further_queries(facts) } else { usual });
         }
     }
     found.map(Box::new)

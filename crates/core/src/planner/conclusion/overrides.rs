@@ -77,7 +77,7 @@ fn fit_to_release(input: &Inputs<'_>, findings: &mut Vec<Finding>) {
 /// Rewrites hints to suggest an edit of the stack file, because the deploy would overwrite a manual fix. Also drops the
 /// findings that do not apply to a stack file.
 fn fit_to_file(findings: &mut Vec<Finding>) {
-    const REMEDIES: [(Code, &str); 6] = [
+    const REMEDIES: [(Code, &str); 5] = [
         (Code::DatabaseStartFirst, "set `order: stop-first` under the service's `update_config` and `rollback_config`"),
         (Code::DangerousPolicy, "set `parallelism: 1` and `failure_action: pause` under the service's `update_config`"),
         (Code::NoNodeFits, "correct the service's `placement` in the file, or make a node meet its requirements"),
@@ -90,11 +90,6 @@ fn fit_to_file(findings: &mut Vec<Finding>) {
             Code::DataStays,
             "add a constraint that keeps the service on its node, or add `pinnace.data: shared` to its \
              `deploy.labels` if all nodes share that storage",
-        ),
-        (
-            Code::DataEnds,
-            "save the service's data and give it a volume; if the data is disposable, add `pinnace.data: disposable` \
-             to its `deploy.labels`",
         ),
     ];
     // A stack file changes a job in order to run it, and the job's row already shows that.

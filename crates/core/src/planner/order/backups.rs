@@ -17,7 +17,10 @@ pub(super) fn back_up_first(input: &Inputs<'_>, draft: &mut Draft<'_>) {
         return;
     }
     for step in draft.steps.iter_mut().filter(|step| step.updates_image() && !step.is_job()) {
-        let Some(service) = input.service(step).filter(|service| service.has_backup_command()) else { continue };
+        let Some(service) = input.service(step) else { continue };
+        // A label that arrives with the step counts, and so does one that the step removes.
+        let mut specs = draft.projected.get(&service.id).into_iter().chain([service]);
+        let Some(labelled) = specs.find(|spec| spec.has_backup_command()) else { continue };
         let why_not = if input.allows(Code::NoBackup) {
             "you allowed the update without a backup"
         } else if input.world.running_tasks(&service.id).next().is_none() {
@@ -25,7 +28,7 @@ pub(super) fn back_up_first(input: &Inputs<'_>, draft: &mut Draft<'_>) {
         } else if input.world.state(&service.id).is_trouble() && !input.is_refresh {
             "the service is failing"
         } else {
-            let timeout = service.safety_label(BACKUP_TIMEOUT_LABEL).and_then(|value| duration::read(value).ok());
+            let timeout = labelled.safety_label(BACKUP_TIMEOUT_LABEL).and_then(|value| duration::read(value).ok());
             step.add_gates([PlannedGate::Backup(Backup {
                 timeout_seconds: timeout.unwrap_or(USUAL_TIMEOUT).as_secs(),
             })]);

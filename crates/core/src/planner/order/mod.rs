@@ -3,6 +3,7 @@
 //!
 //! - `database_members`, `patroni`, `patroni_start`, `replication` and `labelled_members` protect clusters.
 //! - `precautions`, `backups` and `kept_builds` add pulls, probes, canaries, backups and tags for local images.
+//! - `stays` keeps a single replica on the node that has its data.
 //! - `no_way_back` marks the updates that must not be rolled back automatically.
 //! - `waves` sorts services by their dependencies, which `uses` finds and `graph` resolves.
 //! - `clients` watches the services that depend on a changed service.
@@ -20,6 +21,7 @@ pub(super) mod patroni;
 mod patroni_start;
 pub(crate) mod precautions;
 mod replication;
+pub(super) mod stays;
 mod uses;
 mod waves;
 
@@ -37,6 +39,7 @@ pub(super) fn arrange(input: &Inputs<'_>, draft: &mut Draft<'_>) {
         draft.steps.retain(|step| step.name != *service);
         draft.findings.retain(|finding| finding.services != std::slice::from_ref(service));
     }
+    stays::stay_with_data(input, draft);
     no_way_back::mark_one_way_updates(input, draft);
     kept_builds::keep_local_builds(input, draft);
     precautions::add_precautions(input, draft);

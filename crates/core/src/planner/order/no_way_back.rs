@@ -10,6 +10,7 @@ use crate::reference::ImageRef;
 use crate::swarm::Service;
 use crate::text::command::Command;
 use crate::text::{Hint, quoted};
+use crate::world::exposure::Data;
 
 /// Marks the steps after which the old database version can no longer read the data, and warns the operator to take a
 /// backup first.
@@ -28,7 +29,7 @@ pub(crate) fn mark_one_way_updates(input: &Inputs<'_>, draft: &mut Draft<'_>) {
             let message =
                 format!("if {newer} fails, Docker rolls back to {older}, which may no longer be able to read the data");
             Some((message, Hint::from("back up the data first, and ") + stop_dockers_rollback(input, service)))
-        } else if service.keeps_data() && data_step::check(&case, service).is_none() {
+        } else if Data::of(service).is_mounted() && data_step::check(&case, service).is_none() {
             // If the step changes the data format, another finding already gives more detail.
             Some((
                 format!("{product} {older} cannot read the data once {newer} has started"),

@@ -1,4 +1,4 @@
-//! Finds the directory in which a database image stores its data by default.
+//! Finds the directory in which a known program stores its data by default.
 
 use std::path::Path;
 
@@ -34,6 +34,9 @@ impl Product {
                 directories[0] = format!("{POSTGRESQL_HOME}/{}/docker", major.unwrap_or(FIRST_IN_HOME));
             }
             official = official.filter(|_| major.is_some() && !is_in_home);
+        }
+        if image.path.contains("linuxserver/") {
+            return Layout { directories: vec!["/config".to_owned()], volumes: Vec::new() };
         }
         if image.path.contains("bitnami") {
             prefer(&mut directories, |directory| directory.starts_with("/bitnami"));

@@ -23,13 +23,18 @@ use crate::reference::tag::{TagScheme, Version};
 
 /// A known program, usually a database, whose data has to survive upgrades.
 #[derive(Debug, PartialEq, Eq)]
+#[expect(clippy::struct_excessive_bools, reason = "each is an independent fact about the product")]
 pub struct Product {
     /// The display name, such as `PostgreSQL`.
     pub name: &'static str,
     /// True if only one server at a time may use a data directory.
     pub is_database: bool,
+    /// True if many people run the product without any data worth keeping, such as Redis as a cache.
+    pub(crate) may_be_stateless: bool,
+    /// True if the product stores its data in a folder that is named after the host, except in Bitnami's image.
+    pub(crate) stores_by_host_name: bool,
     /// The words that identify the product in the last part of a repository's name. An entry that contains `/` is
-    /// matched against the end of the whole path.
+    /// matched against the end of the whole path, so `/kafka` does not match `kafka-consumer`.
     names: &'static [&'static str],
     /// The mount targets that identify a mount as this product's data. Generic directories such as `/data` are left
     /// out.
@@ -48,7 +53,7 @@ pub struct Product {
     /// Which upgrades change the product's data. `None` if no upgrade is known to need care.
     pub(crate) data_step: Option<UpgradeRules>,
     /// The versions that introduced a new format for the product's dump file. A newer server reads all older dumps, but
-    /// an older server refuses a newer dump.
+    /// an older server refuses a newer dump. Every minor version after the last entry is assumed to be such a version.
     dump_formats: &'static [[u64; 2]],
     /// True if the product's indexes depend on how the C library sorts text.
     pub(crate) sorts_by_c_library: bool,
@@ -116,7 +121,7 @@ impl Product {
         let words: Vec<&str> = plain_words(image).collect();
         let is_named = |name: &&str| {
             if name.contains('/') {
-                return format!("/{}", image.path).ends_with(&format!("/{name}"));
+                return format!("/{}", image.path).ends_with(&format!("/{}", name.trim_start_matches('/')));
             }
             // Only long names match as a suffix: `mypostgres` runs PostgreSQL, but `phpredis` does not run Redis.
             words.iter().any(|word| word == name || (name.len() > 5 && word.ends_with(name)))
@@ -145,8 +150,10 @@ impl Product {
         // A tag such as `7` may stand for any minor version, so only the major versions on both sides are certain.
         let series =
             |version: &Version, unknown| [version.major(), version.numbers().get(1).copied().unwrap_or(unknown)];
-        let has_new_dump =
-            self.dump_formats.iter().any(|first| series(old, u64::MAX) < *first && *first <= series(new, 0));
+        let (old_series, new_series) = (series(old, u64::MAX), series(new, 0));
+        let is_unlisted = self.dump_formats.last().is_some_and(|last| *last < new_series);
+        let has_new_dump = old_series < new_series
+            && (is_unlisted || self.dump_formats.iter().any(|first| old_series < *first && *first <= new_series));
         has_new_dump || self.data_step.as_ref().is_some_and(|step| step.is_one_way(old, new))
     }
 
@@ -154,6 +161,16 @@ impl Product {
     /// such a product is a cache.
     pub(crate) fn has_dump_formats(&self) -> bool {
         !self.dump_formats.is_empty()
+    }
+
+    /// True if the table says where the product keeps its data.
+    pub(crate) fn has_known_directory(&self) -> bool {
+        self.is_database || !self.default_directories.is_empty()
+    }
+
+    /// True if one of the product's default data directories is `folder`, or is inside `folder`.
+    pub(crate) fn writes_below(&self, folder: &str) -> bool {
+        self.default_directories.iter().any(|directory| std::path::Path::new(directory).starts_with(folder))
     }
 
     fn keeps_data_in(&self, mount_target: &str) -> bool {
@@ -319,6 +336,7 @@ mod tests {
             ("SQL Server", "mcr.microsoft.com/mssql/server r.io/mirror/mssql/server"),
             ("Redis", "redis redis/redis-stack-server bitnami/redis-cluster"),
             ("Neo4j", "neo4j"),
+            ("ScyllaDB", "scylladb/scylla bitnami/scylladb"),
         ] {
             for repository in repositories.split(' ') {
                 let found = Product::of_image(&image(repository)).map(|product| (product.name, product.is_database));
@@ -334,9 +352,26 @@ mod tests {
         bitnami/pgbouncer crunchydata/postgres-pgbouncer mysql/mysql-router dpage/pgadmin4 phpmyadmin supabase/postgres-meta \
         rediscommander/redis-commander redis/redisinsight opensearchproject/opensearch-dashboards percona/percona-xtrabackup \
         prodrigestivill/postgres-backup-local zabbix/zabbix-server-mysql mcr.microsoft.com/mssql-tools acme/server \
-        postgres/app acme/phpredis";
+        postgres/app acme/phpredis acme/kafka-consumer acme/rabbitmq-worker portainer/agent gitea/act_runner";
         for repository in tools.split(' ') {
             assert_eq!(Product::of_image(&image(repository)), None, "{repository}");
+        }
+    }
+
+    #[test]
+    fn updates_that_cannot_be_undone() {
+        for (name, old, new, is_one_way) in [
+            ("redis", "7.4.1", "8.4.0", false),
+            ("redis", "8.6.2", "8.8.0", true),
+            ("redis", "8.8.0", "8.10.1", true),
+            ("redis", "8.10.0", "8.10.1", false),
+            ("redis", "8.10.1", "8.12.0", true),
+            ("portainer/portainer-ce", "2.33.1", "2.33.2", true),
+            ("gitea/gitea", "1.23.7", "1.23.8", false),
+            ("gitea/gitea", "1.23.8", "1.24.6", true),
+        ] {
+            let [old, new] = [old, new].map(|text| Version::parse(text).unwrap());
+            assert_eq!(Product::of_image(&image(name)).unwrap().is_one_way(&old, &new), is_one_way, "{name} {new}");
         }
     }
 

@@ -9,6 +9,8 @@ use super::{Detour, OneWayUpdates, Product, Upgrade, UpgradeRules};
 const DATABASE: Product = Product {
     name: "",
     is_database: true,
+    may_be_stateless: false,
+    stores_by_host_name: false,
     names: &[],
     data_directories: &[],
     default_directories: &[],
@@ -20,6 +22,9 @@ const DATABASE: Product = Product {
     dump_formats: &[],
     sorts_by_c_library: false,
 };
+
+/// The defaults for a program that keeps data, but gets none of the rules for database servers.
+const PROGRAM: Product = Product { is_database: false, ..DATABASE };
 
 const ALWAYS: u64 = 0;
 const NEVER: u64 = u64::MAX;
@@ -65,6 +70,8 @@ pub(super) const POSTGRESQL: Product = Product {
         "-D",
         "PATRONI_POSTGRESQL_DATA_DIR",
         "POSTGRESQL_DATA_DIR",
+        "POSTGRES_DATA_DIR",
+        "POSTGRESQL_VOLUME_DIR",
         "PGDATA",
         "PGROOT",
     ],
@@ -221,6 +228,7 @@ pub(super) static PRODUCTS: &[Product] = &[
             "/var/lib/influxdb2",
             "/var/lib/influxdb/data",
             "/var/lib/influxdb3",
+            "/home/influxdb3/.influxdb3",
             "/bitnami/influxdb",
         ],
         directory_settings: &[
@@ -241,7 +249,6 @@ pub(super) static PRODUCTS: &[Product] = &[
     },
     Product {
         name: "Nextcloud",
-        is_database: false,
         names: &["nextcloud"],
         version_variables: &["NEXTCLOUD_VERSION"],
         majors: 9..=99,
@@ -251,22 +258,71 @@ pub(super) static PRODUCTS: &[Product] = &[
             advice: "back up its database and its files first",
             ..BY_MAJOR
         }),
-        ..DATABASE
+        ..PROGRAM
+    },
+    Product {
+        name: "Portainer",
+        names: &["/portainer", "/portainer-ce", "/portainer-ee"],
+        data_step: Some(UpgradeRules { refusal: OneWayUpdates::AnyUpdate, advice: "back up /data first", ..BY_MAJOR }),
+        ..PROGRAM
+    },
+    Product {
+        name: "Gitea",
+        names: &["/gitea"],
+        data_step: Some(UpgradeRules {
+            refusal: OneWayUpdates::MinorOf(1),
+            advice: "back up its database and its repositories first",
+            ..BY_MAJOR
+        }),
+        ..PROGRAM
+    },
+    Product {
+        name: "RabbitMQ",
+        names: &["/rabbitmq"],
+        stores_by_host_name: true,
+        default_directories: &["/var/lib/rabbitmq/mnesia", "/bitnami/rabbitmq/mnesia"],
+        directory_settings: &["RABBITMQ_MNESIA_BASE"],
+        version_variables: &["RABBITMQ_VERSION"],
+        ..PROGRAM
+    },
+    Product {
+        name: "Kafka",
+        names: &["/kafka", "/kafka-native"],
+        default_directories: &["/tmp/kraft-combined-logs", "/tmp/kafka-logs", "/bitnami/kafka/data"],
+        directory_settings: &["KAFKA_LOG_DIRS", "KAFKA_CFG_LOG_DIRS"],
+        ..PROGRAM
+    },
+    Product {
+        name: "Confluent's Kafka",
+        names: &["/cp-kafka"],
+        default_directories: &["/var/lib/kafka/data"],
+        directory_settings: &["KAFKA_LOG_DIRS"],
+        ..PROGRAM
+    },
+    Product {
+        name: "Grafana",
+        names: &["/grafana", "/grafana-oss", "/grafana-enterprise"],
+        may_be_stateless: true,
+        default_directories: &["/var/lib/grafana"],
+        directory_settings: &["GF_PATHS_DATA"],
+        ..PROGRAM
     },
     Product {
         name: "Redis",
         names: &["redis"],
+        may_be_stateless: true,
         data_directories: &["/var/lib/redis", "/bitnami/redis"],
         default_directories: &["/data", "/var/lib/redis", "/bitnami/redis/data"],
-        directory_settings: &["--dir"],
+        directory_settings: &["--dir", "REDIS_DATA_DIR"],
         version_variables: &["REDIS_VERSION"],
-        // RDB versions 8 to 13.
-        dump_formats: &[[4, 0], [5, 0], [7, 0], [7, 2], [7, 4], [8, 6]],
+        // RDB versions 8 to 15.
+        dump_formats: &[[4, 0], [5, 0], [7, 0], [7, 2], [7, 4], [8, 6], [8, 8], [8, 10]],
         ..DATABASE
     },
     Product {
         name: "Valkey",
         names: &["valkey"],
+        may_be_stateless: true,
         data_directories: &["/bitnami/valkey"],
         default_directories: &["/data", "/bitnami/valkey/data"],
         directory_settings: &["--dir"],
@@ -277,15 +333,16 @@ pub(super) static PRODUCTS: &[Product] = &[
     Product {
         name: "KeyDB",
         names: &["keydb"],
+        may_be_stateless: true,
         default_directories: &["/data", "/bitnami/keydb/data"],
         directory_settings: &["--dir"],
         ..DATABASE
     },
     Product {
         name: "ScyllaDB",
-        names: &["scylla"],
+        names: &["scylla", "scylladb"],
         data_directories: &["/var/lib/scylla"],
-        default_directories: &["/var/lib/scylla/data"],
+        default_directories: &["/var/lib/scylla/data", "/bitnami/scylladb/data"],
         directory_settings: &["--workdir"],
         ..DATABASE
     },
@@ -324,6 +381,12 @@ pub(super) static PRODUCTS: &[Product] = &[
         data_directories: &["/cockroach/cockroach-data"],
         default_directories: &["/cockroach/cockroach-data"],
         directory_settings: &["--store"],
+        majors: 19..=99,
+        data_step: Some(UpgradeRules {
+            minor_is_safe_from: NEVER,
+            advice: "back up first, skip no regular release, and finalize the upgrade afterwards",
+            ..BY_MAJOR
+        }),
         ..DATABASE
     },
 ];

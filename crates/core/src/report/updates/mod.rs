@@ -46,10 +46,12 @@ use crate::swarm::safety_labels::UPDATE_LABEL;
 use crate::swarm::{GroupKey, Service, ServiceId, is_postgres};
 use crate::time::{Time, age};
 use crate::world::World;
+use crate::world::exposure::Data;
 
 pub const OLD_BASE: &str = "the base image is outdated";
 
 #[derive(Clone, Debug, PartialEq, Eq)]
+#[expect(clippy::struct_excessive_bools, reason = "each is an independent fact about the update")]
 pub struct Offer {
     pub level: Level,
     /// How far the version changes, such as by a patch. This differs from `level` only if the tag has a new digest, and
@@ -71,6 +73,8 @@ pub struct Offer {
     pub changes_data: bool,
     /// True if the currently running version would refuse the data after the update, which prevents a rollback.
     pub is_one_way: bool,
+    /// True if the running and the offered version are both known, and differ by a patch at most.
+    pub(crate) is_proven_patch: bool,
 }
 
 impl Offer {
@@ -93,6 +97,7 @@ impl Offer {
             commit,
             changes_data: false,
             is_one_way: false,
+            is_proven_patch: false,
         }
     }
 
@@ -237,7 +242,7 @@ impl UpdateFinder {
         match facts.tags(image.repository()) {
             Fact::Known { value: tags, .. } => {
                 let surveyed = self.surveyed(&image, tags, facts);
-                row.ask_for_versions(&image, surveyed, facts);
+                row.ask_for_versions(subject, surveyed);
                 match &surveyed.newer {
                     _ if surveyed.commits.form.is_some() => row.note_later_commit(subject, &surveyed.commits, reach),
                     Ok(newer) => row.note_newer(subject, newer, most),
@@ -316,14 +321,17 @@ impl Outdated {
                     let changes_data = product.is_some_and(|product| changes_data(product, image, tag));
                     let is_same = image.digest.is_some() && image.digest == facts.digest(&text);
                     let is_one_way = !is_same
-                        && service.keeps_data()
+                        && Data::of(service).is_mounted()
                         && product.is_some_and(|product| is_one_way(product, image, tag));
                     if is_same {
                         self.offer_notes.push(format!("{tag} is the same image as the running one"));
                     } else if is_one_way && !changes_data {
                         self.offer_notes.push(format!("an update to {tag} cannot be rolled back"));
                     }
-                    self.offers.push(Offer { changes_data, is_one_way, ..offer });
+                    let is_proven_patch = level == Level::Patch
+                        && (facts.tag_pattern(image).is_some()
+                            || Level::is_patch_at_most(image, image.tag_or_latest(), tag));
+                    self.offers.push(Offer { changes_data, is_one_way, is_proven_patch, ..offer });
                     break;
                 }
             }
@@ -387,8 +395,13 @@ impl Outdated {
     /// Returns the largest update, up to `most`, that does not put data at risk and that the service's labels allow. A
     /// label that requires a minimum age does not exclude an image whose age is unknown.
     pub fn allowed(&self, most: Level) -> Option<&Offer> {
+        self.all_allowed(most).next()
+    }
+
+    /// Iterates over all updates that [`Self::allowed`] chooses from, largest first.
+    pub(crate) fn all_allowed(&self, most: Level) -> impl Iterator<Item = &Offer> {
         let is_allowed = |offer: &&Offer| self.rule.most.is_none_or(|limit| offer.size <= limit);
-        self.safe_offers(most).find(is_allowed).filter(|_| self.rule.hold().is_none())
+        self.safe_offers(most).filter(is_allowed).filter(|_| self.rule.hold().is_none())
     }
 
     /// Returns an explanation if the best available update, up to `most`, is larger than the service's update label

@@ -1,11 +1,13 @@
 //! Offers a new digest for the tag that a service already uses.
 
 use super::{Level, Obstacle, Offer, Outdated, Subject, SurveyedTags};
-use crate::history::tag_versions;
-use crate::image::registry::{Build, Fact, FactQuery, Facts, LookupError, builds_without_shared_commits, is_answered};
-use crate::image::version_tags::VersionTags;
-use crate::reference::tag::guess_mutability;
-use crate::reference::{Digest, ImageRef};
+use crate::history::{compared_versions, tag_versions};
+use crate::image::registry::{Build, Fact, FactQuery, LookupError, builds_without_shared_commits, is_answered};
+use crate::image::version_tags::{ComparedVersions, VersionTags};
+use crate::reference::Digest;
+use crate::reference::product::release_lines::ReleaseLines;
+use crate::reference::tag::{guess_mutability, leading};
+use crate::world::exposure::Data;
 
 impl Outdated {
     pub(super) fn note_moved(&mut self, subject: Subject<'_>) {
@@ -60,6 +62,7 @@ impl Outdated {
         let size = ends.map_or(Some(Level::Digest), |(old, new)| Level::between(image, old, new));
         let mut offer = Offer {
             size: size.unwrap_or(Level::Digest),
+            is_proven_patch: is_proven_patch(subject, digest),
             versions: self.versions.clone(),
             digest: Some(digest.clone()),
             ..Offer::new(Level::Digest, tag, image.without_digest().to_owned(), builds.get(&new))
@@ -75,7 +78,8 @@ impl Outdated {
 
     /// Adds queries for the version tags that may point to the old and the new build of a floating tag, until both
     /// versions are known.
-    pub(super) fn ask_for_versions(&mut self, image: &ImageRef, surveyed: &mut SurveyedTags, facts: &Facts) {
+    pub(super) fn ask_for_versions(&mut self, subject: Subject<'_>, surveyed: &mut SurveyedTags) {
+        let Subject { service, image, facts, .. } = subject;
         let (from, to) = self.versions.as_ref().map_or((None, None), |known| (known.from.as_ref(), known.to.as_ref()));
         let has_moved =
             self.moved == Some(true) && image.digest.is_some() && guess_mutability(image.tag_or_latest()).floats();
@@ -84,9 +88,27 @@ impl Outdated {
         }
         let tags = surveyed.versions.get_or_insert_with(|| VersionTags::of(image, &surveyed.tags.names));
         self.version_queries = tags.queries(facts);
-        // A tag that contains a major version cannot move to another major version.
-        if self.version_queries.is_empty() && to.is_some() && super::is_word(image.tag_or_latest()) {
+        // A tag that contains a major version cannot move to another major version, so only data makes its old version
+        // matter.
+        let matters = super::is_word(image.tag_or_latest()) || Data::of(service).is_mounted();
+        if self.version_queries.is_empty() && to.is_some() && matters {
             self.old_version_queries = tags.further_queries(facts);
         }
+    }
+}
+
+/// True if the build `digest` of the service's tag is known to be at most a patch away from the running build.
+fn is_proven_patch(subject: Subject<'_>, digest: &Digest) -> bool {
+    let Subject { service, image, world, facts, .. } = subject;
+    // A tag such as PostgreSQL's `16.4` is a full version too.
+    let ends_in_fix = leading(image.tag_or_latest()).is_some_and(|version| {
+        version.numbers().len() > 1 && ReleaseLines::of(image, &version).second_is_fix(version.major())
+    });
+    match compared_versions(world, facts, service, image, digest) {
+        _ if ends_in_fix || !guess_mutability(image.tag_or_latest()).floats() => true,
+        Some(ComparedVersions { versions: [Some(old), Some(new)], is_doubtful: false }) => {
+            Level::is_patch_at_most(image, &old, &new)
+        }
+        _ => false,
     }
 }

@@ -49,6 +49,18 @@ impl Level {
         }
     }
 
+    /// True if the versions `old` and `new` show that an update is at most a patch. A timestamp or a single number
+    /// shows nothing about the size of an update.
+    pub(super) fn is_patch_at_most(image: &ImageRef, old: &str, new: &str) -> bool {
+        let Some((from, to)) = ReleaseTag::parse(old).zip(ReleaseTag::parse(new)) else { return false };
+        let is_version = |release: &ReleaseTag| release.shape().1.version.len() > 1;
+        let is_comparable = (from.scheme == TagScheme::Date) == (to.scheme == TagScheme::Date);
+        is_version(&from)
+            && is_version(&to)
+            && is_comparable
+            && Self::between(image, old, new).is_some_and(|level| level <= Self::Patch)
+    }
+
     /// Returns the level of an update that changes the version number at index `at`, where 0 is the major version.
     fn of_number(at: usize) -> Self {
         [Self::Major, Self::Minor].get(at).copied().unwrap_or(Self::Patch)

@@ -31,7 +31,7 @@ impl UpdateRule {
         let exclusion = service.exclusion().filter(|_| service.safety_label(UPDATE_LABEL).is_none());
         let holding = mistakes(service).into_iter().filter(|mistake| mistake.holds_updates);
         Self {
-            holding_label: has_limit(HOLD).then(|| format!("{UPDATE_LABEL}={HOLD}")).or(exclusion),
+            holding_label: service.holds_its_build().then(|| format!("{UPDATE_LABEL}={HOLD}")).or(exclusion),
             most: LEVELS.into_iter().find(|level| has_limit(level.label())),
             min_age: service.safety_label(MIN_AGE_LABEL).and_then(|value| duration::read(value).ok()),
             mistakes: holding.map(|mistake| mistake.problem).collect(),

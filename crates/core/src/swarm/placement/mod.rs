@@ -23,7 +23,7 @@ pub fn candidates<'a>(service: &Service, nodes: impl Iterator<Item = &'a Node>) 
 }
 
 pub(crate) fn satisfies(node: &Node, service: &Service) -> bool {
-    service.constraints.iter().all(|text| constraint::holds(node, text))
+    service.constraints_in_force().all(|text| constraint::holds(node, &text))
 }
 
 /// Returns the service's constraints that no node satisfies. A constraint that is only misspelled is paired with a
@@ -218,7 +218,7 @@ impl<'a> NodeLoads<'a> {
         let (_, short) = self.resources_for(node, service, own);
         let resources = (!short.is_empty()).then_some(SchedulerRefusal::Resources(short));
         let plugins = needs.plugins.iter().filter(|plugin| lacks(node, plugin)).cloned().map(SchedulerRefusal::Plugin);
-        let constraints = service.constraints.iter().filter(|constraint| !constraint::holds(node, constraint));
+        let constraints = service.constraints_in_force().filter(|constraint| !constraint::holds(node, constraint));
         let platform = (!admits(editable_fields, node)).then_some(SchedulerRefusal::Platform);
         let by_others = move |by: &ServiceId| own == OwnTasks::Stay || by != &service.id;
         let ports = needs.ports.iter().filter(move |port| self.publishers(node, port).any(by_others));
@@ -227,7 +227,7 @@ impl<'a> NodeLoads<'a> {
             .into_iter()
             .chain(resources)
             .chain(plugins)
-            .chain(constraints.cloned().map(SchedulerRefusal::Constraint))
+            .chain(constraints.map(|constraint| SchedulerRefusal::Constraint(constraint.into_owned())))
             .chain(platform)
             .chain(ports.cloned().map(SchedulerRefusal::HostModePort))
             .chain(is_full.then_some(SchedulerRefusal::MaxPerNode(needs.max_per_node)))

@@ -94,6 +94,8 @@ pub struct PrunedNode {
     /// The reason why the node's images could not be listed.
     pub unreached: Option<String>,
     pub images: Vec<PrunedImage>,
+    /// The ids of the unused images that stay because they have no name, and nothing shows where they came from.
+    pub nameless: Vec<String>,
 }
 
 /// An old image on a node, and whether `pinnace prune` removed the image.

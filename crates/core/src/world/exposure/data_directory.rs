@@ -8,8 +8,8 @@ use std::path::Path;
 use crate::image::registry::ImageConfig;
 use crate::reference::ImageRef;
 use crate::reference::product::{Product, is_tool};
-use crate::swarm::container_paths::{DirectorySetting, HashedPath, MountKind, MountPoint, is_beside_data};
-use crate::swarm::{Database, Service, ServiceMode};
+use crate::swarm::container_paths::{DataHostName, DirectorySetting, HashedPath, is_beside_data, is_scratch};
+use crate::swarm::{Mount, MountKind, Service};
 
 /// Why a service loses its data when a task ends.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -22,17 +22,18 @@ pub(crate) enum DataLoss {
     UncoveredSetting(&'static str),
     /// The image declares a volume below the mount, so the data goes into an anonymous volume instead of the mount.
     Hidden { volume: String, mount: String },
+    /// The data is in a folder that is named after the host, and each task has another host name.
+    HostName,
 }
 
-/// Iterates over the persistent mounts of a service, except those for configuration, backups and the like.
-pub(super) fn data_mounts(service: &Service) -> impl Iterator<Item = &MountPoint> {
-    let mounts = service.names.mount_points.iter();
-    mounts.filter(|mount| mount.kind == MountKind::Persistent && !is_beside_data(&mount.target))
+/// True if the service has a persistent mount other than those for configuration, backups and the like.
+pub(super) fn has_main_mount(service: &Service) -> bool {
+    service.storage().any(|mount| !is_beside_data(&mount.target))
 }
 
 /// The mounts of a service together with the volumes that its image declares.
 struct FileSystem<'a> {
-    mounts: &'a [MountPoint],
+    mounts: &'a [Mount],
     volumes: Vec<&'a str>,
 }
 
@@ -49,7 +50,7 @@ impl FileSystem<'_> {
         let mounts = self.mounts.iter().filter_map(|mount| Some((directory.levels_below(&mount.target)?, mount)));
         let volumes = self.volumes.iter().filter_map(|volume| Some((directory.levels_below(volume)?, *volume)));
         match (mounts.min_by_key(|(levels, _)| *levels), volumes.min()) {
-            (Some((_, mount)), _) if mount.kind != MountKind::Persistent => MountCoverage::Uncovered,
+            (Some((_, mount)), _) if !mount.is_persistent() => MountCoverage::Uncovered,
             (Some((below_mount, mount)), Some((below_volume, volume))) if below_volume < below_mount => {
                 MountCoverage::Hidden(DataLoss::Hidden { volume: volume.to_owned(), mount: mount.target.clone() })
             }
@@ -73,32 +74,38 @@ impl FileSystem<'_> {
     }
 }
 
-fn data_volumes(config: Option<&ImageConfig>) -> impl Iterator<Item = &str> {
-    config.into_iter().flat_map(|config| &config.volumes).map(String::as_str).filter(|path| !is_beside_data(path))
+/// Iterates over the volumes that an image declares, except those for sockets, logs and caches.
+fn declared_volumes(config: Option<&ImageConfig>) -> impl Iterator<Item = &str> {
+    config.into_iter().flat_map(|config| &config.volumes).map(String::as_str).filter(|path| !is_scratch(path))
 }
 
-/// Returns why a database server loses its data when a task ends, if it does. `config` is `None` if the image could not
-/// be looked up.
-pub(super) fn of_database(service: &Service, database: Database<'_>, config: Option<&ImageConfig>) -> Option<DataLoss> {
-    let product = database.product();
+/// Returns why a database server or another known program loses its data when a task ends, if it does. `product` is
+/// `None` for a database that only a label identifies, and `config` is `None` if the image could not be looked up.
+pub(super) fn of_known_program(
+    service: &Service,
+    product: Option<&Product>,
+    config: Option<&ImageConfig>,
+) -> Option<DataLoss> {
     let image = ImageRef::parse(service.image()).ok();
     let layout = product
         .zip(image.as_ref())
         .map(|(product, image)| product.layout(image, config.map(|config| config.volumes.as_slice())));
     let layout = layout.unwrap_or_default();
+    let is_only = declared_volumes(config).count() == 1;
+    let data_volumes = || declared_volumes(config).filter(|path| is_only || !is_beside_data(path));
     let files = FileSystem {
-        mounts: &service.names.mount_points,
-        volumes: layout.volumes.iter().map(String::as_str).chain(data_volumes(config)).collect(),
+        mounts: &service.mounts,
+        volumes: layout.volumes.iter().map(String::as_str).chain(data_volumes()).collect(),
     };
+    let is_database = product.is_none_or(|product| product.is_database);
     let starts_patroni = starts_patroni(service, image.as_ref(), config);
     // Patroni ignores the `PGDATA` that its image inherits.
     let of_image = config.filter(|_| !starts_patroni).map(|config| image_settings(service, config)).unwrap_or_default();
     let setting = [&service.names.directory_settings, &of_image].into_iter().find_map(|all| in_force(product?, all));
 
-    let has_mount = data_mounts(service).next().is_some();
     let loss = match setting {
         Some(DirectorySetting { name, directory: Some(directory) }) => match files.coverage(directory) {
-            MountCoverage::Persistent => return None,
+            MountCoverage::Persistent => None,
             MountCoverage::Hidden(loss) => Some(loss),
             // The value of a service's environment variable is not kept, but an image's value is public and can be
             // shown.
@@ -107,19 +114,33 @@ pub(super) fn of_database(service: &Service, database: Database<'_>, config: Opt
                 _ => Some(DataLoss::UncoveredSetting(name)),
             },
         },
-        // The directory may be anywhere, so any data mount is accepted.
-        Some(_) => None,
-        None if starts_patroni => None,
+        // The directory may be anywhere, so any mount that could hold it is accepted.
+        Some(_) => (!has_main_mount(service)).then_some(DataLoss::NoMount),
+        None if starts_patroni => (!has_main_mount(service)).then_some(DataLoss::NoMount),
         None => {
             let mut directories: Vec<&str> = layout.directories.iter().map(String::as_str).collect();
-            if !directories.iter().any(|directory| files.volumes.iter().any(|path| is_in(directory, path))) {
+            let is_declared = |directory: &&str| files.volumes.iter().any(|path| is_in(directory, path));
+            if is_database && !directories.iter().any(is_declared) {
                 // The image was built with its own data directory.
-                directories.splice(0..0, data_volumes(config));
+                directories.splice(0..0, data_volumes());
             }
-            files.loss(&directories)
+            let is_unplaced = directories.is_empty() && !has_main_mount(service);
+            files.loss(&directories).or(is_unplaced.then_some(DataLoss::NoMount))
         }
     };
-    if has_mount { loss } else { Some(DataLoss::NoMount) }
+    match loss {
+        Some(_) if is_database && !has_main_mount(service) => Some(DataLoss::NoMount),
+        None if stores_by_host_name(service) && service.names.data_host_name == DataHostName::OfTask => {
+            Some(DataLoss::HostName)
+        }
+        loss => loss,
+    }
+}
+
+/// True if the service's program looks for its data in a folder that is named after the host.
+pub(super) fn stores_by_host_name(service: &Service) -> bool {
+    let Ok(image) = ImageRef::parse(service.image()) else { return false };
+    Product::of_image(&image).is_some_and(|product| product.stores_by_host_name) && !image.path.contains("bitnami")
 }
 
 fn is_in(path: &str, folder: &str) -> bool {
@@ -145,196 +166,19 @@ fn in_force<'a>(product: &Product, settings: &'a [DirectorySetting]) -> Option<&
     product.directory_settings.iter().find_map(|name| settings.iter().rfind(|setting| setting.name == *name))
 }
 
-/// True if the image's declared volumes can matter for a program that is not a known database.
-///
-/// The volumes do not matter for a service with several tasks and no data mount, which is stateless by design. They
-/// also do not matter if the spec points the program to a mount, because the image's default directory is then unused.
-pub(super) fn may_rely_on_volumes(service: &Service) -> bool {
-    match data_mounts(service).next() {
-        None => matches!(service.mode, ServiceMode::Replicated(0 | 1)),
-        Some(_) => !data_mounts(service).any(|mount| mount.is_named_in_spec),
-    }
-}
-
-/// Returns why a program that is not a known database loses its data, judging by the volumes that its image declares.
-///
-/// A data mount that misses all of those volumes counts as a mistake. Without any data mount, a volume counts only if
-/// its name suggests data, such as `/data`, `/var/lib/rabbitmq`, or `/prometheus` in the image of that name.
-pub(super) fn of_other_program(service: &Service, config: &ImageConfig) -> Option<DataLoss> {
-    let mounts = &service.names.mount_points;
+/// Returns why the files in one of an unknown program's declared volumes are lost when a task ends. A volume that hides
+/// a mount comes first.
+pub(super) fn of_unknown_program(service: &Service, config: &ImageConfig) -> Option<DataLoss> {
     // A backup tool inherits the volume of the database image that it is built on.
     let is_tool = ImageRef::parse(service.image()).is_ok_and(|image| is_tool(&image));
     let is_inherited = |volume: &str| is_tool && Product::all_of_data_directory(volume).next().is_some();
     // A tmpfs or a read-only mount says that there is nothing to keep.
     let is_waived = |volume: &str| {
-        let mut on_volume = mounts.iter().filter(|mount| Path::new(&mount.target) == Path::new(volume));
+        let mut on_volume = service.mounts.iter().filter(|mount| Path::new(&mount.target) == Path::new(volume));
         on_volume.any(|mount| matches!(mount.kind, MountKind::Tmpfs | MountKind::ReadOnly))
     };
-    let mut volumes: Vec<&str> = data_volumes(Some(config)).collect();
-    volumes.retain(|volume| !is_inherited(volume) && !is_waived(volume));
-    if data_mounts(service).next().is_none() {
-        volumes.retain(|volume| suggests_data(volume, service));
-    }
-    // Keeping only a part of a volume is a choice, such as `wp-content` of WordPress.
-    if data_mounts(service).any(|mount| volumes.iter().any(|volume| is_in(&mount.target, volume))) {
-        return None;
-    }
-    FileSystem { mounts, volumes: volumes.clone() }.loss(&volumes)
-}
-
-fn suggests_data(path: &str, service: &Service) -> bool {
-    let is_named_after_image = ImageRef::parse(service.image())
-        .is_ok_and(|image| image.path.rsplit('/').next() == path.strip_prefix('/').filter(|name| *name != "app"));
-    let is_data = |word: &str| word.ends_with("data") || ["database", "db", "storage"].contains(&word);
-    is_named_after_image || is_in(path, "/var/lib") || path.split(['/', '-', '_']).any(is_data)
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::sample;
-    use crate::swarm::WritableMount;
-    use crate::world::World;
-    use crate::world::exposure::Exposure;
-
-    /// Describes the loss of a service. `declared` has the image's volumes and variables, or `?` if the image is not known. `spec`
-    /// has mounts (`/path`, or `/path:kind`), variables and options.
-    fn loss(image: &str, declared: &str, spec: &str) -> String {
-        let mut service = sample::service("it", image);
-        let (mounts, settings): (Vec<&str>, Vec<&str>) =
-            spec.split_whitespace().partition(|word| word.starts_with('/'));
-        for mount in mounts {
-            let (target, option) = mount.split_once(':').unwrap_or((mount, ""));
-            let kind = match option {
-                "ro" => MountKind::ReadOnly,
-                "tmpfs" => MountKind::Tmpfs,
-                "anonymous" => MountKind::Anonymous,
-                _ => MountKind::Persistent,
-            };
-            let is_named_in_spec = option == "named";
-            service.names.mount_points.push(MountPoint { target: target.into(), kind, is_named_in_spec });
-            let stored = WritableMount { source: "data".into(), target: target.into() };
-            service.storage.extend((kind == MountKind::Persistent).then_some(stored));
-        }
-        service.names.directory_settings = DirectorySetting::find_all(std::iter::empty(), settings.into_iter());
-        let variables = declared.split(' ').filter_map(|word| word.split_once('='));
-        let config = ImageConfig {
-            volumes: declared.split(' ').filter(|word| word.starts_with('/')).map(str::to_owned).collect(),
-            data_directories: variables.map(|(name, path)| (name.into(), path.into())).collect(),
-            ..ImageConfig::default()
-        };
-        match Exposure::of(&World::default(), &service).data_loss(Some(&config).filter(|_| declared != "?")) {
-            None => String::new(),
-            Some(DataLoss::NoMount) => "no mount".into(),
-            Some(DataLoss::Uncovered(directory)) => directory,
-            Some(DataLoss::UncoveredSetting(name)) => name.into(),
-            Some(DataLoss::Hidden { volume, .. }) => format!("hidden by {volume}"),
-        }
-    }
-
-    fn assert_losses(rows: &[(&str, &str, &str, &str)]) {
-        for (image, declared, spec, wanted) in rows {
-            assert_eq!(loss(image, declared, spec), *wanted, "{image} declares `{declared}`, and has `{spec}`");
-        }
-    }
-
-    const MYSQL: &str = "/var/lib/mysql";
-    const PG: &str = "/var/lib/postgresql";
-    const PG_DATA: &str = "/var/lib/postgresql/data";
-    const PG_18: &str = "/var/lib/postgresql/18/docker";
-    const PG_HIDDEN: &str = "hidden by /var/lib/postgresql/data";
-
-    #[test]
-    fn a_mount_has_to_cover_the_directory_of_a_database() {
-        assert_losses(&[
-            ("mariadb:11", MYSQL, MYSQL, ""),
-            ("mariadb:11", "/var/lib/mysql/", "/var/lib/mysql/ /backups", ""),
-            ("mariadb:11", MYSQL, "/var/lib/mariadb", MYSQL),
-            ("mariadb:11", "", "/var/lib/mariadb", MYSQL),
-            ("mariadb:11", "?", "/var/lib/mariadb", MYSQL),
-            ("mariadb:11", MYSQL, "/var/lib/mysql/shop", MYSQL),
-            ("mariadb:11", MYSQL, "/bitnami/mariadb", MYSQL),
-            ("mariadb:11", MYSQL, "/etc/localtime /etc/mysql/my.cnf /docker-entrypoint-initdb.d /backup", "no mount"),
-            ("mariadb:11", MYSQL, "/var/lib/mysql:ro", "no mount"),
-            ("mariadb:11", MYSQL, "/var/lib/mysql:anonymous", "no mount"),
-            ("mariadb:11", "", "/var/lib /var/lib/mysql:tmpfs", MYSQL),
-            ("bitnami/mariadb:11", "", "/bitnami", ""),
-            ("bitnami/mariadb:11", "", MYSQL, "/bitnami/mariadb/data"),
-            ("acme/mariadb:11", "/srv/db", "/srv/db", ""),
-            ("mongo:8", "/data/configdb /data/db", "/data/db", ""),
-            ("mongo:8", "/data/configdb /data/db", "/data/configdb /archive", "/data/db"),
-            ("mongo:8", "/data/configdb /data/db", "/data/configdb --configsvr", ""),
-            ("mongo:8", "/data/configdb /data/db", "/data", "hidden by /data/db"),
-            ("elasticsearch:9.1.0", "", "/usr/share/elasticsearch/date", "/usr/share/elasticsearch/data"),
-        ]);
-    }
-
-    #[test]
-    fn postgresql_18_has_another_volume() {
-        assert_losses(&[
-            ("postgres:17", PG_DATA, PG_DATA, ""),
-            ("postgres:17", PG_DATA, PG, PG_HIDDEN),
-            ("postgres:17", "?", PG, PG_HIDDEN),
-            ("postgres:17", "", PG, ""),
-            ("postgres:18", PG, PG, ""),
-            ("postgres:18", "?", PG, ""),
-            ("postgres:18", PG, PG_DATA, PG_18),
-            ("postgres:18", "?", PG_DATA, PG_18),
-            ("postgres:latest", PG, PG_DATA, PG_18),
-            ("postgres:latest", "?", PG, ""),
-            ("postgres:latest", "?", PG_DATA, ""),
-        ]);
-    }
-
-    #[test]
-    fn a_setting_moves_the_directory() {
-        assert_losses(&[
-            ("postgres:17", PG_DATA, "/pg PGDATA=/pg/data", ""),
-            ("postgres:17", PG_DATA, "/var/lib/postgresql/data PGDATA=/pg", "PGDATA"),
-            ("postgres:17", PG_DATA, "/var/lib/postgresql PGDATA=/var/lib/postgresql/17", ""),
-            ("postgres:17", PG_DATA, "/var/lib/postgresql PGDATA=/var/lib/postgresql/data/17", PG_HIDDEN),
-            ("postgres:18", PG, "/var/lib/postgresql/data PGDATA=/var/lib/postgresql/data", ""),
-            ("postgres:17", PG_DATA, "/pg -D=/pg PGDATA=/other", ""),
-            ("postgres:17", PG_DATA, "/pg PGDATA=$HOME/pg", ""),
-            ("acme/postgres:17", "/var/lib/postgresql/data PGDATA=/pg", "/pg", ""),
-            ("acme/postgres:17", "/var/lib/postgresql/data PGDATA=/pg", PG_DATA, "/pg"),
-            ("acme/patroni:4", "/var/lib/postgresql/data PGDATA=/var/lib/postgresql/data", "/pg", ""),
-            ("mysql:8.4", MYSQL, "/db --datadir=/db", ""),
-            ("mysql:8.4", MYSQL, "/var/lib/mysql --datadir=/db", "--datadir"),
-            ("mysql:8.4", MYSQL, "/db --dbpath=/db", MYSQL),
-            ("etcd:3", "", "/etcd-data --data-dir=/etcd", "--data-dir"),
-        ]);
-    }
-
-    #[test]
-    fn a_lone_redis_is_a_cache_unless_it_has_a_mount_for_data() {
-        assert_losses(&[
-            ("redis:7", "/data", "", ""),
-            ("redis:7", "/data", "/usr/local/etc/redis/redis.conf", ""),
-            ("redis:7", "/data", "/data", ""),
-            ("redis:7", "/data", "/var/lib/redis", "/data"),
-        ]);
-    }
-
-    #[test]
-    fn other_programs_are_judged_by_their_declared_volumes() {
-        assert_losses(&[
-            ("rabbitmq:4", "/var/lib/rabbitmq", "", "/var/lib/rabbitmq"),
-            ("rabbitmq:4", "/var/lib/rabbitmq", "/var/lib/rabbitmq", ""),
-            ("rabbitmq:4", "?", "/var/lib/rabbit", ""),
-            ("prom/prometheus:v3", "/prometheus", "", "/prometheus"),
-            ("acme/app:1", "/app", "", ""),
-            ("prom/prometheus:v3", "/prometheus", "/promethues", "/prometheus"),
-            ("minio/minio:1", "/data", "/mnt/disk:named", ""),
-            ("acme/app:1", "/data /logs", "/logs", "/data"),
-            ("acme/app:1", "/data", "/data:anonymous", "/data"),
-            ("acme/app:1", "/data", "/data:tmpfs", ""),
-            ("acme/app:1", "/data", "/data:ro", ""),
-            ("acme/app:1", "/tmp /var/cache/app /var/lib/app/cache /var/log/app", "/uploads", ""),
-            ("acme/app:1", "/app/node_modules", "/app", ""),
-            ("acme/db:1", PG_DATA, PG, PG_HIDDEN),
-            ("wordpress:6", "/var/www/html", "/var/www/html/wp-content", ""),
-            ("acme/postgres-backup:17", "/backups /var/lib/postgresql/data", "/backups", ""),
-        ]);
-    }
+    let volumes = declared_volumes(Some(config)).filter(|volume| !is_inherited(volume) && !is_waived(volume));
+    let files = FileSystem { mounts: &service.mounts, volumes: volumes.collect() };
+    let losses = files.volumes.iter().filter_map(|volume| files.loss(&[volume]));
+    losses.min_by_key(|loss| !matches!(loss, DataLoss::Hidden { .. }))
 }

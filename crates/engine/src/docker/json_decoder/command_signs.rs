@@ -61,6 +61,8 @@ pub(super) fn read(spec: &Value) -> CommandSigns {
     let texts = |path| list(container, path).iter().filter_map(Value::as_str);
     CommandSigns {
         health_port: texts("/Healthcheck/Test").flat_map(str::split_whitespace).find_map(patroni_port),
+        // Some images take the server's options from an environment variable, such as `REDIS_ARGS`.
+        persists: asks_to_persist(texts("/Command").chain(texts("/Args")).chain(texts("/Env"))),
         ..of_command(&texts("/Command").chain(texts("/Args")).collect::<Vec<_>>())
     }
 }
@@ -71,6 +73,23 @@ fn patroni_port(word: &str) -> Option<u16> {
     let (port, path) = rest.split_once('/')?;
     ["health", "liveness", "readiness", "patroni"].iter().find(|known| path.starts_with(**known))?;
     port.parse().ok()
+}
+
+/// True if the texts have an option that makes Redis write its data to disk.
+fn asks_to_persist<'a>(texts: impl Iterator<Item = &'a str>) -> bool {
+    let mut words =
+        texts.flat_map(|text| text.split([' ', '\n', '=', '"', '\''])).filter(|word| !word.is_empty()).peekable();
+    while let Some(option) = words.next() {
+        let value = words.peek().copied().unwrap_or_default();
+        match option {
+            "--appendonly" | "REDIS_AOF_ENABLED" | "VALKEY_AOF_ENABLED" if value.eq_ignore_ascii_case("yes") => {
+                return true;
+            }
+            "--save" if value.parse::<u64>().is_ok() => return true,
+            _ => {}
+        }
+    }
+    false
 }
 
 fn file_name(word: &str) -> &str {
@@ -93,6 +112,7 @@ fn of_command(texts: &[&str]) -> CommandSigns {
         starts_patroni: has(&["patroni"]),
         health_port: None,
         dumps: has(&DUMPS),
+        persists: false,
         starts_app_server: programs.clone().any(|word| APP_SERVERS.contains(&file_name(word))),
         // If the command starts with an option, the entrypoint passes it to the image's own server.
         starts_other_program: !first.starts_with('-') && !programs.any(|word| SERVERS.contains(&file_name(word))),
@@ -123,6 +143,19 @@ mod tests {
             (&["sh", "-c", "while sleep 60; do mongodump --host mongod; done"], true),
         ] {
             assert_eq!(of_command(command).starts_other_program, is_other, "{command:?}");
+        }
+    }
+
+    #[test]
+    fn options_that_ask_for_persistence() {
+        for (texts, persists) in [
+            (&["redis-server", "--appendonly", "yes"][..], true),
+            (&["sh", "-c", "exec redis-server --save 60 1"], true),
+            (&["REDIS_ARGS=--appendonly yes"], true),
+            (&["redis-server", "--save", "", "--appendonly", "no"], false),
+            (&["REDIS_AOF_ENABLED=no"], false),
+        ] {
+            assert_eq!(asks_to_persist(texts.iter().copied()), persists, "{texts:?}");
         }
     }
 

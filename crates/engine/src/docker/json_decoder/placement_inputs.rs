@@ -8,7 +8,7 @@ use pinnace_core::swarm::{
 };
 use serde_json::Value;
 
-use super::{flag, list, member, nanos, number, text};
+use super::{list, member, nanos, number, text};
 
 /// Reads a node's architecture, resources and plugins, which decide whether a task can be scheduled there.
 pub(super) fn offer(node: &Value) -> NodeDescription {
@@ -40,8 +40,6 @@ pub(super) fn needs(spec: &Value, ports: &[PublishedPort]) -> TaskNeeds {
             .collect(),
         ports: ports.iter().filter_map(|port| port.claim(PublishMode::Host)).collect(),
         max_per_node: number(spec, "/TaskTemplate/Placement/MaxReplicas").unwrap_or(0),
-        local_data: local_data(spec),
-        has_stack_volume: mounts.iter().any(is_stack_volume),
         has_preferences: !list(spec, "/TaskTemplate/Placement/Preferences").is_empty(),
         cluster_volumes: of_cluster.map(|mount| text(mount, "/Source")).collect(),
     }
@@ -60,36 +58,6 @@ pub(super) fn unreadable_log(spec: &Value) -> Option<String> {
         _ if has_copy => None,
         _ => Some(driver),
     }
-}
-
-/// True if the mount is a writable volume that a stack creates as a separate local folder on each node.
-fn is_stack_volume(mount: &Value) -> bool {
-    let options = &mount["VolumeOptions"];
-    let driver = &options["DriverConfig"];
-    options["Labels"][pinnace_core::swarm::STACK].is_string()
-        && !flag(mount, "/ReadOnly")
-        && matches!(text(driver, "/Name").as_str(), "" | "local")
-        && driver["Options"].as_object().is_none_or(serde_json::Map::is_empty)
-}
-
-/// The filesystem types of `local` volumes whose data is on another machine or in memory.
-const ELSEWHERE: [&str; 10] = ["nfs", "cifs", "smb", "ceph", "gluster", "lustre", "fuse", "davfs", "9p", "tmpfs"];
-
-/// Lists the writable bind mounts and volumes whose data stays on the task's node. Sockets are excluded, and so are
-/// `local` volumes on a network filesystem.
-fn local_data(spec: &Value) -> Vec<String> {
-    let mounts = list(spec, "/TaskTemplate/ContainerSpec/Mounts").iter().filter(|mount| !flag(mount, "/ReadOnly"));
-    let is_local = |mount: &&Value| match text(mount, "/Type").as_str() {
-        "bind" => text(mount, "/Source").strip_suffix(".sock").is_none(),
-        "volume" => {
-            let driver = text(mount, "/VolumeOptions/DriverConfig/Name");
-            let kind = text(mount, "/VolumeOptions/DriverConfig/Options/type");
-            matches!(driver.as_str(), "" | "local" | "local-persist")
-                && !ELSEWHERE.iter().any(|known| kind.starts_with(known))
-        }
-        _ => false,
-    };
-    mounts.filter(is_local).map(|mount| text(mount, "/Source")).filter(|source| !source.is_empty()).collect()
 }
 
 /// Reads from a restart policy how many times a task is replaced. Returns `None` if there is no limit, so that a task
@@ -161,18 +129,12 @@ mod tests {
                 "ContainerSpec": {"Mounts": [
                     {"Type": "volume", "VolumeOptions": {"DriverConfig": {"Name": "rexray"}}},
                     {"Type": "volume", "Source": "pg", "VolumeOptions": {"DriverConfig": {"Name": "local"}}}, {"Type": "bind"},
-                    {"Type": "volume", "Source": "nas", "VolumeOptions": {"DriverConfig": {"Options": {"type": "nfs"}}}},
-                    {"Type": "volume", "Source": "disk", "VolumeOptions": {"DriverConfig": {"Options": {"type": "ext4"}}}},
-                    {"Type": "volume", "Source": "dir", "VolumeOptions": {"DriverConfig": {"Options": {"type": "bind"}}}},
-                    {"Type": "bind", "Source": "/srv"}, {"Type": "bind", "Source": "/etc/x", "ReadOnly": true},
-                    {"Type": "cluster", "Source": "pgdata"},
-                    {"Type": "bind", "Source": "/var/run/docker.sock"}]}}}));
+                    {"Type": "cluster", "Source": "pgdata"}]}}}));
         assert_eq!(needs.ports, [pinnace_core::swarm::Port { number: 5432, protocol: "tcp".into() }]);
         assert_eq!((needs.max_per_node, needs.reserved.nano_cpus), (2, 5));
         assert_eq!(needs.reserved.generic, [("gpu".to_owned(), 2), ("ssd".to_owned(), 3)].into());
         assert_eq!(needs.cluster_volumes, ["pgdata"]);
         assert_eq!(needs.plugins, [("Volume".into(), "rexray".into()), ("Log".into(), "gelf".into())]);
-        assert_eq!(needs.local_data, ["pg", "disk", "dir", "/srv"]);
         assert_eq!(super::needs(&json!({"TaskTemplate": null}), &[]), TaskNeeds::default());
         assert_eq!(reserved(&json!({"Reservations": {}})), None);
     }

@@ -13,6 +13,7 @@ use serde_json::value::RawValue;
 use super::placement_inputs;
 use crate::docker::node_clocks::UndatedTask;
 use crate::docker::spec_fields;
+use crate::docker::stay::TemporaryConstraint;
 use pinnace_core::swarm::id::{NodeId, ServiceId};
 use pinnace_core::swarm::{
     EditableFields, PublishedPort, Resources, RestartLimit, Task, TaskState, TemplateParts, UntouchedHash,
@@ -190,11 +191,13 @@ struct TaskTemplate {
     restart_limit: Option<Arc<RestartLimit>>,
     rest: Option<Arc<UntouchedHash>>,
     parts: Option<Arc<TemplateParts>>,
+    had_stay: bool,
 }
 
 impl TaskTemplate {
     fn read(text: &str, with_rest: bool) -> Self {
-        let spec: TaskSpec = serde_json::from_str(text).unwrap_or_default();
+        let mut spec: TaskSpec = serde_json::from_str(text).unwrap_or_default();
+        let had_stay = TemporaryConstraint::take(&mut spec.placement).is_some();
         let template = if with_rest { serde_json::from_str::<Value>(text).ok() } else { None };
         let content = template.map(|template| super::content(&mut spec_fields::with_template(template)));
         let image = spec.container_spec.and_then(|container| container.image).unwrap_or_default();
@@ -205,6 +208,7 @@ impl TaskTemplate {
             restart_limit: placement_inputs::restart_limit(&spec.restart_policy).map(Arc::new),
             rest: content.as_ref().map(|content| Arc::new(content.text.clone())),
             parts: content.map(|content| content.template),
+            had_stay,
         }
     }
 }
@@ -220,7 +224,7 @@ impl<'a> TaskDecoder<'a> {
         let text = entry.template();
         let TaskEntry(body) = entry;
         let template = self.templates.entry(text).or_insert_with(|| TaskTemplate::read(text, self.with_rest));
-        let TaskTemplate { image, editable_fields, reserved, restart_limit, rest, parts } = template.clone();
+        let TaskTemplate { image, editable_fields, reserved, restart_limit, rest, parts, had_stay } = template.clone();
         let status = body.status;
         let state = TaskState::from(clean(&status.state.text()));
         let container = status.container_status;
@@ -236,6 +240,7 @@ impl<'a> TaskDecoder<'a> {
             restart_limit,
             rest,
             parts,
+            had_stay,
             desired: TaskState::from(clean(&body.desired_state.text())),
             message: self.shared(status.message),
             error: self.shared(status.err),

@@ -48,11 +48,26 @@ pub(super) fn keep_unchanged(spec: &mut Value, now: &ServiceRevision, resolves: 
     }
 }
 
+/// True if `spec` has another build than the service, although the file's image line has not changed.
+pub(super) fn has_moved_tag(spec: &Value, now: &ServiceRevision) -> bool {
+    let image = spec.pointer(IMAGE).and_then(Value::as_str).unwrap_or_default();
+    spec.pointer(STACK_IMAGE_LABEL) == now.spec.pointer(STACK_IMAGE_LABEL)
+        && is_equivalent(without_digest(image), without_digest(now.service.image()))
+        && image != now.service.image()
+}
+
+/// Puts the service's current build back into `spec`.
+pub(super) fn keep_build(spec: &mut Value, now: &ServiceRevision) {
+    copy(spec, &now.spec, IMAGE);
+    copy(spec, &now.spec, PLATFORMS);
+}
+
 impl Docker {
     /// Increments `ForceUpdate` if the engine would otherwise keep a task that must be replaced. That happens in two
     /// cases:
     ///
-    /// - The ports change, and a task's placement also differs from the spec. The engine then ignores the new ports.
+    /// - The ports change, and a task's placement also differs from the spec, or will under a temporary constraint. The
+    ///   engine then ignores the new ports.
     /// - A one-off service without a job mode has failed. The engine reruns the service only if its template changes.
     pub(super) async fn force_if_needed(&self, spec: &mut Value, now: &ServiceRevision) -> Result<(), DockerError> {
         let [mut old, mut new] = [&now.spec, &*spec].map(canonical);
@@ -71,10 +86,11 @@ impl Docker {
             may_be_job
                 && Timeline::of_tasks(service, &self.tasks_of(&service.id).await?).job_state() == JobState::Failed
         } else {
-            self.task_specs(&service.id).await?.iter().any(|task| {
-                task.pointer(PLACEMENT) != wanted
-                    && [IMAGE, FORCE].iter().all(|path| task.pointer(path) == now.spec.pointer(path))
-            })
+            service.may_ignore_new_ports()
+                || self.task_specs(&service.id).await?.iter().any(|task| {
+                    task.pointer(PLACEMENT) != wanted
+                        && [IMAGE, FORCE].iter().all(|path| task.pointer(path) == now.spec.pointer(path))
+                })
         };
         if is_needed {
             set(spec, FORCE, Some(json!(now.spec.pointer(FORCE).and_then(Value::as_u64).unwrap_or(0).wrapping_add(1))));

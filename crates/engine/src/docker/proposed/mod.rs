@@ -118,7 +118,13 @@ impl Docker {
             let failed_lookup = image.and_then(|image| writes.failed_lookups.get(image)).copied();
             let (is_local, rebuilt) =
                 Box::pin(self.follow_local_build(&mut spec, now.as_ref(), failed_lookup.is_some())).await?;
+            let mut is_build_held = false;
             if let Some(now) = &now {
+                let is_new_build = rebuilt.is_some() || corrections::has_moved_tag(&spec, now);
+                is_build_held = is_new_build && self.decode(Some(now), &spec)?.holds_its_build();
+                if is_build_held {
+                    corrections::keep_build(&mut spec, now);
+                }
                 self.force_if_needed(&mut spec, now).await?;
             }
             let emptied = command.input.emptied(member, now.as_ref().map_or(&Value::Null, |now| &now.spec), &spec);
@@ -134,7 +140,8 @@ impl Docker {
                     .map(|used| format!("{}_{used}", command.stack))
                     .collect(),
                 emptied,
-                rebuilt,
+                rebuilt: rebuilt.filter(|_| !is_build_held),
+                is_build_held,
                 failed_lookup: failed_lookup.filter(|_| !is_local),
                 ..self.propose(now.as_ref(), spec)?
             });
@@ -232,6 +239,7 @@ impl Docker {
             emptied: Vec::new(),
             failed_lookup: None,
             rebuilt: None,
+            is_build_held: false,
         };
         self.held().add(&proposed.after.name, now.map(|now| now.spec.clone()), spec);
         Ok(proposed)

@@ -5,6 +5,7 @@
 use bytes::Bytes;
 use http::Method;
 use pinnace_core::plan::{ObjectStep, Resource};
+use pinnace_core::swarm::id::NodeId;
 use pinnace_core::swarm::{REPLICAS, ServiceMode};
 use pinnace_core::text::sanitize::clean;
 use serde_json::Value;
@@ -116,8 +117,14 @@ impl Docker {
     }
 
     /// Sends the write for a step that creates, relabels or removes a Docker object, or posts a service's spec again.
-    /// The plan does not contain the specs to write, so this client must already have them in memory.
-    pub(crate) async fn write_object(&self, name: &str, step: &ObjectStep) -> Result<(), DockerError> {
+    /// The plan does not contain the specs to write, so this client must already have them in memory. `stay` is the node on which a
+    /// posted spec has to keep its service.
+    pub(crate) async fn write_object(
+        &self,
+        name: &str,
+        step: &ObjectStep,
+        stay: Option<&NodeId>,
+    ) -> Result<(), DockerError> {
         let what = |doing: &str| format!("{doing} {}", clean(name));
         match step {
             ObjectStep::Create { resource } => {
@@ -142,13 +149,13 @@ impl Docker {
                     .map(drop)
             }
             ObjectStep::Login { service } => {
-                let now = self.get_for_update(service).await?;
+                let now = self.get_for_update(service).await?.staying_on(stay);
                 let login = self.proposed_login(name).map_or(UpdateCredentials::Stored, UpdateCredentials::Operator);
                 let body = self.without_next_run(&now).await?;
                 self.post_body(&what("sending the registry credentials for"), &now, body, &login, "").await.map(drop)
             }
             ObjectStep::Finish { service } => {
-                let now = self.get_for_update(service).await?;
+                let now = self.get_for_update(service).await?.staying_on(stay);
                 let what = what("continuing the update of");
                 self.post_body(&what, &now, now.raw.clone(), &UpdateCredentials::Stored, "").await.map(drop)
             }

@@ -128,6 +128,7 @@ impl Docker {
             self.write_object(
                 KEY_SERVICE,
                 &ObjectStep::RemoveService { service: found.service.id, makes_way_for: None },
+                None,
             )
             .await?;
         }

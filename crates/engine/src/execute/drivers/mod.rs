@@ -126,7 +126,7 @@ impl ChangeRun {
 
     /// Stops the change if the step needs spec values that this process lacks, because the journal does not store them.
     /// Returns true if the change was stopped.
-    fn stops_for_values(&mut self, turn: Turn<'_>) -> bool {
+    pub(super) fn stops_for_values(&mut self, turn: Turn<'_>) -> bool {
         let lacks_them = !self.cluster.docker.has_values(turn.step);
         if lacks_them {
             let verb = if self.record.plan.is_hotfix() { "set" } else { "deploy" };

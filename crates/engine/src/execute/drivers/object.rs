@@ -77,7 +77,7 @@ async fn write(step: &ObjectStep, run: &mut ChangeRun, turn: Turn<'_>) -> Result
             run.emit(ChangeEventKind::Phase { unit: turn.at, phase: StepPhase::Update, direction: turn.direction });
         }
         run.keeper.fresh().await?;
-        match docker.write_object(name, step).await {
+        match docker.write_object(name, step, turn.step.stay().map(|stay| &stay.node)).await {
             Ok(()) => return Ok(None),
             Err(fault) if fault.is_port_taken() && attempt < PORT_TRIES => {}
             // A rejection may only mean that an earlier attempt took effect late.

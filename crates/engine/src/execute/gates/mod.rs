@@ -8,6 +8,7 @@
 //! The plan lists these gates for the steps that need them:
 //!
 //! - `pull.rs` pulls images in advance, and `backup.rs` runs a backup command.
+//! - `stay.rs` keeps a single replica on the node with its data.
 //! - `probe.rs` probes the new tasks, and `canary.rs` holds a rollout after its first tasks.
 //! - `patroni/` protects a Patroni cluster, and `leader.rs` waits for the last leader of a stopped one.
 //! - `replication.rs` checks Spock replication, and `cancel.rs` ends a task of pgEdge's control plane.
@@ -35,6 +36,7 @@ mod probe;
 mod pull;
 mod ready;
 mod replication;
+mod stay;
 mod step_down;
 mod two_servers;
 
@@ -106,6 +108,7 @@ fn gate(planned: &PlannedGate) -> Box<dyn Gate> {
     match planned.clone() {
         PlannedGate::Pull(_) => Box::new(pull::PullGate),
         PlannedGate::Backup(backup) => Box::new(backup::BackupGate(backup)),
+        PlannedGate::Stay(stay) => Box::new(stay::StayGate(stay)),
         PlannedGate::Patroni(rule) => Box::new(patroni::PatroniGate::new(rule)),
         PlannedGate::Leader { leader } => Box::new(leader::LeaderGate(leader)),
         PlannedGate::Ready(rule) => Box::new(ready::ReadyGate::new(rule)),

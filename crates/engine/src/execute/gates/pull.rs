@@ -19,6 +19,7 @@ use pinnace_core::time::span;
 use super::Gate;
 use crate::docker::TaskFilter;
 use crate::execute::edited_object::read_before_step;
+use crate::execute::jobs::HelperJobs;
 use crate::execute::lease::LeaseLost;
 use crate::execute::pull_failures::explain_pull;
 use crate::execute::run::{ChangeRun, Turn};
@@ -67,7 +68,7 @@ impl Gate for PullGate {
             Ok(nodes) => follow(run, by_node(&steps, &nodes)).await?,
             Err(problem) => PullEnd::Failed { at: turn.at, problem },
         };
-        run.remove_jobs().await;
+        run.remove_jobs(HelperJobs::ExceptBackups).await;
         for (at, _) in &steps {
             run.show_wait(*at, None, Vec::new());
         }

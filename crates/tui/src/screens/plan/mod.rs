@@ -27,7 +27,7 @@ mod waiting;
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use pinnace_core::admission::{Consent, Freshness, Request};
+use pinnace_core::admission::{Acknowledgement, Consent, Freshness, Need, Request, plan_needs};
 use pinnace_core::finding::{Code, Finding, Guess, Severity};
 use pinnace_core::image::registry::{Fact, FactQuery};
 use pinnace_core::plan::{
@@ -73,6 +73,8 @@ pub struct PlanState {
     /// Whether the displayed plan still matched the state of the swarm when that was last checked.
     pub fresh: Freshness,
     pub warnings: AcknowledgementState,
+    /// The risks to data that the operator has accepted by typing a service's name.
+    pub(crate) acknowledged: Vec<Acknowledgement>,
     /// How many warnings have been visible so far, counted from the first. The operator must see all warnings before
     /// acknowledging them.
     pub(crate) read_warnings: usize,
@@ -130,6 +132,7 @@ impl PlanState {
             waits: Some(now),
             fresh: Freshness::Incomplete,
             warnings: AcknowledgementState::Missing,
+            acknowledged: Vec::new(),
             read_warnings: 0,
             unchecked: AcknowledgementState::Missing,
             stepping: PauseMode::Off,
@@ -157,13 +160,19 @@ impl PlanState {
     /// names those steps.
     pub(crate) fn consent(&self) -> Consent {
         Consent {
-            acknowledged: Vec::new(),
+            acknowledged: self.acknowledged.clone(),
             warnings: self.warnings == AcknowledgementState::Given,
             unverified: self.unchecked == AcknowledgementState::Given,
             partial: true,
             cluster: self.named.clone(),
             reason: self.why.clone(),
         }
+    }
+
+    /// Lists the services whose data the plan puts at risk, and that the operator has not named yet.
+    pub(crate) fn services_to_name(&self) -> Vec<String> {
+        let mut needs = plan_needs(&self.shown, &self.consent()).into_iter();
+        needs.find_map(|need| if let Need::DataAtRisk(names) = need { Some(names) } else { None }).unwrap_or_default()
     }
 
     /// Starts or stops the timer that shows how long the plan has been waiting for answers.
@@ -197,6 +206,7 @@ impl PlanState {
             self.stepping = PauseMode::On;
         }
         (self.warnings, self.read_warnings) = (AcknowledgementState::Missing, 0);
+        self.acknowledged.clear();
         self.at = self.at.min(self.len().saturating_sub(1));
         self.fresh = if self.shown.wants.is_empty() { Freshness::UpToDate } else { Freshness::Incomplete };
     }
@@ -644,7 +654,7 @@ fn acknowledge(model: &mut Model, plan: &mut PlanState) {
         return model.say(Severity::Info, "you have not seen these warnings yet", "read them, then acknowledge");
     }
     let consent = plan.warnings.turned();
-    plan.each_mut(|plan| plan.warnings = consent);
+    plan.each_mut(|plan| (plan.warnings, plan.acknowledged) = (consent, Vec::new()));
 }
 
 /// Builds the details dialog for the selected finding, or for the selected step and its findings.

@@ -20,7 +20,7 @@ fn named() -> Vec<One> {
     let names = |names: &[&str]| names.iter().map(|name| (*name).to_owned()).collect();
     let names = SpecNames {
         assigned_ports: None,
-        mount_points: Vec::new(),
+        data_host_name: pinnace_core::swarm::container_paths::DataHostName::OfTask,
         directory_settings: Vec::new(),
         aliases: HostNames::default(),
         hosts: HostNames::default(),

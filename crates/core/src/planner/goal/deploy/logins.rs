@@ -10,7 +10,6 @@ use crate::planner::object_steps::object_step;
 use crate::planner::{Draft, Inputs, about};
 use crate::swarm::reason::Reason;
 use crate::swarm::{Database, PLACEMENT, Service, ServiceMode, TemplateParts};
-use crate::text::command::Command;
 use crate::text::hint::Hint;
 use crate::timeline::Workload;
 
@@ -20,8 +19,8 @@ pub(super) fn send(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Service,
     }
     draft.want_history(input, service);
     let is_parked = service.has_scheduler() && !service.mode.is_job() && service.mode != ServiceMode::Global;
-    if would_rerun(input, service) && !is_parked {
-        let message = "keeps its registry credentials, because sending new ones would run the job again";
+    if let Some(effect) = side_effect(input, service).filter(|_| !is_parked) {
+        let message = format!("keeps its registry credentials, because sending new ones would {effect}");
         return draft.findings.push(about(service, Severity::Info, Code::LoginSent, message));
     }
     let repairs = !input.deploys_file() && fails_to_pull(input, service);
@@ -49,9 +48,8 @@ pub(super) fn send(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Service,
             roll_back(),
         ))
     } else if effect.restarts > 0 && Database::of(service).is_some() {
-        let hint = "restart the service first with "
-            + Command::Redeploy(service.name.clone(), Vec::new())
-            + ", or do not send credentials";
+        let hint =
+            Hint::from("send the credentials with the next deploy that changes the service, or accept the restart");
         Some((
             "sending registry credentials restarts this database, because its placement has changed since its task \
             started",
@@ -78,8 +76,16 @@ fn fails_to_pull(input: &Inputs<'_>, service: &Service) -> bool {
     input.world.state(&service.id).is_trouble() && last.is_some_and(|run| Reason::of(&run.task.error) == Reason::Pull)
 }
 
+/// Describes what new registry credentials would do to a service that is meant to be left alone. The service then keeps
+/// its credentials until its tasks are replaced anyway.
+pub(super) fn side_effect(input: &Inputs<'_>, service: &Service) -> Option<&'static str> {
+    // The task's placement differs from the spec ever since pinnace removed its temporary constraint.
+    let restarts = input.deploys_file() && input.world.running_tasks(&service.id).any(|task| task.had_stay);
+    if would_rerun(input, service) { Some("run the job again") } else { restarts.then_some("restart its task") }
+}
+
 /// True if sending new registry credentials would make Docker run a job or one-off service again.
-pub(super) fn would_rerun(input: &Inputs<'_>, service: &Service) -> bool {
+fn would_rerun(input: &Inputs<'_>, service: &Service) -> bool {
     let timeline = input.world.timeline(service);
     let has_ended = timeline.slots().any(|slot| slot[0].task.state.is_over());
     let is_meant_to_end =
@@ -101,7 +107,7 @@ pub(super) fn add_restarts(
     };
     let wanted = placement(&proposed.content.template);
     let placed_otherwise = input.world.tasks(&service.id).iter().filter(|task| {
-        let has_other_rules = task.parts.as_ref().is_some_and(|own| placement(own) != wanted);
+        let has_other_rules = task.had_stay || task.parts.as_ref().is_some_and(|own| placement(own) != wanted);
         task.is_up() && (has_other_rules || task.editable_fields.platforms != proposed.after.editable_fields.platforms)
     });
     let more = (placed_otherwise.count() as u64).saturating_sub(effect.restarts + effect.ends);

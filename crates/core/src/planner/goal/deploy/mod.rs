@@ -35,10 +35,10 @@ use crate::finding::{Code, Finding, Severity};
 use crate::history::{has_own_trouble, is_failing, revisions, unread};
 use crate::pins::{self, PinScope};
 use crate::plan::{
-    CredentialOrigin, DeploySource, ImageStep, Note, ObjectStep, PartChange, PartEdit, PlannedGate, Proposal,
-    ProposedService, Replaced, ReplicaTarget, Replicas, Rewrite, ServiceFate, Step, StepAction, StepKind, TaskImpact,
+    CredentialOrigin, DeploySource, ImageStep, Note, ObjectStep, PlannedGate, Proposal, ProposedService, Replaced,
+    ReplicaTarget, Replicas, Rewrite, ServiceFate, Step, StepAction, StepKind, TaskImpact,
 };
-use crate::planner::check::{planned_update, replicas, stakes};
+use crate::planner::check::{planned_update, replicas};
 use crate::planner::goal::deploy::tasks::{effect_of, wanted_tasks};
 use crate::planner::goal::image::{credentials, rebuilt};
 use crate::planner::goal::pins::following_pin;
@@ -47,7 +47,7 @@ use crate::planner::object_steps::object_step;
 use crate::planner::order::precautions::probe;
 use crate::planner::{Draft, Inputs, about, ignored_labels, label_findings};
 use crate::swarm::label_mistakes::LabelMistake;
-use crate::swarm::{Database, EditableFields, FailureAction, GroupKey, MOUNTS, Service, ServiceMode, member_of};
+use crate::swarm::{EditableFields, FailureAction, GroupKey, MOUNTS, Service, ServiceMode, member_of};
 use crate::text::command::Command;
 use crate::text::{clean, quoted};
 use crate::timeline::{RunVerdict, Workload};
@@ -77,6 +77,11 @@ pub(crate) fn deploy(input: &Inputs<'_>, draft: &mut Draft<'_>, proposal: &Propo
             // These labels only concern a refresh, so they do not stop a deploy.
             let only_holds = |mistake: &LabelMistake| mistake.holds_updates && !mistake.warns_in_plans;
             draft.findings.extend(label_findings(&proposed.after, Severity::Info, only_holds));
+        }
+        if proposed.is_build_held {
+            let message = "keeps its build, although its tag has moved, because it has the label `pinnace.update=hold`";
+            let hint = "to deploy the new build, remove the label, or write the new version into the file";
+            draft.findings.push(about(&proposed.after, Severity::Info, Code::NotUpdated, message).hint(hint));
         }
         let workload = jobs::workload(input, draft, &proposed.after);
         workloads.insert(name, workload);
@@ -209,7 +214,8 @@ fn push_rewrite(
         _ => None,
     };
     let mut effect = effect_of(input, service, after, rewrite.replaces);
-    let has_login = proposed.has_login && (effect.restarts + effect.starts > 0 || !logins::would_rerun(input, service));
+    let has_login =
+        proposed.has_login && (effect.restarts + effect.starts > 0 || logins::side_effect(input, service).is_none());
     if has_login && rewrite.replaces != Replaced::ForTemplate {
         effect = logins::add_restarts(input, service, proposed, effect);
     }
@@ -230,20 +236,6 @@ fn push_rewrite(
     } else if let (Some(_), ServiceMode::Replicated(count)) = (mounts().next(), &after.mode) {
         check_replicas(input, draft, after, *count, *count);
     }
-    let has_data = |change: &&PartChange| service.storage.iter().any(|mount| mount.target == change.key.name);
-    let is_other = |change: &&PartChange| change.how == PartEdit::Removed || change.values.is_some();
-    if Database::of(service).is_some()
-        && let Some(mount) = mounts().filter(is_other).find(has_data)
-    {
-        let message = format!(
-            "{} replaces the mount {} of this database, which may then start on different data",
-            input.source(),
-            mount.key.name
-        );
-        let hint = "check which mount has the newest data";
-        draft.findings.push(about(service, Severity::Warning, Code::DatabaseMounts, message).hint(hint));
-    }
-    draft.findings.extend(stakes::moved_data_directory(service, after));
     let mut result = after.clone();
     image.undoes_rollback = input.restores_release() && release::undoes_rollback(input, service, proposed);
     if input.restores_release() && workload == Workload::Server {
@@ -290,7 +282,6 @@ fn create(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Service, spec: &s
     let probe = probe(input, &step, service, &mut draft.findings);
     step.add_gates(probe.map(PlannedGate::Probe));
     draft.findings.extend(jobs::warn_if_maybe_job(service));
-    draft.findings.extend(stakes::data_at_stake_later(input.world, service));
     step.note(Note::CreatedStays);
     draft.findings.extend(ignored_labels(service, Severity::Warning));
     // Only 0 replicas means that no task is wanted. A global service that fits no node starts no task either, but not

@@ -13,7 +13,7 @@ use crate::planner::{Draft, DrainForecast, Inputs, tasks_on};
 use crate::swarm::{GroupKey, Node, NodeId, NodeLoads, OwnTasks, Service, ServiceMode, Task, TaskState, satisfies};
 use crate::text::{clean, join_names};
 use crate::world::World;
-use crate::world::exposure::Exposure;
+use crate::world::exposure::Data;
 use crate::world::rejections::Rejections;
 
 pub(crate) fn label_node(input: &Inputs<'_>, draft: &mut Draft<'_>, id: &NodeId, labels: &NodeLabels) {
@@ -57,7 +57,7 @@ pub(crate) fn label_node(input: &Inputs<'_>, draft: &mut Draft<'_>, id: &NodeId,
 fn note_data_elsewhere(input: &Inputs<'_>, draft: &mut Draft<'_>, node: &Node, task: &TaskForecast) {
     let world = input.world;
     let Some(service) = world.services.get(&task.service_id) else { return };
-    let data = Exposure::of(world, service).local_data().join(", ");
+    let data = Data::of(service).local_sources().join(", ");
     if data.is_empty() || task.slot.is_none() {
         return;
     }

@@ -23,6 +23,7 @@ use crate::swarm::{
 };
 use crate::text::clean;
 use crate::text::hint::Hint;
+use crate::world::exposure::Data;
 use crate::world::rejections::Rejections;
 
 pub(crate) type NodeTarget<'a> = (&'a Node, NodeAction);
@@ -257,9 +258,10 @@ fn removal_notes(input: &Inputs<'_>, node: &Node) -> Vec<Note> {
     }
     let services = counted.keys().map(|name| clean(name)).collect();
     let mut notes = vec![Note::CountedTasks { tasks, services }];
-    let data = counted.values().filter(|service| !service.needs.local_data.is_empty());
-    let data: Vec<String> =
-        data.map(|service| clean(&format!("{} of {}", service.needs.local_data.join(", "), service.name))).collect();
+    let data = counted.values().filter(|service| Data::of(service).is_local());
+    let data: Vec<String> = data
+        .map(|service| clean(&format!("{} of {}", Data::of(service).local_sources().join(", "), service.name)))
+        .collect();
     if !data.is_empty() {
         notes.push(Note::DataStays(data));
     }

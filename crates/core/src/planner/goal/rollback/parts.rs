@@ -15,8 +15,8 @@ use crate::planner::goal::image::ChosenParts;
 use crate::planner::{Draft, Inputs, about};
 use crate::reference::{apart, same};
 use crate::swarm::{
-    Database, EditableFields, IMAGE, MOUNTS, PLACEMENT, PORTS, PartDifference, PartKey, PartReference, PartsHash,
-    Service, SpecCopy, SpecPart, UntouchedHash, member_of,
+    EditableFields, IMAGE, MOUNTS, Mount, PLACEMENT, PORTS, PartDifference, PartKey, PartReference, PartsHash, Service,
+    SpecCopy, SpecPart, UntouchedHash, member_of,
 };
 use crate::text::clean;
 use crate::text::command::Flag;
@@ -84,11 +84,19 @@ pub(crate) fn choose_parts(
     let has_template =
         differences.iter().all(|difference| !difference.key.is_in_template() || is_taken(difference.key));
     let restores = !taken.is_empty() || (keeps_tasks && has_template && takes_image);
-    let editable_fields = match (restores && has_template && same(image, &source.editable_fields.image), takes_image) {
-        (true, _) => EditableFields { update: way.editable_fields.update.clone(), ..source.editable_fields.clone() },
-        (false, true) => way.editable_fields.clone(),
-        (false, false) => service.editable_fields.clone(),
-    };
+    let mut editable_fields =
+        match (restores && has_template && same(image, &source.editable_fields.image), takes_image) {
+            (true, _) => {
+                EditableFields { update: way.editable_fields.update.clone(), ..source.editable_fields.clone() }
+            }
+            (false, true) => way.editable_fields.clone(),
+            (false, false) => service.editable_fields.clone(),
+        };
+    let restores_ports = taken.iter().any(|difference| difference.key.path == PORTS);
+    let is_restarted = editable_fields.force_count() != service.editable_fields.force_count();
+    if restores_ports && !is_restarted && service.may_ignore_new_ports() {
+        editable_fields = editable_fields.with_restart();
+    }
     let with_outer = taken.iter().any(|difference| !difference.key.is_in_template());
     let to = mixed(present, &taken, has_template.then_some(&source.text), with_outer);
     let restore = restores.then(|| Restore {
@@ -196,18 +204,6 @@ fn check_parts(
         let hint = "to restore the revision exactly as it ran, select all settings (" + Flag::WithAll + ")";
         draft.findings.push(about(service, Severity::Warning, Code::NewCombination, message).hint(hint));
     }
-    let mounts: Vec<&str> =
-        parts.others(true).filter(|part| part.key.path == MOUNTS).map(|part| part.detail.as_str()).collect();
-    if !mounts.is_empty() && Database::of(service).is_some() {
-        let message = format!(
-            "the rollback restores the mount {} of this database, which may then start on different data",
-            mounts.join(", ")
-        );
-        let hint = "check which mount has the newest data, or leave the mount out ("
-            + Flag::Without("mounts".to_owned())
-            + ")";
-        draft.findings.push(about(service, Severity::Warning, Code::DatabaseMounts, message).hint(hint));
-    }
 }
 
 /// Adds an error for each name in `--with` or `--without` that matches no setting in the plan.
@@ -258,7 +254,7 @@ fn mixed(present: &Revision, taken: &[PartDifference<'_>], text: Option<&Untouch
 }
 
 /// Returns a copy of the service with the placement requirements that it will have once the settings in `taken` are
-/// restored. As an approximation, restoring any mount counts as restoring all mounts.
+/// restored. As an approximation, restoring any mount restores the plugins and cluster volumes of all mounts.
 fn projected(
     service: &Service,
     source: &Revision,
@@ -281,9 +277,12 @@ fn projected(
         result.needs.plugins.clone_from(&earlier.needs.plugins);
     }
     if takes(MOUNTS) {
-        result.needs.local_data.clone_from(&earlier.needs.local_data);
         result.needs.cluster_volumes.clone_from(&earlier.needs.cluster_volumes);
-        result.storage.clone_from(&source.template.storage);
+        let is_taken = |mount: &Mount| {
+            taken.iter().any(|difference| difference.key.path == MOUNTS && difference.key.name == mount.target)
+        };
+        result.mounts.retain(|mount| !is_taken(mount));
+        result.mounts.extend(source.template.mounts.iter().filter(|mount| is_taken(mount)).cloned());
     }
     if takes(PORTS)
         && let Some(outer) = &source.outer

@@ -91,7 +91,7 @@ pub(crate) fn may_be_member(service: &Service) -> bool {
     }
     service.safety_label(PATRONI_LABEL).is_some()
         || service.names.command.starts_patroni
-        || !service.storage.is_empty()
+        || service.storage().next().is_some()
         || names.iter().any(|name| service.image().contains(name))
 }
 

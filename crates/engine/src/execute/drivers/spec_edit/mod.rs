@@ -236,7 +236,7 @@ async fn post_until_applied<K: SpecEditor>(
     let mut is_clear = false;
     loop {
         let revision = match (read(kind, run, &mut tries).await?, kind.removal()) {
-            (Some(revision), _) => revision,
+            (Some(revision), _) => revision.for_step(step),
             (None, None) => return Ok(UpdateResult::superseded(K::Revision::removed())),
             (None, Some(problem)) if !is_forward => return Ok(UpdateResult::refused(problem)),
             (None, Some(_)) => break,
