@@ -9,7 +9,7 @@ permissions:
   contents: read
 
 env:
-  RUSTUP_TOOLCHAIN: "1.95.0"
+  RUSTUP_TOOLCHAIN: "1.100.1"
   CI: "true"
   CARGO_INCREMENTAL: "0"
 
@@ -33,7 +33,7 @@ jobs:
     timeout-minutes: 75
     # The lab needs root on Debian 12. Its engines keep their data in /tmp, which must not be an overlay.
     container:
-      image: rust:1.95.0-bookworm
+      image: rust:1.100.1-bookworm
       options: --privileged --init --cgroupns=host --volume /tmp
     steps:
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1

@@ -9,7 +9,7 @@ permissions:
 
 env:
   # The compiler is a part of the binary: another one gives other bytes.
-  RUSTUP_TOOLCHAIN: "1.95.0"
+  RUSTUP_TOOLCHAIN: "1.100.1"
 
 jobs:
   dependencies:

@@ -787,7 +787,7 @@ impl CommonArgs {
             (Some(name), ..) => Invocation::of_cluster(name),
             (None, Some(host), _) => Invocation::with_option("--host", &without_logins(host)),
             (None, None, [name]) => Invocation::with_option("--context", name),
-            _ => std::env::var(NAMED_CLUSTER).map(|name| Invocation::of_cluster(&name)).unwrap_or_default(),
+            _ => std::env::var(NAMED_CLUSTER).map_or_default(|name| Invocation::of_cluster(&name)),
         };
         // The file may define the cluster of that name.
         if let Some(file) = &self.config

@@ -1,5 +1,6 @@
 //! The playback state of a recording: the position, the speed, and the screen at that position.
 
+use std::num::NonZeroU16;
 use std::ops::ControlFlow;
 use std::time::Duration;
 
@@ -27,12 +28,21 @@ pub struct Player {
     is_paused: bool,
 }
 
+fn blank_screen(recording: &ScreenRecording) -> vt100::Parser {
+    let (width, height) = recording.size;
+    vt100::Parser::new(cells(height), cells(width), 0)
+}
+
+/// A virtual terminal has at least one row and one column.
+fn cells(count: u16) -> NonZeroU16 {
+    NonZeroU16::new(count).unwrap_or(NonZeroU16::MIN)
+}
+
 impl Player {
     /// Creates a player that is positioned at the first frame.
     pub fn new(recording: ScreenRecording) -> Self {
-        let (width, height) = recording.size;
-        let at = recording.events.first().map(|event| event.at).unwrap_or_default();
-        let screen = vt100::Parser::new(height, width, 0);
+        let at = recording.events.first().map_or_default(|event| event.at);
+        let screen = blank_screen(&recording);
         let mut player = Self { recording, screen, shown: 0, at, speed: NORMAL, is_paused: false };
         player.show();
         player
@@ -40,6 +50,12 @@ impl Player {
 
     pub fn screen(&self) -> &vt100::Screen {
         self.screen.screen()
+    }
+
+    /// Returns the rows and columns of the recorded screen.
+    pub fn size(&self) -> (u16, u16) {
+        let (rows, columns) = self.screen().size();
+        (rows.get(), columns.get())
     }
 
     /// Advances playback by `time`, scaled by the speed, and skips long pauses.
@@ -103,7 +119,7 @@ impl Player {
         if self.speed != NORMAL {
             parts.push(format!("{}x", SPEEDS[self.speed]));
         }
-        let (rows, columns) = self.screen().size();
+        let (rows, columns) = self.size();
         if rows > height || columns > width {
             parts.push(format!("{columns}x{rows} cropped to {width}x{height}"));
         }
@@ -127,8 +143,7 @@ impl Player {
 
     fn go_to(&mut self, at: Duration) {
         if at < self.at {
-            let (width, height) = self.recording.size;
-            (self.screen, self.shown) = (vt100::Parser::new(height, width, 0), 0);
+            (self.screen, self.shown) = (blank_screen(&self.recording), 0);
         }
         self.at = at;
         self.show();
@@ -139,7 +154,7 @@ impl Player {
         while let Some(event) = self.recording.events.get(self.shown).filter(|event| event.at <= self.at) {
             match &event.change {
                 ScreenChange::Output(text) => self.screen.process(text.as_bytes()),
-                ScreenChange::Resize(width, height) => self.screen.screen_mut().set_size(*height, *width),
+                ScreenChange::Resize(width, height) => self.screen.screen_mut().set_size(cells(*height), cells(*width)),
             }
             self.shown += 1;
         }

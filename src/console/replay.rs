@@ -73,7 +73,7 @@ fn draw(frame: &mut Frame<'_>, player: &Player, depth: ColorDepth, offset: i32) 
     let area = frame.area();
     let (width, height) = (area.width, area.height.saturating_sub(1));
     let (screen, buffer) = (player.screen(), frame.buffer_mut());
-    let (rows, columns) = screen.size();
+    let (rows, columns) = player.size();
     for (row, column) in (0..rows.min(height)).flat_map(|row| (0..columns.min(width)).map(move |column| (row, column)))
     {
         let Some(cell) = screen.cell(row, column).filter(|cell| !cell.is_wide_continuation()) else { continue };

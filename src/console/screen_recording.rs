@@ -75,7 +75,7 @@ impl ScreenRecording {
 
     /// Returns the duration of the recording, up to its last screen change.
     pub fn length(&self) -> Duration {
-        self.events.last().map(|event| event.at).unwrap_or_default()
+        self.events.last().map_or_default(|event| event.at)
     }
 }
 

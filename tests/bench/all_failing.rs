@@ -3,8 +3,6 @@
 //!
 //! Run with `cargo bench --bench all_failing`.
 
-#![expect(clippy::print_stdout, reason = "a benchmark prints its figures")]
-
 use std::time::{Duration, Instant};
 
 use pinnace_core::swarm::id::ServiceId;
@@ -20,7 +18,7 @@ use ratatui::backend::TestBackend;
 use rustix::time::{ClockId, clock_gettime};
 
 #[path = "../../crates/tui/tests/it/fixture.rs"]
-#[expect(clippy::unwrap_used, dead_code, reason = "a fixture of the tests, which use more of it")]
+#[expect(dead_code, reason = "a fixture of the tests, which use more of it")]
 mod fixture;
 
 use fixture::{NOW, One};

@@ -3,8 +3,6 @@
 //!
 //! Run with `cargo bench --bench log_search`.
 
-#![expect(clippy::print_stdout, reason = "a benchmark prints its figures")]
-
 use std::time::{Duration, Instant};
 
 use pinnace_tui::app::update::update;
@@ -13,7 +11,7 @@ use ratatui::Terminal;
 use ratatui::backend::TestBackend;
 
 #[path = "../../crates/tui/tests/it/fixture.rs"]
-#[expect(clippy::unwrap_used, dead_code, reason = "a fixture of the tests, which use more of it")]
+#[expect(dead_code, reason = "a fixture of the tests, which use more of it")]
 mod fixture;
 
 /// The maximum number of log lines that the console keeps.

@@ -2,8 +2,6 @@
 //!
 //! Run with `cargo bench --bench scaling`.
 
-#![expect(clippy::print_stdout, reason = "a benchmark prints its figures")]
-
 use std::hint::black_box;
 use std::time::Instant;
 
@@ -23,7 +21,7 @@ use ratatui::Terminal;
 use ratatui::backend::TestBackend;
 
 #[path = "../../crates/tui/tests/it/fixture.rs"]
-#[expect(clippy::unwrap_used, dead_code, reason = "a fixture of the tests, which use more of it")]
+#[expect(dead_code, reason = "a fixture of the tests, which use more of it")]
 mod fixture;
 
 use fixture::{NOW, One};

@@ -141,7 +141,7 @@ fn pin_document(data: &[u8]) {
 
 fn stack_file(data: &[u8]) {
     if let Err(why) = DroppedParts::default().add("stack.yml", &text(data), &Variables::new()) {
-        assert!(!why.is_empty());
+        assert_ne!(why, "");
     }
     let images = ["a", "b", "c", "d"].map(|service| (service.to_owned(), "r/a:9".to_owned())).into();
     if let Ok(written) = write(&text(data), &images, &Variables::new()) {

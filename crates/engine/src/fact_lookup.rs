@@ -425,7 +425,7 @@ impl Cluster {
             && let Ok(about) =
                 tokio::time::timeout(ENGINE_LOOKUP_TIMEOUT, self.image_info(&image.by_digest(digest))).await
         {
-            found.test = about.known().map(|about| about.config.health.clone()).unwrap_or_default();
+            found.test = about.known().map_or_default(|about| about.config.health.clone());
         }
         Checkup::new(&found.test, found.last, &found.variables, &found.command)
     }

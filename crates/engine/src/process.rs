@@ -125,8 +125,7 @@ fn host() -> String {
 /// Returns the kernel's boot id, followed by the pid namespace of this process.
 fn boot_id() -> String {
     let boot = std::fs::read_to_string("/proc/sys/kernel/random/boot_id").unwrap_or_default();
-    let space =
-        std::fs::read_link("/proc/self/ns/pid").map(|link| link.to_string_lossy().into_owned()).unwrap_or_default();
+    let space = std::fs::read_link("/proc/self/ns/pid").map_or_default(|link| link.to_string_lossy().into_owned());
     format!("{}/{}", boot.trim(), space.trim_start_matches("pid:"))
 }
 
@@ -143,7 +142,7 @@ const LONGEST_NAME: usize = 64;
 fn pipeline_user(var: impl Fn(&str) -> Option<String>) -> Option<String> {
     PIPELINES.into_iter().find_map(|(system, users, commit)| {
         let user: String = users.iter().find_map(|name| var(name))?.chars().take(LONGEST_NAME).collect();
-        let commit = var(commit).map(|commit| format!(", commit {commit:.7}")).unwrap_or_default();
+        let commit = var(commit).map_or_default(|commit| format!(", commit {commit:.7}"));
         Some(clean(&format!("{user} ({system}{commit})")))
     })
 }

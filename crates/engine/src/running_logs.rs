@@ -135,7 +135,7 @@ impl<'a> EarlierLogs<'a> {
 
     async fn start_of(self, task: &Task) -> Activity {
         let start = self.log(task, &task.into()).start().boxed().await;
-        start.map(|start| start.into_activity(LogCounter::counts)).unwrap_or_default()
+        start.map_or_default(|start| start.into_activity(LogCounter::counts))
     }
 
     async fn baseline(self, tasks: &ComparedTasks<'_>, asked: Option<BaselineQuery>) -> Baseline {

@@ -116,7 +116,7 @@ impl Cluster {
             |container: &&&Container| nodes.iter().any(|node| node.id == container.node && node.takes_tasks());
         let beside = containers.iter().find(takes_job).ok_or("none of the service's nodes can run a helper service")?;
         let (port, image) = (probe.port.to_string(), job.image.clone().unwrap_or_default());
-        let host = probe.host.as_ref().map(|host| format!(" {host}")).unwrap_or_default();
+        let host = probe.host.as_ref().map_or_default(|host| format!(" {host}"));
         let request = format!("{}{host}", probe.path.as_deref().unwrap_or("-"));
         let words = ["sh", "-c", SCRIPT, "probe", &port, &request];
         job.command = words.into_iter().chain(addresses.iter().copied()).map(str::to_owned).collect();

@@ -223,8 +223,8 @@ impl Ending<'_> {
         let mut document = Document::default();
         let stream = match outcome.verdict {
             Verdict::Done => {
-                let took = self.took.map(|took| format!(" in {}", span(took))).unwrap_or_default();
-                let kept = self.release.map(|number| format!(", stored as release {number}")).unwrap_or_default();
+                let took = self.took.map_or_default(|took| format!(" in {}", span(took)));
+                let kept = self.release.map_or_default(|number| format!(", stored as release {number}"));
                 let rest = match outcome.next.first() {
                     Some(next) => format!("{took}{kept}; {next}"),
                     None => format!("{took}{kept} ({change})"),

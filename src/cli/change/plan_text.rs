@@ -64,7 +64,7 @@ impl PlanView<'_> {
         let plan = self.plan;
         let content = plan.document(self.detail, self.naming);
         let mut document = Document::default();
-        let time = plan.describe_duration(settle).map(|time| format!(" · {time}")).unwrap_or_default();
+        let time = plan.describe_duration(settle).map_or_default(|time| format!(" · {time}"));
         document.paragraph("", Tone::Strong.of(plan.title()) + Tone::Quiet.of(time));
         if self.detail == Detail::Full {
             document.paragraph("", Tone::Quiet.of(format!("plan {} · {} · {}", plan.id, plan.group, plan.headline())));

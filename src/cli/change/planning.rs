@@ -123,7 +123,7 @@ impl PlanWithInput {
             let nothing = self.draft.plan.has_nothing_to_do();
             if nothing || !self.draft.wants.is_empty() || (errors && self.draft.plan.active().next().is_none()) {
                 let consent = Consent { warnings: true, unverified: true, partial: true, ..Consent::default() };
-                let why = plan_needs(&self.draft, &consent).first().map(ToString::to_string).unwrap_or_default();
+                let why = plan_needs(&self.draft, &consent).first().map_or_default(ToString::to_string);
                 session.out.warn(&format!("the plan was not saved: {why}"), "");
             } else {
                 self.save(session, file)?;

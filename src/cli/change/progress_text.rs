@@ -133,7 +133,7 @@ struct CurrentWait {
 
 impl ProgressPrinter<'_> {
     fn name(&self, step: usize) -> String {
-        self.plan.steps.get(step).map(|step| step.named(self.naming)).unwrap_or_default()
+        self.plan.steps.get(step).map_or_default(|step| step.named(self.naming))
     }
 
     fn line(&mut self, at: Time, text: Text) {

@@ -34,7 +34,7 @@ pub fn console_setup(cli: &CliContext) -> Result<ConsoleSetup, Failure> {
 /// machine without a Docker engine.
 fn drop_absent(clusters: &mut Vec<ConsoleCluster>) {
     let has_others = clusters.iter().skip(1).any(|other| other.is_open);
-    let address = clusters.first().map(|first| first.cluster.docker.address()).unwrap_or_default();
+    let address = clusters.first().map_or_default(|first| first.cluster.docker.address());
     if has_others && address.strip_prefix("unix://").is_some_and(|path| !std::path::Path::new(path).exists()) {
         clusters.remove(0);
     }

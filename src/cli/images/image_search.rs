@@ -110,8 +110,8 @@ fn to_wire(search: &ClusterSearch) -> SearchedCluster {
     let error = result.err().map(|failure| failure.message.clone());
     SearchedCluster {
         cluster: search.name.clone(),
-        found: result.map(|result| result.found.iter().map(Into::into).collect()).unwrap_or_default(),
-        undecided: result.map(|result| result.undecided.iter().map(Into::into).collect()).unwrap_or_default(),
+        found: result.map_or_default(|result| result.found.iter().map(Into::into).collect()),
+        undecided: result.map_or_default(|result| result.undecided.iter().map(Into::into).collect()),
         gap: search.gap.clone(),
         error,
         hint: result.err().map(|failure| failure.hint.clone()).filter(|hint| !hint.is_empty()),
@@ -202,7 +202,7 @@ fn details(found: &ImageUse) -> String {
         parts.push(format!(
             "by {}{}",
             found.by,
-            found.change_name.as_ref().map(|change| format!(", change {change}")).unwrap_or_default()
+            found.change_name.as_ref().map_or_default(|change| format!(", change {change}"))
         ));
     }
     if !found.detail.is_empty() {

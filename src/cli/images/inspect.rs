@@ -65,7 +65,7 @@ pub async fn run(cli: &CliContext, asked: &InspectArgs) -> Result<Exit, Failure>
     }
     for about in to_read {
         if !asked.json {
-            let on = about.platform.as_ref().map(|platform| format!(" for {platform}")).unwrap_or_default();
+            let on = about.platform.as_ref().map_or_default(|platform| format!(" for {platform}"));
             session.out.remark(&format!("reading {} of layers{on} …", size(about.size())));
         }
         files.insert(about.manifest.clone(), cluster.files(&image, about, |_| ()).await);
@@ -144,7 +144,7 @@ fn contract_of(session: &Session, name: &str) -> Result<Contract, Failure> {
     }
     let text = read_text(Path::new(name), InputFileKind::Configuration)
         .map_err(|error| usage(format!("cannot read the contract {name}: {error}"), "specify a readable TOML file"))?;
-    let stem = Path::new(name).file_stem().map(|stem| stem.to_string_lossy().into_owned()).unwrap_or_default();
+    let stem = Path::new(name).file_stem().map_or_default(|stem| stem.to_string_lossy().into_owned());
     contract::read(&stem, &text).map_err(|mistakes| {
         let all: Vec<String> = mistakes.iter().map(ContractError::to_string).collect();
         let hint =

@@ -40,11 +40,8 @@ pub(super) async fn run(session: &Session, image: &ImageRef, asked: &InspectArgs
     if !is_spared {
         cluster.learn_all(&mut facts, |facts| queries(tags_of(image, facts).into_iter().take(LOOKED_UP), facts)).await;
     }
-    let commits = facts
-        .tags(image.repository())
-        .known()
-        .map(|tags| CommitTags::of(image, &tags.names, &facts))
-        .unwrap_or_default();
+    let commits =
+        facts.tags(image.repository()).known().map_or_default(|tags| CommitTags::of(image, &tags.names, &facts));
     let reach = if asked.details { DateReach::All } else { DateReach::Usual };
     cluster.learn_all(&mut facts, |facts| commits.queries(reach, facts)).await;
     let (all, now) = (tags_of(image, &facts), cluster.docker.clock().now());
@@ -63,8 +60,8 @@ pub(super) async fn run(session: &Session, image: &ImageRef, asked: &InspectArgs
             &[("TAG", Shrink::Name), ("AGE", Shrink::Whole), ("DIGEST", Shrink::Whole), ("ALSO", Shrink::Wrap)],
         );
         for tag in &all {
-            let created = tag.created().map(|at| age(now.since(at))).unwrap_or_default();
-            let digest = tag.digest.as_ref().map(|digest| digest.short().to_owned()).unwrap_or_default();
+            let created = tag.created().map_or_default(|at| age(now.since(at)));
+            let digest = tag.digest.as_ref().map_or_default(|digest| digest.short().to_owned());
             table.row([tag.tag.clone(), created, digest, tag.also.join(", ")]);
         }
         session.out.print_table(table);

@@ -52,7 +52,7 @@ pub async fn run(cli: &CliContext, args: &LogsArgs) -> Result<Exit, Failure> {
         };
         read_logs(&docker, &request, report).await
     };
-    let wanted = args.grep.as_ref().map(|text| text.to_lowercase()).unwrap_or_default();
+    let wanted = args.grep.as_ref().map_or_default(|text| text.to_lowercase());
     let mut printer = LogPrinter {
         out: &session.out,
         clock,

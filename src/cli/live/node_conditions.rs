@@ -38,7 +38,7 @@ pub async fn read(session: &Session, world: &mut World) -> BTreeMap<NodeId, Vec<
         if at < NODES {
             read_stored_tasks(session, world, &id).await;
         }
-        let conditions = world.nodes.get(&id).map(|node| node_conditions(world, node)).unwrap_or_default();
+        let conditions = world.nodes.get(&id).map_or_default(|node| node_conditions(world, node));
         found.insert(id, conditions);
     }
     found

@@ -169,7 +169,7 @@ fn text(session: &Session, all: &[PinsReport]) {
             let name = out.naming().choose(&shown.group, &service.member, &service.name);
             let origin = if service.from == UNPINNED { Tone::Quiet } else { Tone::Plain };
             let level = service.in_spec.as_ref().filter(|_| service.from == IN_SPEC);
-            let level = level.map(|level| format!(", for {level}")).unwrap_or_default();
+            let level = level.map_or_default(|level| format!(", for {level}"));
             let from = if service.from == UNPINNED { "not pinned" } else { service.from.as_str() };
             let origin = origin.of((from.to_owned() + &level).replace(&service.name, &name));
             table.row([name.into(), image(&service.image).into(), origin]);

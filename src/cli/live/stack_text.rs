@@ -88,14 +88,13 @@ impl Paragraphs {
         lines.extend(
             diagnosis
                 .filter(|found| !found.quotes_error || found.excerpt.len() > 1)
-                .map(Diagnosis::log_lines)
-                .unwrap_or_default(),
+                .map_or_default(Diagnosis::log_lines),
         );
         lines.extend_from_slice(check);
         let unmarked = concerns.iter().filter(|concern| concern.kind.is_from_log() && attribution.error.is_none());
         lines.extend(unmarked.map(|concern| ("log", format!("the service {}", concern.text))));
         lines.extend(around.lines_beside_chart());
-        lines.extend(diagnosis.map(Diagnosis::suspect_lines).unwrap_or_default());
+        lines.extend(diagnosis.map_or_default(Diagnosis::suspect_lines));
         // If the blamed service looks healthy, only its clients can show why it is blamed.
         if !is_down && attribution.error.is_none() {
             lines.extend(

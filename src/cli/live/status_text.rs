@@ -156,7 +156,7 @@ fn services(session: &Session, world: &World, rows: &[(&Service, &StatusService)
             list.table.below(Tone::Warning.of(format!("↳ drift: the pinned image is {}", session.out.image(pinned))));
         }
         if let Some(rollback) = &row.rolled_back {
-            let when = rollback.at.map(|at| format!(" {}", ago(at, now))).unwrap_or_default();
+            let when = rollback.at.map_or_default(|at| format!(" {}", ago(at, now)));
             list.table.below(Tone::Warning.of(format!("↳ {}{when}", rollback.text)));
         }
         if let Some(returned) = &row.returned {
@@ -279,7 +279,7 @@ fn add_problems(
             lines.extend(Circumstances::of(world, facts, service, &report.attribution).brief_lines(now));
         }
         let incident = incidents.iter().find(|incident| incident.head.service.id == service.id);
-        lines.extend(incident.map(diagnoses::other_services).unwrap_or_default());
+        lines.extend(incident.map_or_default(diagnoses::other_services));
         document.labelled(INDENT, &lines);
         if is_ailing || report.fails() {
             let next = incident.and_then(|incident| incident.next.as_ref());
@@ -311,10 +311,7 @@ fn add_symptom(
         && !suspect.is_some_and(|suspect| matches!(suspect.kind, SuspectKind::Service | SuspectKind::Node))
     {
         let now = session.cluster.docker.clock().now();
-        lines.push((
-            "changed",
-            changed.text.clone() + &changed.at.map(|at| format!(", {}", ago(at, now))).unwrap_or_default(),
-        ));
+        lines.push(("changed", changed.text.clone() + &changed.at.map_or_default(|at| format!(", {}", ago(at, now)))));
     }
     if let Some(suspect) = suspect {
         lines.push((if suspect.is_likely() { "likely cause" } else { "cause" }, suspect.text.clone()));

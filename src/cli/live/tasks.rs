@@ -51,13 +51,12 @@ pub async fn run(cli: &CliContext, target: Option<&str>) -> Result<Exit, Failure
             TaskState::Complete | TaskState::Shutdown => Tone::Quiet,
             _ => Tone::Warning,
         };
-        let name =
-            list.name_cell(service, Text::default()) + task.slot.map(|slot| format!(".{slot}")).unwrap_or_default();
+        let name = list.name_cell(service, Text::default()) + task.slot.map_or_default(|slot| format!(".{slot}"));
         list.table.row([
             name,
-            node.map(|node| node.hostname.as_str()).unwrap_or_default().into(),
+            node.map_or_default(|node| node.hostname.as_str()).into(),
             tone.of(format!("{}{remark}", task.state)),
-            task.since.map(|at| age(now.since(at))).unwrap_or_default().into(),
+            task.since.map_or_default(|at| age(now.since(at))).into(),
             session.out.image(&task.image).into(),
             task.error.to_string().into(),
         ]);

@@ -109,7 +109,7 @@ fn task_table(list: &UsageList) -> TextTable {
     );
     for row in &list.services {
         for task in &row.tasks {
-            let slot = task.slot.map(|slot| format!(".{slot}")).unwrap_or_default();
+            let slot = task.slot.map_or_default(|slot| format!(".{slot}"));
             let [cpu, memory] = cells(task.usage.map(|usage| row.gauges(usage)));
             table.row([Text::from(&row.name) + slot, Text::from(&task.node), cpu, memory]);
         }

@@ -203,7 +203,7 @@ fn add_node_usage(document: &mut Document, world: &World, only: Option<&Node>) {
 /// Returns the labelled lines about a service's health check, if that check may explain the service's problem.
 fn health_check(session: &Session, world: &World, facts: &Facts, service: &Service) -> Vec<(&'static str, String)> {
     let checked = health_check::suspect(world, service).and_then(|task| Some((task, facts.checkup(&task.id)?)));
-    checked.map(|(task, checkup)| checkup.lines(world, task, session.config.settings.shell_host())).unwrap_or_default()
+    checked.map_or_default(|(task, checkup)| checkup.lines(world, task, session.config.settings.shell_host()))
 }
 
 /// Runs `pinnace why NODE`: prints what is failing on the node, and where its tasks went if the node is drained or

@@ -125,7 +125,7 @@ impl EventPrinter {
         let entries = since(world, incident_entries(world, scope), self.since);
         for entry in entries.iter().rev().filter(|entry| is_wanted(entry)) {
             let event = TimelineEvent::from(entry);
-            let when = event.at.map(|at| format!("{} {}", at.date(offset), at.clock(offset))).unwrap_or_default();
+            let when = event.at.map_or_default(|at| format!("{} {}", at.date(offset), at.clock(offset)));
             let by = if event.by.is_empty() { String::new() } else { format!("  by {}", entry.by()) };
             let subject = if event.subject.is_empty() { String::new() } else { format!("{}  ", event.subject) };
             let line =

@@ -30,7 +30,7 @@ pub(super) fn add(
     }
     let mut table = TextTable::new(0, &COLUMNS);
     for entry in entries {
-        let name = entry.change().map(|change| change.ticket.name()).unwrap_or_default();
+        let name = entry.change().map_or_default(|change| change.ticket.name());
         let is_in_full = session.out.naming() == Naming::Full || (names_groups && name.is_empty());
         let what = if is_in_full { entry.describe_in_full() } else { entry.describe() };
         let details = entry.change().map(change);

@@ -116,14 +116,14 @@ impl Candidates {
             ("NOTES", Shrink::Wrap),
         ];
         let mut table = TextTable::new(0, &columns);
-        let ago = |at: Option<Time>| at.map(|at| format!("{} ago", age(now.since(at)))).unwrap_or_default();
+        let ago = |at: Option<Time>| at.map_or_default(|at| format!("{} ago", age(now.since(at))));
         for row in newest_first(self.rows.clone()).iter().filter(is_listed) {
             let HistoryCandidate { commit, built, .. } = self.image(row);
             let revision = row.copy.revision().filter(|_| has_revisions || session.is_verbose);
             let last = ago(row.last.filter(|_| row.source != CandidateSource::Registry));
             table.row([
                 self.name(row, session).into(),
-                revision.map(|revision| revision.id.as_str()).unwrap_or_default().into(),
+                revision.map_or_default(|revision| revision.id.as_str()).into(),
                 commit.unwrap_or_default().into(),
                 ago(built).into(),
                 if row.is_now { Tone::Strong.of("now") } else { last.into() },
@@ -222,7 +222,7 @@ fn result(row: &RollbackCandidate) -> Text {
     if row.run_outcome == ImageRunOutcome::Unknown {
         return Text::from("unknown");
     }
-    let ran = row.run_outcome.span().map(|span| format!(" {}+", age(span))).unwrap_or_default();
+    let ran = row.run_outcome.span().map_or_default(|span| format!(" {}+", age(span)));
     let tone = if row.run_outcome.has_failed() { Tone::Bad } else { Tone::Plain };
     tone.of(format!("{}{ran}", row.run_outcome.label().replace('-', " ")))
 }

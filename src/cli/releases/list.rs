@@ -41,7 +41,7 @@ pub(super) async fn run(session: &Session, world: &World, name: Option<&str>, js
             &[("RELEASE", Shrink::Whole), ("WHEN", Shrink::Whole), ("BY", Shrink::Cut), ("WHAT CHANGED", Shrink::Wrap)],
         );
         for entry in entries {
-            let when = entry.at.map(|at| format!("{} ago", age(now.since(at)))).unwrap_or_default();
+            let when = entry.at.map_or_default(|at| format!("{} ago", age(now.since(at))));
             let mark = Tone::Good.of(if entry.runs_now { " (current)" } else { "" });
             table.row([
                 entry.number.to_string().into(),

@@ -93,7 +93,7 @@ fn docker_command(cluster: &Invocation, global: &[&str], spelling: &str, words: 
     let names: Vec<String> = words.iter().take_while(|word| !word.starts_with('-')).map(|word| quoted(word)).collect();
     let is_whole = global.len() <= 2 * cluster.options.len() && names.len() == words.len();
     let remark = if is_whole { "" } else { " with your options" };
-    let option = cluster.docker_option.as_ref().map(|option| format!("{option} ")).unwrap_or_default();
+    let option = cluster.docker_option.as_ref().map_or_default(|option| format!("{option} "));
     let line = format!("docker {option}{spelling} {}", names.join(" "));
     clean(&format!("run `{}`{remark}", line.trim_end()))
 }

@@ -32,11 +32,9 @@ pub(super) fn translate(command: &Command, args: Vec<OsString>) -> Result<Vec<Os
     };
     let (global, typed) = words.split_at(verb_position(command, &words).min(words.len()));
     let of_kubernetes = find_of_kubernetes(command, &words, typed);
-    let names = of_kubernetes
-        .map(|(_, _, rest)| {
-            kubernetes::names(rest, |flag| ["--replicas", "--image"].contains(&flag) || any_takes_value(command, flag))
-        })
-        .unwrap_or_default();
+    let names = of_kubernetes.map_or_default(|(_, _, rest)| {
+        kubernetes::names(rest, |flag| ["--replicas", "--image"].contains(&flag) || any_takes_value(command, flag))
+    });
     let names: Vec<&str> = names.iter().map(String::as_str).collect();
     let found = match of_kubernetes {
         Some((spelling, meaning, _)) => Some((spelling, meaning, &names[..])),

@@ -125,7 +125,7 @@ impl Target {
     }
 
     pub async fn call(&self, method: &str, path: &str, body: Option<&Value>) -> Reply {
-        self.call_with(method, path, body.map(Value::to_string).unwrap_or_default(), &[]).await
+        self.call_with(method, path, body.map_or_default(Value::to_string), &[]).await
     }
 
     pub async fn call_with(&self, method: &str, path: &str, body: String, headers: &[(&str, &str)]) -> Reply {

@@ -147,8 +147,7 @@ fn slots(lines: &[String]) -> Vec<String> {
             _ => all.push(vec![line.clone()]),
         }
     }
-    let bare =
-        |line: &String| without_times(line).split_once(' ').map(|(_, rest)| numberless(rest)).unwrap_or_default();
+    let bare = |line: &String| without_times(line).split_once(' ').map_or_default(|(_, rest)| numberless(rest));
     let heading = usize::from(!all.is_empty());
     all[heading..].sort_by_cached_key(|slot| (slot.len(), slot.iter().map(bare).collect::<Vec<_>>()));
     let id = |line: String| match line.split_once(' ') {

@@ -126,7 +126,7 @@ fn both_sides(posted: &[Post], changes: &[Value]) -> String {
         format!("{} {}", task["ContainerSpec"]["Image"].as_str().unwrap_or("?"), task["ForceUpdate"])
     };
     let post = |Post { verb, call }: &Post| {
-        let was = call.was.as_deref().map(image).unwrap_or_default();
+        let was = call.was.as_deref().map_or_default(image);
         format!("{verb}: {} {} {} -> {} {}", call.status, call.path, was, image(&call.body), call.reply)
     };
     let posts: Vec<_> = posted.iter().map(post).collect();

@@ -19,6 +19,7 @@ use serde_json::{Value, json};
 
 use crate::lab::{Engine, Program, wait_for};
 use crate::support::terminal::Terminal;
+use crate::support::terminal::blank_screen;
 
 /// The planted secrets, by source: `config.json`, a credential helper, the console's login form, and an environment
 /// variable.
@@ -185,7 +186,7 @@ impl Seen {
     fn recording(&mut self, path: &Path) {
         let text = fs::read_to_string(path).unwrap();
         self.add("the recording", &text);
-        let mut screen = vt100::Parser::new(45, 140, 0);
+        let mut screen = blank_screen(45, 140);
         for line in text.lines().skip(1) {
             let (_, _, frame): (f64, String, String) = serde_json::from_str(line).unwrap();
             screen.process(frame.as_bytes());

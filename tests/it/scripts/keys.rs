@@ -191,7 +191,7 @@ impl Desk {
         let world = &self.state.model.clusters[ClusterId::FIRST].world;
         let row = |(id, service): (&ServiceId, &pinnace_core::swarm::Service)| {
             let (running, desired) =
-                world.health(&id.as_str().into()).map(|health| (health.running, health.desired)).unwrap_or_default();
+                world.health(&id.as_str().into()).map_or_default(|health| (health.running, health.desired));
             (
                 service.name.clone(),
                 service.image().to_owned(),

@@ -156,7 +156,7 @@ fn became(
     };
     let next = after.iter().filter(of_slot).filter(|task| is_wanted(task)).max_by_key(|task| text(task, "/CreatedAt"));
     let fate = text(forecast, "/fate");
-    let node = next.map(|next| text(next, "/NodeID")).unwrap_or_default();
+    let node = next.map_or_default(|next| text(next, "/NodeID"));
     let became = match next {
         _ if is_up => "still runs there",
         _ if fate == "ends" => {

@@ -51,7 +51,7 @@ impl Terminal {
         let child = pair.slave.spawn_command(command).unwrap();
         drop(pair.slave);
         let (rows, columns) = if width == 0 { (24, 80) } else { (height, width) };
-        let screen = Arc::new(Mutex::new(vt100::Parser::new(rows, columns, 0)));
+        let screen = Arc::new(Mutex::new(blank_screen(rows, columns)));
         let (tell, changed) = mpsc::channel();
         let mut output = pair.master.try_clone_reader().unwrap();
         let written = Arc::clone(&screen);
@@ -130,7 +130,7 @@ impl Terminal {
     /// Returns the rows that are in reverse video across at least half of their width.
     pub fn reversed_rows(&self) -> Vec<u16> {
         let parser = self.screen.lock().unwrap();
-        let (height, width) = parser.screen().size();
+        let [height, width] = <[_; 2]>::from(parser.screen().size()).map(u16::from);
         let is_reversed = |row, column| parser.screen().cell(row, column).is_some_and(vt100::Cell::inverse);
         let cells = |row: u16| (0..width).filter(|column| is_reversed(row, *column)).count();
         (0..height).filter(|row| 2 * cells(*row) >= usize::from(width)).collect()
@@ -138,7 +138,7 @@ impl Terminal {
 
     /// Resizes the terminal as a window does: the screen changes first, and then the program is notified.
     pub fn resize(&self, (width, height): (u16, u16)) {
-        self.screen.lock().unwrap().screen_mut().set_size(height, width);
+        self.screen.lock().unwrap().screen_mut().set_size(height.try_into().unwrap(), width.try_into().unwrap());
         let size = PtySize { rows: height, cols: width, pixel_width: 0, pixel_height: 0 };
         self.master.resize(size).unwrap();
     }
@@ -148,7 +148,7 @@ impl Terminal {
     pub fn resize_and_smudge(&self, (width, height): (u16, u16)) {
         {
             let mut parser = self.screen.lock().unwrap();
-            parser.screen_mut().set_size(height, width);
+            parser.screen_mut().set_size(height.try_into().unwrap(), width.try_into().unwrap());
             let cells = SMUDGE.repeat(usize::from(width) * usize::from(height));
             parser.process(format!("\x1b[H{cells}").as_bytes());
         }
@@ -304,4 +304,9 @@ impl Reader {
         let key = self.terminal.choose(label);
         self.pressed.push(key);
     }
+}
+
+/// Returns a virtual terminal without scrollback.
+pub fn blank_screen(rows: u16, columns: u16) -> vt100::Parser {
+    vt100::Parser::new(rows.try_into().unwrap(), columns.try_into().unwrap(), 0)
 }

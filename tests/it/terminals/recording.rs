@@ -5,6 +5,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use crate::support::terminal::Terminal;
+use crate::support::terminal::blank_screen;
 
 const SOON: Duration = Duration::from_secs(20);
 
@@ -38,7 +39,7 @@ fn a_recorded_console_is_played_in_a_smaller_terminal() {
 
     // Take the header from the very last frame. Until the console exits, the header changes as the clock advances and
     // other clusters respond.
-    let mut shown = vt100::Parser::new(35, 110, 0);
+    let mut shown = blank_screen(35, 110);
     shown.process(console.written().split("\x1b[?1049l").next().unwrap().as_bytes());
     let last = shown.screen().rows(0, 110).next().unwrap();
     assert!(shown.screen().contents().contains("IMPACT"), "{last}");
@@ -46,7 +47,7 @@ fn a_recorded_console_is_played_in_a_smaller_terminal() {
     let mut player = start(folder.path(), &["replay", file], (80, 24));
     player.wait("the player", SOON, |text| text.contains("cropped to 80x23"));
     // Search all of the output, because the recording is so short that the test could miss its start on the screen.
-    let mut screen = vt100::Parser::new(24, 80, 0);
+    let mut screen = blank_screen(24, 80);
     let has_shown_the_start = player.written().split_inclusive('\x1b').any(|piece| {
         screen.process(piece.as_bytes());
         let text = screen.screen().contents();

@@ -18,7 +18,7 @@ use crate::world::{RunningLog, World};
 /// error.
 pub fn describe_evidence(world: &World, service: &Service) -> Option<String> {
     let error = world.recurring_error(&service.id)?;
-    let example = error.explained.as_ref().map(|(_, request)| format!(" ({request})")).unwrap_or_default();
+    let example = error.explained.as_ref().map_or_default(|(_, request)| format!(" ({request})"));
     let now = error
         .requests
         .map(|now| format!("{} of {} requests to the affected paths fail{example}.", now.failed, now.all));

@@ -50,7 +50,7 @@ pub(crate) fn lacks_credentials(facts: &Facts, rejections: &Rejections<'_>) -> b
 pub(crate) fn remedy(facts: &Facts, service: &Service, rejections: &Rejections<'_>) -> Option<NextStep> {
     let first = rejections.0.first()?;
     let (hosts, image) = (rejections.hosts(first.lack), &first.task.image);
-    let registry = ImageRef::parse(image).map(|image| image.host).unwrap_or_default();
+    let registry = ImageRef::parse(image).map_or_default(|image| image.host);
     let send = Command::Set(service.name.clone(), vec![Flag::SendCredentials]);
     Some(match first.lack {
         Lack::Image if lacks_credentials(facts, rejections) => match facts.image(image).known() {

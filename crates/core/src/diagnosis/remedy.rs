@@ -95,7 +95,7 @@ pub struct NextStep {
 impl NextStep {
     /// Returns the command line, or an empty string if the step has no command.
     pub fn line(&self) -> String {
-        self.command.as_ref().map(Command::line).unwrap_or_default()
+        self.command.as_ref().map_or_default(Command::line)
     }
 }
 
@@ -135,7 +135,7 @@ mod as_line {
 
     #[expect(clippy::ref_option, reason = "serde passes a reference to the field")]
     pub fn serialize<S: Serializer>(command: &Option<Command>, out: S) -> Result<S::Ok, S::Error> {
-        out.serialize_str(&command.as_ref().map(Command::line).unwrap_or_default())
+        out.serialize_str(&command.as_ref().map_or_default(Command::line))
     }
 
     pub fn deserialize<'a, D: Deserializer<'a>>(input: D) -> Result<Option<Command>, D::Error> {

@@ -236,7 +236,7 @@ pub(super) fn log_query(world: &World, service: &Service) -> Option<LogQuery> {
         return None;
     }
 
-    let lacks = log.map(|log| log.lacks).unwrap_or_default();
+    let lacks = log.map_or_default(|log| log.lacks);
     let search = log.filter(|_| lacks.search).map(|log| {
         let span = Period::ending(log.read, SPAN);
         let rate =

@@ -435,7 +435,7 @@ mod tests {
                 JournalRepair::Remove => "remove",
                 JournalRepair::Restore(_) => "restore",
                 JournalRepair::Keep(hint) => {
-                    assert!(!hint.is_empty());
+                    assert_ne!(hint, "");
                     "keep"
                 }
             };

@@ -99,10 +99,10 @@ impl TicketContent {
             ("pinnace.beat", self.beat.to_string()),
             ("pinnace.state", self.state.as_str().to_owned()),
             ("pinnace.units", steps),
-            ("pinnace.post", self.post.map(|post| post.to_string()).unwrap_or_default()),
+            ("pinnace.post", self.post.map_or_default(|post| post.to_string())),
             ("pinnace.by", self.by.clone()),
             ("pinnace.why", self.why.clone()),
-            ("pinnace.at", self.at.map(|at| at.to_string()).unwrap_or_default()),
+            ("pinnace.at", self.at.map_or_default(|at| at.to_string())),
             ("pinnace.sum", self.stored_summary().to_owned()),
             ("pinnace.home", self.home.clone()),
         ];

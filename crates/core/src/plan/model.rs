@@ -199,7 +199,7 @@ impl Plan {
 
     /// True if the pins mean something different after the plan. Edits of the document's layout do not count.
     pub fn changes_pins(&self) -> bool {
-        let read = |text: &Option<String>| text.as_deref().map(pins::read).unwrap_or_default();
+        let read = |text: &Option<String>| text.as_deref().map_or_default(pins::read);
         !read(&self.pins_before).means_as(&read(&self.pins_after))
     }
 
@@ -232,7 +232,7 @@ impl Plan {
 
     /// Describes what happens before the step with index `at`, such as preparations and checks, with one line for each.
     pub fn prelude(&self, at: usize) -> Vec<String> {
-        let own = self.steps.get(at).map(|step| step.prelude(self.steps[..at].last())).unwrap_or_default();
+        let own = self.steps.get(at).map_or_default(|step| step.prelude(self.steps[..at].last()));
         [if at == 0 && !self.steps.is_empty() { self.opening() } else { Vec::new() }, own].concat()
     }
 

@@ -59,8 +59,7 @@ impl Plan {
             [step] => clean(&step.name),
             many => format!("{} {} of {group}", many.len(), plural(many.len(), "service")),
         };
-        let to =
-            shared_target(&steps).filter(|_| names_target).map(|target| format!(" to {target}")).unwrap_or_default();
+        let to = shared_target(&steps).filter(|_| names_target).map_or_default(|target| format!(" to {target}"));
         match self.kind {
             PlanKind::Redeploy if self.steps.iter().any(Step::finishes_update) => {
                 format!("Finish the update of {subject}")

@@ -103,7 +103,7 @@ impl Draft<'_> {
     }
 
     pub(super) fn pins_afterwards(&self) -> PinDoc {
-        self.pins_after.as_deref().map(pins::read).unwrap_or_default()
+        self.pins_after.as_deref().map_or_default(pins::read)
     }
 
     /// True if pgEdge's control plane carries out the steps instead of pinnace.

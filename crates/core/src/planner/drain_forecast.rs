@@ -319,6 +319,6 @@ fn may_lack_a_place(world: &World, service: &Service, leaving: &BTreeSet<NodeId>
 }
 
 fn database_member(service: &Service) -> String {
-    let role = service.safety_label(ROLE).map(|role| format!(", {role}")).unwrap_or_default();
+    let role = service.safety_label(ROLE).map_or_default(|role| format!(", {role}"));
     format!("db node {}{role}", member_of(service))
 }

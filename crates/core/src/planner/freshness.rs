@@ -77,7 +77,7 @@ fn step_difference(step: &Step, now: &Step, new: &Plan) -> Option<String> {
     if now.action == StepAction::Blocked && step.action != StepAction::Blocked {
         let mut errors = new.findings.iter().filter(|finding| finding.severity == Severity::Error);
         let cause = errors.find(|finding| finding.services.is_empty() || finding.services.contains(&step.name));
-        let cause = cause.map(|finding| format!(": {}", clean(&finding.message))).unwrap_or_default();
+        let cause = cause.map_or_default(|finding| format!(": {}", clean(&finding.message)));
         return Some(format!("{name} is now blocked{cause}"));
     }
     if let Some((_, now)) = services.filter(|(then, now)| then.to != now.to) {

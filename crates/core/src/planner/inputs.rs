@@ -46,7 +46,7 @@ impl<'a> Inputs<'a> {
         let history = world.history(group);
         let kind = kind_of(goal, history);
         let pins = world.pins(group).ok().flatten().filter(|_| kind != PlanKind::Nodes);
-        let mut in_force = pins.map(pins::read).unwrap_or_default();
+        let mut in_force = pins.map_or_default(pins::read);
         if let (Goal::Pins { text, set, .. }, GroupKind::Database) = (goal, group.kind) {
             in_force = pinning::with_cleared_spec_pins(world, group, in_force, &pins::read(text), set);
         }

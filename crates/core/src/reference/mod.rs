@@ -321,7 +321,7 @@ pub(crate) fn is_shown_as(image: &str, shown: &str) -> bool {
 
 /// Returns an image's tag with the first four digits of the digest, such as `1.6@3fa8`.
 pub fn image_at(image: &str) -> String {
-    let digest = digest_of(image).map(|digest| format!("@{}", &digest.short()[..4])).unwrap_or_default();
+    let digest = digest_of(image).map_or_default(|digest| format!("@{}", &digest.short()[..4]));
     format!("{}{digest}", clean(&short(image)))
 }
 

@@ -188,7 +188,7 @@ impl ReleaseTag {
         }
         let shape = Shape {
             has_v: self.has_v,
-            precision: Some(self.version.numbers().len()).filter(|_| !is_exact),
+            precision: (!is_exact).then_some(self.version.numbers().len()),
             variant,
             builds: builds.iter().map(|(name, number)| (name.clone(), number.numbers().len())).collect(),
         };

@@ -165,7 +165,7 @@ impl<'a> Chooser<'a> {
             return Some((RemarkKind::LeftOut, format!("{}: {why}", offer.name()), by_hand()));
         }
         if !self.read_details(row, offer) {
-            let host = ImageRef::parse(&offer.image).map(|image| image.host).unwrap_or_default();
+            let host = ImageRef::parse(&offer.image).map_or_default(|image| image.host);
             return Some((
                 RemarkKind::Waits,
                 format!("{host} is close to its rate limit, and the nodes may need the remaining pulls"),

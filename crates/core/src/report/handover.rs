@@ -497,8 +497,8 @@ fn describe_service(world: &World, report: &ServiceReport<'_>, period: ReportPer
             (false, _) => format!("{name}: {state}, {tasks}: {symptom}"),
         };
     }
-    let since = health.since.map(|at| format!(" for at least {}", age(period.now.since(at)))).unwrap_or_default();
-    let cause = diagnosis.suspects.first().map(|first| format!("; {}", first.headline())).unwrap_or_default();
+    let since = health.since.map_or_default(|at| format!(" for at least {}", age(period.now.since(at))));
+    let cause = diagnosis.suspects.first().map_or_default(|first| format!("; {}", first.headline()));
     format!("{}: {state}{since}, {tasks}: {}{cause}", service.name, diagnosis.symptom)
 }
 
@@ -571,7 +571,7 @@ fn describe_replaced_images(entry: &HistoryEntry<'_>) -> String {
 
 fn happened(episode: &Episode<'_>, period: ReportPeriod) -> String {
     let entry = &episode.entry;
-    let when = entry.at().map(|at| format!("{} ", period.clock(at))).unwrap_or_default();
+    let when = entry.at().map_or_default(|at| format!("{} ", period.clock(at)));
     let by = if entry.change().is_some() { operator_name(&entry.by()) } else { entry.by() };
     let by = match by.as_str() {
         "" => String::new(),
@@ -579,10 +579,10 @@ fn happened(episode: &Episode<'_>, period: ReportPeriod) -> String {
         by => format!(", by {by}"),
     };
     let why = entry.change().map(|change| &change.ticket.labels.why).filter(|why| !why.is_empty());
-    let why = why.map(|why| format!(": “{why}”")).unwrap_or_default();
+    let why = why.map_or_default(|why| format!(": “{why}”"));
     let what = entry.describe_beside_group(period.offset) + &episode.summary();
     let cause = entry.change().and_then(|change| change.ticket.labels.cause());
-    let cause = cause.map(|cause| format!("; cause: {cause}")).unwrap_or_default();
+    let cause = cause.map_or_default(|cause| format!("; cause: {cause}"));
     clean(&format!("{when}{} ({}) {what}{by}{why}{cause}", entry.group_name(), entry.outcome()))
 }
 

@@ -81,7 +81,7 @@ pub fn node_report(world: &World, id: &NodeId, from: Time, now: Time) -> Option<
         _ => None,
     });
     let by_change = conditions.iter().any(|condition| matches!(condition.origin, ConditionOrigin::Change { .. }));
-    let moved = tasks.map(|tasks| moved(world, node, tasks, drained)).unwrap_or_default();
+    let moved = tasks.map_or_default(|tasks| moved(world, node, tasks, drained));
     Some(NodeReport {
         conditions,
         on_one_node: on_one_node(world, &moved),
@@ -90,7 +90,7 @@ pub fn node_report(world: &World, id: &NodeId, from: Time, now: Time) -> Option<
         keeps_majority: node.reachability.is_none() || votes().spare().is_some(),
         managers: node.reachability.as_ref().map(|_| votes().describe()),
         dependents: if node.state == NodeState::Ready { dependents(world, node, now) } else { Vec::new() },
-        short: tasks.filter(|_| !takes_tasks).map(|tasks| short(world, node, tasks, by_change)).unwrap_or_default(),
+        short: tasks.filter(|_| !takes_tasks).map_or_default(|tasks| short(world, node, tasks, by_change)),
         reserved: reserved(world, node),
     })
 }

@@ -56,7 +56,7 @@ fn identity(image: &ImageRef) -> String {
 
 /// Returns the numbers of the version in an image's tag. Empty if the tag has none.
 fn version(image: &ImageRef) -> Vec<u64> {
-    image.tag.as_deref().and_then(leading).map(|version| version.numbers().to_vec()).unwrap_or_default()
+    image.tag.as_deref().and_then(leading).map_or_default(|version| version.numbers().to_vec())
 }
 
 impl PruneRule {

@@ -263,7 +263,7 @@ fn cause_elsewhere(diagnosis: &Diagnosis) -> Option<Explanation> {
         SuspectKind::Deploy => others.iter().all(|other| other.kind != SuspectKind::Memory),
         _ => false,
     };
-    let also = proven.map(|other| format!("; {}", other.text)).unwrap_or_default();
+    let also = proven.map_or_default(|other| format!("; {}", other.text));
     (!is_in_error).then(|| Explanation::sentence(first.headline() + &also))
 }
 

@@ -125,7 +125,7 @@ impl AwaitedDeploy {
             }
             if service.last_update() != awaited.earlier_rollback {
                 let rollback = DockerRollback::of(world, &GroupKey::of(service), service);
-                return AwaitedStatus::Failed(rollback.map(|rollback| rollback.describe()).unwrap_or_default());
+                return AwaitedStatus::Failed(rollback.map_or_default(|rollback| rollback.describe()));
             }
             seen.update = None;
         }

@@ -214,11 +214,7 @@ fn listed(direction: Direction, steps: &[&Step], offered: CommandContext<'_>) ->
             } else {
                 describe_track_record(offered.history, offered.progress.seq, &step.service, image, offered.offset)
             };
-            format!(
-                "{}{}",
-                image_at(image),
-                track_record.map(|track_record| format!(" ({track_record})")).unwrap_or_default()
-            )
+            format!("{}{}", image_at(image), track_record.map_or_default(|track_record| format!(" ({track_record})")))
         } else {
             let Values { from, to } = unit.values(image_at);
             if is_forward { to } else { from }

@@ -197,7 +197,7 @@ impl<'a> ServiceObservation<'a> {
         let on = if task.node.is_some() { format!(" on {}", self.host(task)) } else { String::new() };
         match Reason::of(&task.error) {
             Reason::Exited if let Some(code) = exit_code(&task.error) => {
-                let cause = task.error.split_once("): ").map(|(_, cause)| format!(": {cause}")).unwrap_or_default();
+                let cause = task.error.split_once("): ").map_or_default(|(_, cause)| format!(": {cause}"));
                 Problem { why: format!("crashed{on} (exit {code}){cause}"), ..problem }
             }
             _ => problem.causing(&format!("{}{on}", task.state)),

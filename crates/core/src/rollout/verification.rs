@@ -24,7 +24,7 @@ pub fn may_route(path: &str, name: &str) -> bool {
 #[derive(Clone, Debug, PartialEq, Eq, derive_more::Display)]
 pub enum SiteAnswer {
     /// The site responded with an HTTP status. `at` is the final URL after any redirects on the same host.
-    #[display("status {status}{}", at.as_ref().map(|at| format!(" at {at}")).unwrap_or_default())]
+    #[display("status {status}{}", at.as_ref().map_or_default(|at| format!(" at {at}")))]
     Status { status: u16, at: Option<String> },
     /// The site responded with an empty page. A proxy without a route may respond this way, as Caddy does.
     #[display("status 200 with an empty page, which had content before the deploy")]

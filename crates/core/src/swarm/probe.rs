@@ -133,7 +133,7 @@ mod tests {
 
     #[test]
     fn a_probe_is_read_or_its_mistake_is_named() {
-        let read = |text| Probe::read(text).map(|probe| probe.map(|probe| probe.to_string()).unwrap_or_default());
+        let read = |text| Probe::read(text).map(|probe| probe.map_or_default(|probe| probe.to_string()));
         for (text, meant) in [
             (" HTTP://localhost:8080/Up?a=b ", "http://localhost:8080/Up?a=b"),
             ("http://shop.example/up", "http://shop.example:80/up"),

@@ -95,7 +95,7 @@ impl Task {
     /// Returns the time from the task's creation until it entered its current state. For an ended task, this includes
     /// the wait before its start.
     pub(crate) fn lifetime(&self) -> Duration {
-        self.since.zip(self.created).map(|(since, created)| since.since(created)).unwrap_or_default()
+        self.since.zip(self.created).map_or_default(|(since, created)| since.since(created))
     }
 
     /// True if the task was told to stop, and has not ended yet.

@@ -109,10 +109,7 @@ impl Mask {
         }
         let indentation = &masked[..masked.len() - masked.trim_start().len()];
         let masked = indentation.to_owned() + &masked.split_whitespace().collect::<Vec<_>>().join(" ");
-        RUNNER_COMMAND
-            .as_ref()
-            .map(|command| command.replace_all(&masked, "$1$3 $2$4").into_owned())
-            .unwrap_or_default()
+        RUNNER_COMMAND.as_ref().map_or_default(|command| command.replace_all(&masked, "$1$3 $2$4").into_owned())
     }
 
     /// Finds long fragments of secrets in `text`. For example, a program that fails to parse a URL may log a part of

@@ -127,8 +127,8 @@ impl CrashSeries {
     pub fn describe_all(&self) -> String {
         let of_image = self.is_without_failure() && self.health_check == HealthCheck::Inherited;
         let of_image = of_image.then(|| "the task exited, or the image's health check stopped it".to_owned());
-        let explained = self.explain().or(of_image).map(|text| format!(": {text}")).unwrap_or_default();
-        let hour = self.describe_hour().map(|text| format!(" · {text}")).unwrap_or_default();
+        let explained = self.explain().or(of_image).map_or_default(|text| format!(": {text}"));
+        let hour = self.describe_hour().map_or_default(|text| format!(" · {text}"));
         format!("{}{explained}{hour}", self.describe())
     }
 }
@@ -249,7 +249,7 @@ mod tests {
             (&service, &[(1, 86_400, 1), (1, 9, 1)], "", "1 crash, exit 1"),
         ] {
             let crashes = health(service, ends, error).crashes.unwrap();
-            let explained = crashes.explain().map(|text| format!(": {text}")).unwrap_or_default();
+            let explained = crashes.explain().map_or_default(|text| format!(": {text}"));
             assert_eq!(format!("{}{explained}", crashes.describe()), said);
         }
         assert_eq!(health(&service, &[], "").crashes, None);

@@ -229,7 +229,7 @@ impl Evidence {
 
     /// Describes the evidence in a clause, such as "ran here (at least 41d)".
     pub fn describe(&self) -> String {
-        let span = self.longest.map(|span| format!(" (at least {})", age(span))).unwrap_or_default();
+        let span = self.longest.map_or_default(|span| format!(" (at least {})", age(span)));
         match self.verdict {
             RunVerdict::Ran if self.in_sibling => "runs in another db node of this database".to_owned(),
             RunVerdict::Ran if self.failed_last => format!("ran here{span} and failed afterwards"),

@@ -267,7 +267,7 @@ impl World {
         let after = self.services.range::<ServiceId, _>((Bound::Excluded(last), Bound::Unbounded));
         let ids: Vec<&ServiceId> = after.chain(&self.services).map(|(id, _)| id).take(share).collect();
         let due = ids.iter().filter(|id| self.health(id).is_some_and(is_timed)).map(|id| (*id).clone()).collect();
-        let last = ids.last().map(|id| (*id).clone()).unwrap_or_default();
+        let last = ids.last().map_or_default(|id| (*id).clone());
         self.assessed_for_time = Some((now, last));
         due
     }

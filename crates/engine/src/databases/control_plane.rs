@@ -62,7 +62,7 @@ fn read_spec(file: &str) -> Result<Value, String> {
 
 fn refusal(status: u16, body: &Value) -> String {
     let message = body["message"].as_str().map(|message| clean(&message.replace('\n', "; ")));
-    format!("the control plane answers {status}{}", message.map(|text| format!(": {text}")).unwrap_or_default())
+    format!("the control plane answers {status}{}", message.map_or_default(|text| format!(": {text}")))
 }
 
 /// Returns the base URL of each container of the given control plane services.
@@ -237,7 +237,7 @@ impl ControlPlane {
     /// Reads a task's log, starting after the entry `after` or else from the beginning. No `limit` is sent, because the
     /// API would then drop the older entries.
     pub(crate) async fn log(&self, database: &str, task: &str, after: Option<&str>) -> Result<Value, String> {
-        let after = after.map(|entry| format!("?after_entry_id={}", encoded(entry))).unwrap_or_default();
+        let after = after.map_or_default(|entry| format!("?after_entry_id={}", encoded(entry)));
         self.get(&format!("databases/{}/tasks/{}/log{after}", encoded(database), encoded(task))).await
     }
 

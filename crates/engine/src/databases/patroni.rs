@@ -125,7 +125,7 @@ impl<'a> Patroni<'a> {
                 match self.by_helper(&live, effort).await {
                     Ok(Some(found)) => (replies, source) = found,
                     Ok(None) => {}
-                    Err(why) => silence = Some(why).filter(|_| replies.is_empty()),
+                    Err(why) => silence = replies.is_empty().then_some(why),
                 }
             }
         }
@@ -261,7 +261,7 @@ impl<'a> Patroni<'a> {
             let live = self.live().await.map_err(|fault| fault.why())?;
             let is_leader = |member: &&(&MemberService, Container)| member.0.id == leader.0;
             let group = live.by_network().into_iter().find(|group| group.iter().any(is_leader)).unwrap_or_default();
-            let named = |(id, name): &(ServiceId, String)| json!({ "name": name, "urls": group.iter().find(|member| member.0.id == *id).map(|member| live.urls(member)).unwrap_or_default() });
+            let named = |(id, name): &(ServiceId, String)| json!({ "name": name, "urls": group.iter().find(|member| member.0.id == *id).map_or_default(|member| live.urls(member)) });
             let access = &group.iter().copied().find(is_leader).ok_or("the primary's task has ended")?.0.access;
             let order = json!({
                 "leader": named(leader), "candidate": named(candidate), "user": access.user, "failing": is_failing,
@@ -311,7 +311,7 @@ fn seen(service: &MemberService, live: &Live<'_>) -> MemberEvidence {
         service: service.clone(),
         task: container.map(|container| container.task.clone()),
         node: container.map(|container| container.node.clone()),
-        hosts: container.map(hosts).unwrap_or_default(),
+        hosts: container.map_or_default(hosts),
         reply: None,
         log: Vec::new(),
         starts: ServerStarts::default(),
@@ -320,7 +320,7 @@ fn seen(service: &MemberService, live: &Live<'_>) -> MemberEvidence {
 
 /// Returns the body of a GET response regardless of its status, or JSON null if the request fails.
 async fn get(client: &PortClient, base: &str, path: &str) -> Value {
-    client.call(&format!("{base}/{path}"), None, REQUEST_TIMEOUT).await.map(|(_, body)| body).unwrap_or_default()
+    client.call(&format!("{base}/{path}"), None, REQUEST_TIMEOUT).await.map_or_default(|(_, body)| body)
 }
 
 /// Extracts the helper script's JSON answer from its output. If there is no answer, the error quotes the last line of

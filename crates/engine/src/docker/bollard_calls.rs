@@ -58,7 +58,7 @@ impl Docker {
                 limited(what, READ, client.version()).await
             })
             .await?;
-        let word = |text: Option<String>| text.map(|text| clean(&text)).unwrap_or_default();
+        let word = |text: Option<String>| text.map_or_default(|text| clean(&text));
         Ok(EngineVersion {
             engine: word(response.version),
             api: word(response.api_version),

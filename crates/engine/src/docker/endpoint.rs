@@ -238,7 +238,7 @@ fn by_address(address: &str, given: &EndpointInputs) -> Result<Endpoint, DockerE
 fn parse(address: &str, tls: Option<CertificatePaths>) -> Result<EngineAddress, DockerError> {
     let shown = clean(address);
     let address = address.trim();
-    let bare = Some(("tcp", address)).filter(|_| !address.is_empty() && !address.contains(['/', ' ']));
+    let bare = (!address.is_empty() && !address.contains(['/', ' '])).then_some(("tcp", address));
     let Some((scheme, rest)) = address.split_once("://").or(bare) else {
         return Err(DockerError::endpoint(
             format!("`{shown}` is not the address of a Docker daemon"),

@@ -409,7 +409,7 @@ pub(super) fn unreachable_statement(kind: io::ErrorKind, address: &str, why: &st
 }
 
 fn as_sequel(clause: Option<&str>) -> String {
-    clause.map(|clause| format!("; {clause}")).unwrap_or_default()
+    clause.map_or_default(|clause| format!("; {clause}"))
 }
 
 /// Returns a hint for a failed connection, depending on whether the socket is missing, forbidden or not listening.

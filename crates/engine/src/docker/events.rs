@@ -128,7 +128,7 @@ impl Docker {
     /// time on. The engine stores 256 events in total, across all types.
     pub async fn events(&self, since: Option<i64>) -> Result<EventStream, DockerError> {
         let filter = filters(&[("scope", &["swarm"]), ("type", &["service", "node", "config"])]);
-        let since = since.map(|since| format!("&since={since}")).unwrap_or_default();
+        let since = since.map_or_default(|since| format!("&since={since}"));
         self.open_events(&format!("{filter}{since}"), LongRequest::Following).await
     }
 

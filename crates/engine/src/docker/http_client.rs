@@ -169,7 +169,7 @@ impl HttpClient {
     }
 
     fn address(&self, request: &Request<Full<Bytes>>) -> String {
-        self.address.clone().unwrap_or_else(|| request.uri().authority().map(ToString::to_string).unwrap_or_default())
+        self.address.clone().unwrap_or_else(|| request.uri().authority().map_or_default(ToString::to_string))
     }
 }
 

@@ -64,7 +64,7 @@ fn exact(value: &Value, path: &str) -> String {
 
 /// Returns the sanitized string at `path`, or an empty string if there is none.
 pub(super) fn text(value: &Value, path: &str) -> String {
-    member(value, path).and_then(Value::as_str).map(clean).unwrap_or_default()
+    member(value, path).and_then(Value::as_str).map_or_default(clean)
 }
 
 fn number(value: &Value, path: &str) -> Option<u64> {
@@ -166,8 +166,7 @@ impl ServiceJson<'_> {
         let stay = TemporaryConstraint::take_from_spec(&mut spec);
         previous.as_mut().and_then(TemporaryConstraint::take_from_spec);
         let moment = |value: &Value| offset.read(value.as_str()?);
-        let previous_differs =
-            previous.as_ref().map(|previous| spec_fields::differences(&spec, previous)).unwrap_or_default();
+        let previous_differs = previous.as_ref().map_or_default(|previous| spec_fields::differences(&spec, previous));
         let editable_fields = spec_fields::editable_fields(&spec);
         // Hashing removes the editable fields from `spec`, so they have to be read first.
         let hashes = spec_fields::spec_hashes(&mut spec);
@@ -294,8 +293,7 @@ fn mode(spec: &Value) -> ServiceMode {
 /// Reads the update policy. The engine replaces an absent or zero `Monitor` by its default; a `Parallelism` of 0
 /// means all tasks at once.
 pub(super) fn policy(spec: &Value) -> UpdatePolicy {
-    let rollback =
-        spec.get("RollbackConfig").filter(|config| config.is_object()).map(rollback_policy).unwrap_or_default();
+    let rollback = spec.get("RollbackConfig").filter(|config| config.is_object()).map_or_default(rollback_policy);
     let Some(config) = spec.get("UpdateConfig").filter(|config| config.is_object()) else {
         return UpdatePolicy { rollback, ..UpdatePolicy::default() };
     };
@@ -406,7 +404,7 @@ fn reference(entry: &Value, kind: SecretKind, key: &str) -> SecretReference {
     let option = |name: &str, value: String, default: &str| {
         if value.is_empty() || value == default { String::new() } else { format!(",{name}={value}") }
     };
-    let mode = number(entry, "/File/Mode").map(|mode| format!("{mode:04o}")).unwrap_or_default();
+    let mode = number(entry, "/File/Mode").map_or_default(|mode| format!("{mode:04o}"));
     let options = [
         option("target", text(entry, "/File/Name"), ""),
         option("uid", text(entry, "/File/UID"), "0"),

@@ -144,7 +144,7 @@ impl Docker {
         };
         let tail = range.tail.map_or("all".to_owned(), |tail| tail.to_string());
         let since = range.since.map(|since| self.clock_offset().to_swarm(since).millis().max(0));
-        let since = since.map(|at| format!("&since={}.{:03}", at / 1000, at % 1000)).unwrap_or_default();
+        let since = since.map_or_default(|at| format!("&since={}.{:03}", at / 1000, at % 1000));
         let follow = u8::from(range.follow);
         let query = format!("stdout=1&stderr=1&timestamps=1&details=1&tail={tail}&follow={follow}{since}");
         let body = self.get_stream("reading logs", &format!("{path}?{query}")).await?;

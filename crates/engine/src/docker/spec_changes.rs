@@ -91,8 +91,7 @@ fn source(entry: &Value) -> String {
     ["Source", "SecretName", "ConfigName", "Type"]
         .iter()
         .find_map(|member| entry[member].as_str())
-        .map(clean)
-        .unwrap_or_default()
+        .map_or_default(clean)
 }
 
 fn word(path: &str) -> &str {

@@ -95,14 +95,14 @@ pub(super) fn named_entries<'a>(path: &str, value: &'a Value) -> Option<BTreeMap
 fn entry_name(entry: &Value) -> String {
     match entry.as_str() {
         // An entry without `=` could be anything, including the remainder of a secret.
-        Some(variable) => variable.split_once('=').map(|(name, _)| clean(name)).unwrap_or_default(),
+        Some(variable) => variable.split_once('=').map_or_default(|(name, _)| clean(name)),
         None => text(entry, "/Target") + &text(entry, "/File/Name"),
     }
 }
 
 /// Returns the sanitized string at `path`, or an empty string if there is none.
 fn text(value: &Value, path: &str) -> String {
-    value.pointer(path).and_then(Value::as_str).map(clean).unwrap_or_default()
+    value.pointer(path).and_then(Value::as_str).map_or_default(clean)
 }
 
 fn references(path: &str, value: &Value) -> Vec<PartReference> {

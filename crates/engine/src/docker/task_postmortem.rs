@@ -157,7 +157,7 @@ fn add_log(
     }
     let patroni = PatroniLog::read(&own);
     let own = patroni.as_ref().map_or(own, |patroni| patroni.lines.iter().collect());
-    found.starts = patroni.as_ref().map(|patroni| patroni.starts).unwrap_or_default();
+    found.starts = patroni.as_ref().map_or_default(|patroni| patroni.starts);
     let is_cut = log.len() >= asked as usize;
     found.starts.may_have_served |= is_cut;
     let (variables, command) = to_mask(spec);

@@ -245,7 +245,7 @@ impl ChangeRun {
         }
         if !self.keeper.is_slow() {
             if self.told.remove(&Told::SlowWrites) {
-                self.trouble(&self.progress.halt.clone().map(|open| open.text).unwrap_or_default());
+                self.trouble(&self.progress.halt.clone().map_or_default(|open| open.text));
             }
         } else if self.told.insert(Told::SlowWrites) {
             let why = self.why_writes_hang().await;

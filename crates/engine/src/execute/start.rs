@@ -236,7 +236,7 @@ async fn same_pins(cluster: &Cluster, tickets: Vec<ChangeTicket>, plan: &Plan) -
     if world.pins(&plan.group) == Ok(plan.pins_before.as_deref()) {
         return Ok(());
     }
-    let by = world.history(&plan.group).newest().map(|newest| newest.ticket.labels.by.clone()).unwrap_or_default();
+    let by = world.history(&plan.group).newest().map_or_default(|newest| newest.ticket.labels.by.clone());
     Err(StartRefusal::Stale { moved: format!("{by} changed the pins in the meantime") })
 }
 

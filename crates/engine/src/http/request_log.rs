@@ -44,7 +44,7 @@ pub(crate) async fn send(
 /// Formats a URL for the log, with its host, its path and the names of its query parameters. Parameter values and
 /// credentials are left out, because they can hold a download's signature or a password.
 fn place(host: Option<&str>, uri: &Uri) -> String {
-    let port = uri.port().map(|port| format!(":{port}")).unwrap_or_default();
+    let port = uri.port().map_or_default(|port| format!(":{port}"));
     let own = || format!("{}{port}", uri.host().unwrap_or_default());
     let names: Vec<&str> =
         uri.query().unwrap_or_default().split('&').filter_map(|pair| pair.split('=').next()).collect();

@@ -128,7 +128,7 @@ impl SshTarget {
 
     /// Returns the remote command that connects the host's Docker socket to standard input and output.
     fn dial(&self) -> String {
-        let socket = self.socket.as_ref().map(|socket| format!("--host unix://{socket} ")).unwrap_or_default();
+        let socket = self.socket.as_ref().map_or_default(|socket| format!("--host unix://{socket} "));
         format!("docker {socket}system dial-stdio")
     }
 }

@@ -107,7 +107,7 @@ impl Counted {
     }
 
     fn lasts(&self) -> Duration {
-        self.lines.map(|lines| lines.to.since(lines.from)).unwrap_or_default()
+        self.lines.map_or_default(|lines| lines.to.since(lines.from))
     }
 }
 

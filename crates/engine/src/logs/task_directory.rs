@@ -47,10 +47,10 @@ impl TaskDirectory {
         let service = self.services.get(service);
         LoggedTask {
             id: id.to_owned(),
-            service: service.map(|service| service.name.clone()).unwrap_or_default(),
-            member: service.map(member_of).unwrap_or_default(),
+            service: service.map_or_default(|service| service.name.clone()),
+            member: service.map_or_default(member_of),
             slot,
-            node: node.and_then(|node| self.nodes.get(node)).map(|node| node.hostname.clone()).unwrap_or_default(),
+            node: node.and_then(|node| self.nodes.get(node)).map_or_default(|node| node.hostname.clone()),
         }
     }
 

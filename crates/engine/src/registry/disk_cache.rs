@@ -81,7 +81,7 @@ impl DiskCache {
         let stored = format!("{}\n{text}", checksum(&name, text));
         let size = (stored.len() as u64).next_multiple_of(BLOCK);
         let left = |room: u64| Some(room.checked_sub(size).unwrap_or(MOST / 8 - size));
-        let is_full = self.room.fetch_update(Ordering::Relaxed, Ordering::Relaxed, left).is_ok_and(|room| room < size);
+        let is_full = self.room.try_update(Ordering::Relaxed, Ordering::Relaxed, left).is_ok_and(|room| room < size);
         let write = move || {
             private_folder(&folder)?;
             if is_full {

@@ -51,7 +51,7 @@ type SchemeCell = Arc<tokio::sync::Mutex<Option<(&'static str, Instant)>>>;
 impl HostSchemes {
     /// Loads the registries that have ever accepted TLS from `file`.
     pub fn read(file: Option<PathBuf>) -> Self {
-        let with_tls = file.as_deref().map(stored).unwrap_or_default();
+        let with_tls = file.as_deref().map_or_default(stored);
         Self { with_tls: Mutex::new(with_tls), file, ..Self::default() }
     }
 

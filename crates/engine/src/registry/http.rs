@@ -310,7 +310,7 @@ mod tests {
         let fake = Fake::new(|_| manifest(&index()));
         let served = fake.clone();
         tokio::spawn(async move {
-            for nth in 0.. {
+            for nth in 0..u32::MAX {
                 let (mut stream, _) = listener.accept().await.unwrap();
                 // The first connection is the attempt with TLS.
                 if nth < 2 {

@@ -113,7 +113,7 @@ impl RegistryClientInner {
         if opened.status != StatusCode::OK {
             let status = opened.status;
             let body = timeout(bounds.silence, opened.whole(REFUSAL)).await;
-            let body = body.ok().and_then(Result::ok).map(|answer| answer.body).unwrap_or_default();
+            let body = body.ok().and_then(Result::ok).map_or_default(|answer| answer.body);
             return Err(refusal(status, &body));
         }
         if let Some(why) = web_page(&opened.headers, b"") {

@@ -138,7 +138,7 @@ pub async fn answer_as_engine(sim: Arc<Sim>, node: Option<&str>, mut asked: Http
 async fn stalled(response: Response<Body>) -> Response<Body> {
     use http_body_util::BodyExt as _;
     let (head, body) = response.into_parts();
-    let bytes = body.collect().await.map(http_body_util::Collected::to_bytes).unwrap_or_default();
+    let bytes = body.collect().await.map_or_default(http_body_util::Collected::to_bytes);
     let (send, body) = stream();
     let half = bytes.slice(..bytes.len() / 2);
     let _ = send.send(Ok(half));

@@ -169,7 +169,7 @@ fn refused(registry: &Registry, host: &str, asked: &HttpRequest, now: Nanos) -> 
             Some(Err(why)) => format!(",error=\"{why}\""),
             None => String::new(),
         };
-        let scope = wanted.map(|name| format!(",scope=\"repository:{name}:pull\"")).unwrap_or_default();
+        let scope = wanted.map_or_default(|name| format!(",scope=\"repository:{name}:pull\""));
         format!("Bearer realm=\"http://{host}/token\",service=\"{host}\"{scope}{why}")
     } else {
         if basic(asked).as_ref() == Some(login) {

@@ -134,7 +134,7 @@ fn own_key((key, text): (&str, String)) -> (String, String) {
 
 /// Formats a list of words as in a Dockerfile, `["a", "b"]`.
 fn words(list: Option<&Value>) -> String {
-    let words = list.and_then(Value::as_array).map(Vec::as_slice).unwrap_or_default();
+    let words = list.and_then(Value::as_array).map_or_default(Vec::as_slice);
     format!("{:?}", words.iter().filter_map(Value::as_str).collect::<Vec<_>>())
 }
 

@@ -18,7 +18,7 @@ fn noted(table: Map<String, Value>, place: &RefCell<String>) -> impl Iterator<It
     let mut members = table.into_iter();
     std::iter::from_fn(move || {
         let member = members.next();
-        place.replace(member.as_ref().map(|(key, _)| format!("{key}: ")).unwrap_or_default());
+        place.replace(member.as_ref().map_or_default(|(key, _)| format!("{key}: ")));
         member
     })
 }

@@ -105,7 +105,7 @@ impl World {
         if let (Some(held), true) = (&held, named.digest.is_some()) {
             return Ok(Arc::clone(held));
         }
-        let own = self.nodes.get(&node).map(|node| node.architecture.clone()).unwrap_or_default();
+        let own = self.nodes.get(&node).map_or_default(|node| node.architecture.clone());
         let looked = self.look(&named, task.spec.auth.as_deref());
         let error = self.pull_error(&named, looked.as_ref().err()).unwrap_or(no_image);
         let is_whole =

@@ -183,12 +183,8 @@ impl World {
 
     /// Makes `worker` begin the update of one slot, reusing an up-to-date task if the slot has one.
     fn take_slot(&mut self, id: &Id, rollout: &mut Rollout, worker: usize, slot: &TaskSlot) {
-        let countable: Vec<Id> = self
-            .replica_slots(id)
-            .into_iter()
-            .find(|(other, _)| other == slot)
-            .map(|(_, tasks)| tasks)
-            .unwrap_or_default();
+        let countable: Vec<Id> =
+            self.replica_slots(id).into_iter().find(|(other, _)| other == slot).map_or_default(|(_, tasks)| tasks);
         let clean = |desired: fn(TaskState) -> bool| {
             countable
                 .iter()

@@ -62,7 +62,7 @@ fn over(state: &mut State, id: &ChangeKey, group: &str, text: &str) {
     if !is_on_screen(state, id) {
         // Name the plan, because another change of the same group may be on the screen.
         let own = state.model.clusters.iter().find_map(|(_, cluster)| find(&cluster.local_changes, id));
-        let title = own.map(|change| change.plan.short_title()).unwrap_or_default();
+        let title = own.map_or_default(|change| change.plan.short_title());
         state.model.say(Severity::Info, format!("the change to {group} ended: {}", clean(text)), title);
     }
 }

@@ -93,7 +93,7 @@ impl FooterKey {
             Ok(_) if state.modal.is_none() => state.top().object(&state.model, selection, action),
             _ => None,
         };
-        let object = object.map(|object| format!(" {object}")).unwrap_or_default();
+        let object = object.map_or_default(|object| format!(" {object}"));
         Some(Self { action, keys, name, object, obstacle: resolution.err() })
     }
 

@@ -204,7 +204,7 @@ fn put_banner(pen: &mut LineBuilder<'_>, state: &State, banner: &Banner) {
     let (free, between) = (pen.room(), width(" · "));
     let key = state.model.config.keymap.keys_for(state.screen_context(), Action::Details);
     let key = key.filter(|_| width(&banner.text) + between + width(&banner.hint) > free);
-    let more = key.map(|key| format!("press {key} for more")).unwrap_or_default();
+    let more = key.map_or_default(|key| format!("press {key} for more"));
     if more.is_empty() {
         pen.put(StyleRole::Error, &banner.text);
         if !banner.hint.is_empty() {

@@ -379,7 +379,7 @@ fn hint(state: &State, reason: &Unavailable, refused: Action) -> String {
     let context = state.context();
     let press = |action: Action, text: &str| {
         let key = state.model.config.keymap.keys_for(context, action);
-        key.map(|key| text.replace("KEY", &key.to_string())).unwrap_or_default()
+        key.map_or_default(|key| text.replace("KEY", &key.to_string()))
     };
     match reason {
         Unavailable::ShownJustNow => return press(refused, "read the screen, then press KEY again"),

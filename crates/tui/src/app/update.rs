@@ -267,7 +267,7 @@ fn press(state: &mut State, key: Key, effects: &mut Vec<Effect>) {
                 _ if !alone => press(state, key, effects),
                 Some(c) => {
                     let find = state.model.config.keymap.keys_for(context, Action::Palette);
-                    let hint = find.map(|find| format!("press {find} to search all commands")).unwrap_or_default();
+                    let hint = find.map_or_default(|find| format!("press {find} to search all commands"));
                     state.model.say(Severity::Info, format!("{c} does nothing here"), hint);
                 }
                 None => {}

@@ -54,7 +54,7 @@ pub(crate) fn put(pen: &mut LineBuilder<'_>, input: &FooterInput, model: &Model,
 /// Writes the typed text with its cursor, and underlines the first mistake.
 fn put_text(pen: &mut LineBuilder<'_>, input: &FooterInput, theme: &Theme) {
     let (text, cursor) = (input.line.text(), input.line.parts().0.len());
-    let mistake = input.help.mistake.as_ref().map(|mistake| mistake.range.clone()).unwrap_or_default();
+    let mistake = input.help.mistake.as_ref().map_or_default(|mistake| mistake.range.clone());
     let under = text[cursor..].chars().next();
     let end = cursor + under.map_or(0, char::len_utf8);
     // Split the text wherever its style changes.
@@ -84,7 +84,7 @@ fn put_end(pen: &mut LineBuilder<'_>, role: StyleRole, text: &str, room: usize) 
 fn put_completions(pen: &mut LineBuilder<'_>, input: &FooterInput, model: &Model) {
     let keymap = &model.config.keymap;
     let key = keymap.keys_for(KeyContext::FooterInput, Action::Down);
-    pen.gap(3).put(StyleRole::Key, &key.map(ToString::to_string).unwrap_or_default());
+    pen.gap(3).put(StyleRole::Key, &key.map_or_default(ToString::to_string));
     let (all, chosen) = (&input.help.completions, input.help.inserted);
     let cells = |from: usize| all[from..].iter().map(|text| width(text) + 2).sum::<usize>();
     let from = if cells(0) <= pen.room() { 0 } else { chosen.unwrap_or(0) };

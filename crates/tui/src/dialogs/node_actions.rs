@@ -69,7 +69,7 @@ pub(crate) fn why_not(nodes: &[&Node], action: NodeAction) -> Option<String> {
     if nodes.iter().any(|node| !action.is_done(node)) {
         return None;
     }
-    let first = nodes.first().map(|node| present(node, action)).unwrap_or_default();
+    let first = nodes.first().map_or_default(|node| present(node, action));
     Some(if nodes.len() == 1 {
         format!("already {first}")
     } else {

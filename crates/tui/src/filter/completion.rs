@@ -218,8 +218,7 @@ fn mistake((worlds, clusters): (&[&World], &[String]), word: &str) -> Option<Str
             let badges = Badge::ALL.map(|badge| badge.label().replace(' ', "-"));
             let words = STATES.iter().map(|state| state.label()).chain([TROUBLE]).chain(Status::OTHER_WORDS);
             let meant = nearest(&wanted, words.chain(badges.iter().map(String::as_str)))
-                .map(|name| format!("; did you mean `{name}`?"))
-                .unwrap_or_default();
+                .map_or_default(|name| format!("; did you mean `{name}`?"));
             (!is_known).then(|| format!("no state `{value}`{meant}"))
         }
         FilterQualifier::Node => {

@@ -38,7 +38,7 @@ impl Failures {
         };
         Self {
             services: failing.iter().map(named).collect(),
-            error: failing.first().map(|service| error_of(world, facts, service)).unwrap_or_default(),
+            error: failing.first().map_or_default(|service| error_of(world, facts, service)),
         }
     }
 

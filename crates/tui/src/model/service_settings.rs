@@ -49,7 +49,7 @@ pub fn settings(world: &World, service: &Service) -> Vec<ServiceSettingLine> {
     lines.push(pair("eligible nodes", fits));
     for constraint in &service.constraints {
         let named = world.nodes.values().find(|node| constraint.ends_with(node.id.as_str()));
-        let host = named.map(|node| format!(" ({})", node.hostname)).unwrap_or_default();
+        let host = named.map_or_default(|node| format!(" ({})", node.hostname));
         lines.push(pair("constraint", clean(&format!("{constraint}{host}"))));
     }
     lines.extend([ServiceSettingLine::Title("UPDATES"), pair("order", update_order(service))]);

@@ -192,7 +192,7 @@ fn reported(model: &Model, cluster: &ClusterState, service: &Service, found: &Di
         |text: &String| Some(text) != health.waits.as_ref() && !(health.crashes.is_some() && reports_exit(text));
     if let Some(error) = health.error.as_ref().filter(|error| is_new(&error.text)) {
         let node = error.node.as_ref().and_then(|id| world.nodes.get(id));
-        let place = node.map(|node| format!(" · on {}", node.hostname)).unwrap_or_default();
+        let place = node.map_or_default(|node| format!(" · on {}", node.hostname));
         add("error", StyleRole::Failing, &format!("{}{place}", error.text));
     }
     if let Some(crashes) = &health.crashes {
@@ -250,9 +250,9 @@ fn image(model: &Model, cluster: &ClusterState, service: &Service) -> Vec<Labell
             clean(&format!("pinned to {due} · {}", drift.describe())),
         ));
     }
-    let pins = world.pins(&group).ok().flatten().map(pins::read).unwrap_or_default();
+    let pins = world.pins(&group).ok().flatten().map_or_default(pins::read);
     let is_pinned = facts.is_empty() && pins.effective(&group, service).is_some();
-    let digest = digest_of(service.image()).map(|digest| format!("@{}", digest.short())).unwrap_or_default();
+    let digest = digest_of(service.image()).map_or_default(|digest| format!("@{}", digest.short()));
     let text = dotted([
         (StyleRole::Text, clean(without_digest(service.image()))),
         (StyleRole::Dim, digest),
@@ -269,7 +269,7 @@ fn image(model: &Model, cluster: &ClusterState, service: &Service) -> Vec<Labell
     }
     if let Some(replaced) = world.health(&service.id).and_then(|health| health.changed.as_ref()) {
         let (before, _) = apart(&replaced.from, service.image());
-        let when = replaced.at.map(|at| format!(", replaced {}", ago_in_words(model, at))).unwrap_or_default();
+        let when = replaced.at.map_or_default(|at| format!(", replaced {}", ago_in_words(model, at)));
         facts.push(LabelledText::new("before", StyleRole::Dim, clean(&format!("{before}{when}"))));
     }
     facts

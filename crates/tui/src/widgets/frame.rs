@@ -30,7 +30,7 @@ pub(crate) fn text(frame: &mut Frame<'_>, model: &Model, panes: &Panes, pane: &P
     let hidden = pane.lines.len().saturating_sub(panes.pane_lines());
     if hidden > 0 && !panes.pane.is_empty() {
         let key = model.config.keymap.keys_for(model.focus.screen, Action::Details);
-        let key = key.map(|key| format!("; press {key} to see all")).unwrap_or_default();
+        let key = key.map_or_default(|key| format!("; press {key} to see all"));
         let note = Line::styled(format!(" {hidden} more{key} "), model.theme().style(StyleRole::Dim));
         frame.render_widget(note.right_aligned(), Rect { y: panes.pane.bottom(), height: 1, ..panes.pane });
     }

@@ -57,7 +57,7 @@ fn why_empty(world: &World, watched: &WatchedNode) -> &'static str {
 }
 
 fn name(world: &World, task: &Task) -> String {
-    let slot = task.slot.map(|slot| format!(".{slot}")).unwrap_or_default();
+    let slot = task.slot.map_or_default(|slot| format!(".{slot}"));
     clean(&match world.services.get(task.service.as_str()) {
         // The service names of database instances differ only in the middle, which truncation would remove.
         Some(service) if GroupKey::of(service).kind == GroupKind::Database && member_of(service) != service.name => {

@@ -50,7 +50,7 @@ pub(crate) fn lines(model: &Model, watched: &WatchedNode) -> Vec<LabelledText> {
     let history = world.history(&GroupKey::nodes());
     if let Some(open) = history.unfinished() {
         let key = model.config.keymap.keys_for(KeyContext::Node, Action::History);
-        let key = key.map(|key| format!("; press {key} to open it")).unwrap_or_default();
+        let key = key.map_or_default(|key| format!("; press {key} to open it"));
         summary.put("change", StyleRole::Waiting, &format!("{}{key}", describe(open)));
     }
     if !node.takes_tasks() {

@@ -94,7 +94,7 @@ impl<'a> Pane<'a> {
     pub(crate) fn output<'l>(&mut self, lines: impl IntoIterator<Item = &'l OutputLine>, offset: i32) {
         let mut last_time = String::new();
         for line in lines {
-            let time = line.at.map(|at| at.clock(offset)).unwrap_or_default();
+            let time = line.at.map_or_default(|at| at.clock(offset));
             let shown = if time == last_time { "" } else { &time };
             let role = if line.is_error { StyleRole::TintRed } else { StyleRole::Text };
             self.line(&[(StyleRole::Dim, left(shown, TIME)), (role, line.text.clone())]);

@@ -54,7 +54,7 @@ impl StepStatus {
                     .findings
                     .iter()
                     .find(|finding| finding.severity == Severity::Warning && finding.services.contains(&step.name));
-                let risk = impact.map(Impact::label).unwrap_or_default();
+                let risk = impact.map_or_default(Impact::label);
                 // The title already names an ordinary action.
                 let action = plan.special_action_label(step);
                 let effect = match step.rolling_note() {
@@ -63,7 +63,7 @@ impl StepStatus {
                     None => step.effect.moves(),
                 };
                 let mut text = dotted([
-                    (StyleRole::Warning, warning.map(image_checks::brief).unwrap_or_default()),
+                    (StyleRole::Warning, warning.map_or_default(image_checks::brief)),
                     (StyleRole::Waiting, risk.to_owned()),
                     (StyleRole::Text, action.unwrap_or_default().to_owned()),
                     (StyleRole::Text, effect),

@@ -36,7 +36,7 @@ pub(crate) fn row(model: &Model, world: &World, task: &Task, first: &str, node: 
         styled(state_role, format!("{sign} {word}")),
         styled(role, node),
         styled(role, image_at(&task.image)),
-        styled(StyleRole::Dim, task.state_since().map(|at| ago(model, at)).unwrap_or_default()),
+        styled(StyleRole::Dim, task.state_since().map_or_default(|at| ago(model, at))),
         error(task),
     ])
 }
@@ -85,8 +85,7 @@ pub(crate) fn task_dialog(model: &Model, cluster: ClusterId, task: &Task, servic
     let check = cluster_state
         .facts
         .checkup(&task.id)
-        .map(|found| found.lines(world, task, model.config.settings.shell_host()))
-        .unwrap_or_default();
+        .map_or_default(|found| found.lines(world, task, model.config.settings.shell_host()));
     lines.extend(check.into_iter().map(|(label, text)| format!("{label:<9} {text}")));
     lines.extend(task.container.as_ref().map(|id| format!("container {id}")));
     let copy = shell::command(model, cluster, task)

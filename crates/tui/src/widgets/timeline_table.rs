@@ -40,7 +40,7 @@ pub(crate) fn row(model: &Model, entry: &HistoryEntry<'_>, has_group: bool, sign
     what.extend(why.map(|why| (StyleRole::Dim, format!("  “{}”", clean(why)))));
 
     Row::new([
-        styled(StyleRole::Dim, entry.at().map(|at| when(model, at)).unwrap_or_default()),
+        styled(StyleRole::Dim, entry.at().map_or_default(|at| when(model, at))),
         styled(role, format!("{outcome} {}", entry.outcome())),
         styled(StyleRole::Text, if has_group { entry.group_name() } else { String::new() }),
         styled(StyleRole::Dim, by(entry)),
@@ -75,7 +75,7 @@ pub(crate) fn why_empty(world: &World, span: &HistoryScope) -> (StyleRole, &'sta
 pub(crate) fn add_entries(pane: &mut Pane<'_>, model: &Model, entries: &[HistoryEntry<'_>]) {
     for entry in entries {
         let (sign, role) = symbols::timeline(entry);
-        let age = entry.at().map(|at| ago_in_words(model, at)).unwrap_or_default();
+        let age = entry.at().map_or_default(|at| ago_in_words(model, at));
         let lead = [(StyleRole::Dim, left(&age, TIME)), (role, format!("{sign} {}  ", entry.outcome()))];
         pane.line(&[&lead[..], &dotted([(StyleRole::Text, entry.describe()), (StyleRole::Dim, by(entry))])].concat());
     }

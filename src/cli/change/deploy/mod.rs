@@ -255,7 +255,7 @@ where
     let why = Hint::cause(&plan.group.name);
     let is_repeated = !has_difference && !how.dry_run && plan.deploys_file() && plan.restored_release().is_none();
     let group = plan.group.clone();
-    let failing = plan.deploy.as_ref().map(|source| source.failing.join(", ")).unwrap_or_default();
+    let failing = plan.deploy.as_ref().map_or_default(|source| source.failing.join(", "));
     Ok(match apply::show_or_apply(session, drawn, &how.apply, how.dry_run, None, how.json).await? {
         Exit::Done if how.exit_code && needs_decision => Exit::Choice,
         // A pipeline that deploys only when there is a difference must not skip an edited secret.

@@ -38,7 +38,7 @@ pub(super) fn print_plan(session: &Session, asked: &RefreshOptions, plan: &Refre
         refresh::describe(&plans)
     };
     let subject = if asked.targets.is_empty() { String::new() } else { format!(" {}", asked.targets.join(", ")) };
-    let time = Plan::describe_total(&plans, settle).map(|time| format!(" · {time}")).unwrap_or_default();
+    let time = Plan::describe_total(&plans, settle).map_or_default(|time| format!(" · {time}"));
     let mut document = Document::default();
     document.paragraph("", Tone::Strong.of(format!("Refresh{subject}: {what}")) + Tone::Quiet.of(time));
     document.gap();
@@ -217,7 +217,7 @@ fn observed_effects(progress: &Progress) -> Vec<(&'static str, String)> {
 /// Formats the result of an update that had problems, with the diagnosis and what happens next.
 pub(super) async fn ending(session: &Session, entry: &QueueEntry, result: &ChangeResult<'_>) -> Document {
     let diagnosis = entry.plan.steps.iter().find_map(|step| result.diagnosis(&step.name));
-    let mut lines = diagnosis.map(Diagnosis::lines).unwrap_or_default();
+    let mut lines = diagnosis.map_or_default(Diagnosis::lines);
     lines.extend(observed_effects(&result.progress));
     if result.outcome.verdict == Verdict::Failed && entry.plan.refresh {
         lines.extend(is_barred(session, &entry.plan).await.map(|is_barred| {

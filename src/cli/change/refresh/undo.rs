@@ -28,7 +28,7 @@ pub async fn run(cli: &CliContext, asked: &RefreshOptions) -> Result<Exit, Failu
     let targets = chosen_services(&world, &RefreshOptions { skip: Vec::new(), ..asked.clone() })?;
     let began = last_refresh(&world, |service| targets.contains(&service.id));
     let undo = began.map(|began| RefreshUndo::of(&world, began, is_chosen));
-    let (goals, remarks) = undo.map(|undo| (undo.goals, undo.remarks)).unwrap_or_default();
+    let (goals, remarks) = undo.map_or_default(|undo| (undo.goals, undo.remarks));
     let drafts = session.cluster.drafts(&goals, &run.options, &mut world, &mut run.facts).await?;
     if asked.output == Output::Text {
         text::print_undo(session, asked, began, &drafts, &remarks);

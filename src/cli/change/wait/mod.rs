@@ -435,7 +435,7 @@ async fn roll_back(
     if let Err(failure) = ended {
         failure.report(&session.out);
     }
-    let (printed, notes) = kept.lock().map(|texts| texts.clone()).unwrap_or_default();
+    let (printed, notes) = kept.lock().map_or_default(|texts| texts.clone());
     notes.lines().for_each(|note| session.out.note(note));
     Ok((serde_json::from_str(&printed).unwrap_or_default(), is_back))
 }

@@ -122,7 +122,7 @@ pub(super) fn blame_errors(
 pub(super) fn live_line(rows: &BTreeMap<ServiceId, WaitRow>) -> Text {
     let done = rows.values().filter(|row| row.outcome == WaitEnd::Done).count();
     let open = rows.values().find(|row| row.outcome == WaitEnd::Open);
-    let doing = open.map(|row| format!("{}: {}", row.name, row.status)).unwrap_or_default();
+    let doing = open.map_or_default(|row| format!("{}: {}", row.name, row.status));
     Text::from(format!("  {done} of {} done  ", rows.len())) + Tone::Quiet.of(doing)
 }
 
@@ -179,7 +179,7 @@ pub(super) async fn judge(
         }
         AwaitedStatus::Completed => (WaitEnd::Done, "no run has failed".to_owned()),
         AwaitedStatus::Works(settle) => {
-            let probe = probe.map(|probe| format!(", and probe {probe} passed")).unwrap_or_default();
+            let probe = probe.map_or_default(|probe| format!(", and probe {probe} passed"));
             (WaitEnd::Done, format!("no task has failed for {}{probe}", span(settle)))
         }
     };

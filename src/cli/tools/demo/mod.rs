@@ -98,7 +98,7 @@ fn in_process(name: &str, sim: &Arc<Sim>, read_only: bool, folder: &Path) -> Res
     let (engine, registry) = (Arc::clone(sim), Arc::clone(sim));
     let host = EngineAddress::Memory(Arc::new(move |_| connect(&engine, ServerKind::Engine(None))));
     let registries = RegistryTransport::Memory(Arc::new(move |uri| {
-        let name = uri.authority().map(ToString::to_string).unwrap_or_default();
+        let name = uri.authority().map_or_default(ToString::to_string);
         connect(&registry, ServerKind::Registry(Some(name.clone()))).map_err(|error| match error.kind() {
             std::io::ErrorKind::NotFound => RegistryConnectError::NoName(name),
             _ => RegistryConnectError::Refused(name, error.to_string()),

@@ -99,7 +99,7 @@ pub fn clusters(common: &CommonArgs) -> Result<Vec<(String, TestContext)>, Failu
     let reach = |name: &str| {
         let registry = registry_socket(folder, name);
         let registry = RegistryTransport::Memory(Arc::new(move |uri| {
-            let host = uri.authority().map(ToString::to_string).unwrap_or_default();
+            let host = uri.authority().map_or_default(ToString::to_string);
             pipe_to(&registry).map_err(|error| RegistryConnectError::Refused(host, error.to_string()))
         }));
         cluster(name, EngineAddress::Unix(engine_socket(folder, name)), registry, common.read_only, folder)

@@ -8,6 +8,7 @@ use ratatui::buffer::Buffer;
 use crate::scripts::diagnosis::demo_world::demo;
 use crate::scripts::keys::Desk;
 use crate::support::sample;
+use crate::support::terminal::blank_screen;
 
 /// Two terminal emulators that receive the same frames: one from pinnace's compact encoder, and one from ratatui's
 /// backend.
@@ -20,7 +21,7 @@ struct TwoScreens {
 
 impl TwoScreens {
     fn new((width, height): (u16, u16)) -> Self {
-        let parser = || vt100::Parser::new(height, width, 0);
+        let parser = || blank_screen(height, width);
         let last = Buffer::empty(ratatui::layout::Rect::new(0, 0, width, height));
         Self { encoder: FrameEncoder::new(ColorDepth::True), last, short: parser(), plain: parser() }
     }
@@ -38,7 +39,7 @@ impl TwoScreens {
 
     /// Panics unless both terminals look the same.
     fn assert_same(&self) {
-        let (height, width) = self.plain.screen().size();
+        let [height, width] = <[_; 2]>::from(self.plain.screen().size()).map(u16::from);
         for (row, column) in (0..height).flat_map(|row| (0..width).map(move |column| (row, column))) {
             let look = |parser: &vt100::Parser| {
                 let cell = parser.screen().cell(row, column).unwrap();

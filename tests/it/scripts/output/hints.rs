@@ -27,7 +27,7 @@ pub(crate) fn check(typed: &[&str], text: &str, cluster: Option<&str>) {
     let verb: Vec<&str> = typed.iter().copied().take(if has_subverb { 2 } else { 1 }).collect();
     for hint in text.lines().filter(|line| line.trim_start().starts_with("hint:") && !line.contains("`docker ")) {
         let pieces: Vec<&str> = hint.split('`').collect();
-        for pair in pieces[1..].chunks_exact(2).filter(|pair| pair[0].starts_with("--")) {
+        for pair in pieces[1..].as_chunks::<2>().0.iter().filter(|pair| pair[0].starts_with("--")) {
             let flag = pair[0].split([' ', '=']).next().unwrap();
             let error = check_arguments(&[&["pinnace"], &verb[..], &[flag]].concat()).err().unwrap_or_default();
             let is_lacking = error.contains(&format!("unexpected argument '{flag}'"));

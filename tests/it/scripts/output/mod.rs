@@ -159,7 +159,7 @@ impl Terminal {
 ///
 /// The emulated terminal is much wider than the commands assume, so an overlong row is not wrapped and can be detected.
 pub(super) fn screen_of(written: &str) -> String {
-    let mut parser = vt100::Parser::new(400, 400, 0);
+    let mut parser = crate::support::terminal::blank_screen(400, 400);
     parser.process(written.replace('\n', "\r\n").as_bytes());
     parser.screen().contents().lines().fold(String::new(), |screen, row| screen + row.trim_end() + "\n")
 }

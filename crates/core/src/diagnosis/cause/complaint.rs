@@ -56,7 +56,7 @@ impl<'t, 'a> Complaint<'t, 'a> {
     }
 
     pub(super) fn named_services(&self) -> Vec<&'a Service> {
-        self.words.map(|words| self.world.named_in(self.service, words)).unwrap_or_default()
+        self.words.map_or_default(|words| self.world.named_in(self.service, words))
     }
 
     /// True if the failing service's error mentions the host `name`, with or without a stack prefix, but no service in

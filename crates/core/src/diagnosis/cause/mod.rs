@@ -75,7 +75,7 @@ pub(super) fn diagnose<'a>(
     service: &'a Service,
 ) -> Option<(Diagnosis, Attribution<'a>)> {
     let root = causes(world).roots.get(&service.id);
-    let mut victims = root.map(|root| names(world, &root.victims)).unwrap_or_default();
+    let mut victims = root.map_or_default(|root| names(world, &root.victims));
     let is_wrong = world.state(&service.id).is_trouble();
     // A service's own recurring error is more informative than the fact that its clients pass the error on.
     if !is_wrong

@@ -82,7 +82,7 @@ fn crashes(world: &World, health: &Health) -> Option<Symptom> {
     }
     let is_exit = crashes.error.is_empty() || reports_exit(&crashes.error);
     let (text, brief) = if is_exit {
-        let explained = explained.map(|text| format!(": {text}")).unwrap_or_default();
+        let explained = explained.map_or_default(|text| format!(": {text}"));
         (format!("{}{explained}", crashes.describe()), crashes.brief())
     } else {
         let image = error.map_or("", |error| &error.image);

@@ -354,7 +354,7 @@ impl Trouble<'_> {
             _ => format!("The error points to {name}."),
         };
         let at = used.at.filter(|_| !matches!(used.event, DependencyEvent::Returned));
-        let when = at.map(|at| format!("That happened {}. ", self.before_the_trouble(at))).unwrap_or_default();
+        let when = at.map_or_default(|at| format!("That happened {}. ", self.before_the_trouble(at)));
         Worded::new(SuspectKind::Service, name, used.describe(), next).because(when + &link)
     }
 
@@ -383,7 +383,7 @@ impl Trouble<'_> {
     /// report `No such image` for every failed pull.
     fn image(&self, facts: &Facts, on: &str) -> Worded {
         let image = self.failures.first().map_or(self.service.image(), |task| &task.image);
-        let (name, host) = (&self.service.name, ImageRef::parse(image).map(|image| image.host).unwrap_or_default());
+        let (name, host) = (&self.service.name, ImageRef::parse(image).map_or_default(|image| image.host));
         // Without a digest, the redeploy cannot keep the same build.
         let mut flags = if image.contains('@') { Vec::new() } else { vec![Flag::Newest] };
         flags.push(Flag::SendCredentials);

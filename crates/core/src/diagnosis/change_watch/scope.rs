@@ -183,7 +183,7 @@ impl WatchedChange {
                 }
             }
         }
-        let mut others = self.group.as_ref().map(|group| neighbours(world, group, &disturbed)).unwrap_or_default();
+        let mut others = self.group.as_ref().map_or_default(|group| neighbours(world, group, &disturbed));
         others.retain(|other| !self.touched.contains_key(&other.name));
         let watched = touched.into_iter().chain(others.into_iter().take(UNTOUCHED));
         watched

@@ -270,7 +270,7 @@ mod tests {
     }
 
     fn described(line: &str) -> String {
-        read(line).map(|request| format!("{} {}", request.target, request.status)).unwrap_or_default()
+        read(line).map_or_default(|request| format!("{} {}", request.target, request.status))
     }
 
     #[test]

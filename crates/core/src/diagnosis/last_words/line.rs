@@ -229,7 +229,7 @@ fn unwrapped(fields: &LogFields) -> Option<String> {
     }
     let mut parts: Vec<&str> = fields.message().into_iter().chain(fields.error()).filter_map(told).collect();
     parts.dedup();
-    let level = fields.level().map(|(_, word)| word).unwrap_or_default();
+    let level = fields.level().map_or_default(|(_, word)| word);
     (!parts.is_empty()).then(|| format!("{level} {}", parts.join(": ")).trim().to_owned())
 }
 

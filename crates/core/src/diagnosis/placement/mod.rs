@@ -274,7 +274,7 @@ impl PlacementInput<'_> {
             // The task of a global service is assigned to its node from the start.
             let own = task.node.as_ref().and_then(|id| judged.iter().find(|judged| judged.node.id == *id));
             let computed = match own {
-                Some(judged) => judged.refusals.first().map(|first| part(first, 1)).unwrap_or_default(),
+                Some(judged) => judged.refusals.first().map_or_default(|first| part(first, 1)),
                 None => of_all(judged.iter().map(|judged| judged.refusals.first())),
             };
             match reasons.iter_mut().find(|known| known.engine == task.error && known.computed == computed) {

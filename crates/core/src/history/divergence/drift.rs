@@ -86,7 +86,7 @@ impl Drift {
 }
 
 fn dated(what: &str, at: Option<Time>) -> String {
-    at.map(|at| format!(", {what} {} {} UTC", at.date(0), &at.clock(0)[..5])).unwrap_or_default()
+    at.map_or_default(|at| format!(", {what} {} {} UTC", at.date(0), &at.clock(0)[..5]))
 }
 
 /// Compares a service's image with its pin in `in_force`. Returns `None` if they match, if no pin applies, or if an

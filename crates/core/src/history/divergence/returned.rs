@@ -42,7 +42,7 @@ impl RollbackDecision {
     /// Describes the rollback in a clause such as `ann rolled it back 5m ago: checkout fails`. `when` formats the time.
     pub fn describe(&self, when: impl FnOnce(Time) -> String) -> String {
         let by = Some(operator_name(&self.by)).filter(|by| !by.is_empty()).unwrap_or_else(|| "somebody".to_owned());
-        let when = self.at.map(|at| format!(" {}", when(at))).unwrap_or_default();
+        let when = self.at.map_or_default(|at| format!(" {}", when(at)));
         let why = if self.why.is_empty() { String::new() } else { format!(": {}", clean(&self.why)) };
         format!("{by} rolled it back{when}{why}")
     }
@@ -220,7 +220,7 @@ impl<'a> RollbackStep<'a> {
         let is_it = |other: &str| is_same_build(other, image);
         let accepts = |plan: &Plan| {
             let is_pinned = |text: &Option<String>| {
-                let doc = text.as_deref().map(pins::read).unwrap_or_default();
+                let doc = text.as_deref().map_or_default(pins::read);
                 doc.effective(&plan.group, service).is_some_and(|(_, pin)| means(pin, image))
             };
             plan.accepts

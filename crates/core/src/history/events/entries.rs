@@ -156,7 +156,7 @@ impl<'a> HistoryEntry<'a> {
             Self::Event(event) => match &event.what {
                 ExternalEventKind::Node { name, .. } => name.clone(),
                 ExternalEventKind::Registry { host, .. } => host.clone(),
-                _ => event.group().map(|group| group.name.clone()).unwrap_or_default(),
+                _ => event.group().map_or_default(|group| group.name.clone()),
             },
             Self::Gap(_) => String::new(),
         };

@@ -45,7 +45,7 @@ pub fn record(id: &ChangeId, group: &GroupKey, world: &World, sightings: &[Exter
         steps: sightings.iter().map(ExternalDeploy::unit).collect(),
         ..Plan::empty(group.clone(), PlanKind::ExternalDeploy, first.and_then(|seen| seen.at).unwrap_or_default())
     };
-    let by = first.map(|seen| Value::from(seen.by.as_str())).unwrap_or_default();
+    let by = first.map_or_default(|seen| Value::from(seen.by.as_str()));
     ChangeRecord { v: FIRST_VERSION, change: id.to_owned(), plan, extra: [("by".to_owned(), by)].into_iter().collect() }
 }
 

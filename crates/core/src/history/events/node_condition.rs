@@ -71,7 +71,7 @@ impl NodeCondition {
         };
         match &self.origin {
             ConditionOrigin::Change { at, by, why } => {
-                let at = at.map(|at| format!(" {}", ago(at))).unwrap_or_default();
+                let at = at.map_or_default(|at| format!(" {}", ago(at)));
                 let by = if by.is_empty() { String::new() } else { format!(" by {by}") };
                 let why = if why.is_empty() { String::new() } else { format!(": {}", clean(why)) };
                 format!("{label}{at}{by}{why}")

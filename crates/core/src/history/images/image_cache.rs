@@ -159,7 +159,7 @@ fn each_stay(
 
 /// True if `host` is the only node that the service's tasks can be placed on.
 fn is_bound(world: &World, service: &ServiceId, host: &str) -> bool {
-    let candidates = world.services.get(service).map(|service| world.candidates(service)).unwrap_or_default();
+    let candidates = world.services.get(service).map_or_default(|service| world.candidates(service));
     matches!(candidates.as_slice(), [node] if node.hostname == host)
 }
 

@@ -212,7 +212,7 @@ impl<'a> Order<'a> {
             if let Some(image) = entry.deploy.replaced
                 && !before.is_some_and(|before| before.may_have(image, entry.replaced_template))
             {
-                let earliest = before.map(|before| before.earliest).unwrap_or_default();
+                let earliest = before.map_or_default(|before| before.earliest);
                 self.0.push(DeployEntry::without_trace(image, entry.replaced_template, earliest, entry.deploy.at));
             }
             self.0.push(entry);

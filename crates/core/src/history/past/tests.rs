@@ -25,7 +25,7 @@ pub(crate) fn story(told: &str) -> HistorySample {
     let (mut tasks, mut events) = (Vec::new(), Vec::new());
     for (deploy, hours) in told.split(", ").zip((0..=100).rev().step_by(5)) {
         let words: Vec<&str> = deploy.split(' ').collect();
-        let image = words.iter().find(|word| word.parse::<u8>().is_ok()).map(|tag| pinned(tag)).unwrap_or_default();
+        let image = words.iter().find(|word| word.parse::<u8>().is_ok()).map_or_default(|tag| pinned(tag));
         let before = sample.service.editable_fields.clone();
         sample.kind = if words[0] == "rollback" { PlanKind::Rollback } else { PlanKind::Pin };
         match words[0] {

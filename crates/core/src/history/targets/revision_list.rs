@@ -60,7 +60,7 @@ fn rows_of(image: RollbackCandidate, all: &[Revision], past: &Past<'_>) -> Vec<R
         let (revision, is_now, is_alone) = (&all[*at], *at == 0, own.len() == 1);
         let before = past.revision_before(revision);
         let has_other_parts = !is_now && (image.is_now || all[0].has_other_parts(revision));
-        let difference = before.map(|before| clean(&before.describe_change(revision))).unwrap_or_default();
+        let difference = before.map_or_default(|before| clean(&before.describe_change(revision)));
         let other_parts = has_other_parts.then(|| all[0].part_names(revision).iter().map(|name| clean(name)).collect());
         let copy = EngineCopy::Kept(ListedRevision { id: revision.id(), difference, other_parts });
         let mut row = RollbackCandidate { is_now, copy, ..image.clone() };

@@ -131,8 +131,8 @@ impl Contracts {
     pub fn get(&self, name: &str) -> Result<Contract, Problem> {
         if let Some(own) = self.own.get(name) {
             return own.clone().map_err(|mistakes| {
-                let first = mistakes.first().map(ToString::to_string).unwrap_or_default();
-                let hint = mistakes.first().map(|mistake| mistake.hint.clone()).unwrap_or_default();
+                let first = mistakes.first().map_or_default(ToString::to_string);
+                let hint = mistakes.first().map_or_default(|mistake| mistake.hint.clone());
                 Problem::new(format!("the contract `{name}` cannot be used: {first}"), hint)
             });
         }

@@ -149,7 +149,7 @@ pub fn of_plan(plan: &Plan, world: &World, facts: &Facts) -> Option<PermanentFix
             notes,
         });
     }
-    let read = |text: &Option<String>| text.as_deref().map(pins::read).unwrap_or_default();
+    let read = |text: &Option<String>| text.as_deref().map_or_default(pins::read);
     let (doc, before) = (read(&plan.pins_after), read(&plan.pins_before));
     let parts =
         plan.image_updates().filter(|placed| plan.goes_back() && !placed.image.undoes_rollback).filter_map(|placed| {
@@ -269,7 +269,7 @@ impl<'a> FixInput<'a> {
             }
             if form == FixFormat::StackFile {
                 let head = if lines.is_empty() { "services:\n" } else { "" };
-                let image = image.map(|image| format!("\n    image: {}", scalar(image))).unwrap_or_default();
+                let image = image.map_or_default(|image| format!("\n    image: {}", scalar(image)));
                 lines.push(format!("{head}  {}:{image}{}", scalar(&member_of(service)), hotfixes::lines(&fixes)));
                 names.push(clean(&member_of(service)));
             } else {
@@ -350,7 +350,7 @@ fn scalar(text: &str) -> String {
 
 /// Returns the `docker service update` command that applies an image and hotfixes to a service.
 fn update(image: Option<&str>, fixes: &[&PartChange], service: &str) -> String {
-    let image = image.map(|image| format!("--image {} ", quoted(image))).unwrap_or_default();
+    let image = image.map_or_default(|image| format!("--image {} ", quoted(image)));
     format!("docker service update {image}{}{}", hotfixes::options(fixes), quoted(service))
 }
 

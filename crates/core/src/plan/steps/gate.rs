@@ -120,7 +120,7 @@ impl PlannedGate {
                 Some(format!("probe {probe} on each new task after the update"))
             }
             Self::Canary(Canary { tasks, release_after }) => {
-                let probe = step.probe().map(|probe| format!(", probe {probe}")).unwrap_or_default();
+                let probe = step.probe().map_or_default(|probe| format!(", probe {probe}"));
                 let then = match release_after.map(Duration::from_secs) {
                     None => "the update then waits for your decision".to_owned(),
                     Some(Duration::ZERO) => "the rest follow if the canary passes".to_owned(),

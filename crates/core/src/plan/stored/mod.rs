@@ -233,7 +233,7 @@ pub(super) fn identity(step: &Step) -> Value {
 impl From<&Step> for Unit {
     fn from(step: &Step) -> Self {
         let service = step.service();
-        let track_record = service.map(|service| service.track_record).unwrap_or_default();
+        let track_record = service.map_or_default(|service| service.track_record);
         let mut common = Self {
             kind: tag(step),
             service: step.name.clone(),
@@ -248,7 +248,7 @@ impl From<&Step> for Unit {
             edits: step.edits().to_vec(),
             rest: step.spec().map_or_else(|| UntouchedHash(String::new()), |spec| spec.rest.clone()),
             notes: StoredNotes::of(step),
-            lands: service.map(|service| service.lands.to_vec()).unwrap_or_default(),
+            lands: service.map_or_default(|service| service.lands.to_vec()),
             from_ran: track_record.ran,
             from_failed: track_record.failed,
             job: track_record.is_job,

@@ -111,7 +111,7 @@ pub(crate) fn outdated(
 ) -> Option<FindingWithoutSubject> {
     let named = named.or_else(|| facts.base_of(image));
     let (BaseStatus::Outdated { name, since, now }, _) = base_verdict(about, named, facts) else { return None };
-    let since = since.map(|at| format!(" (built {})", at.date(0))).unwrap_or_default();
+    let since = since.map_or_default(|at| format!(" (built {})", at.date(0)));
     let message =
         format!("{} is based on an older build of {name}; the latest is @{}{since}", image.short(false), now.short());
     let hint = if about.is_official(image) {

@@ -121,7 +121,7 @@ fn member_hint(input: &Inputs<'_>, task: &TaskForecast, as_before: &str) -> Stri
         }
 
         let hint = "the service seems to be a member of a database cluster: fail over first if it is the primary";
-        return Exposure::of(input.world, service).peers().next().map(|_| hint.to_owned()).unwrap_or_default();
+        return Exposure::of(input.world, service).peers().next().map_or_default(|_| hint.to_owned());
     };
     let member = member_of(service);
     let until = match task.fate {

@@ -26,7 +26,7 @@ pub(crate) fn check(
         .passed(&service.name)
         .map(|(_, stored)| &stored.spec.content.template.parts[..])
         .collect();
-    let mut old = released.first().map(|last| replaced(last, target)).unwrap_or_default();
+    let mut old = released.first().map_or_default(|last| replaced(last, target));
     // A password that appears in no release is newer than all releases, so no release replaced it.
     old.retain(|part| released.iter().any(|parts| parts.contains(part)));
 

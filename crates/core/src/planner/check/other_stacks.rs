@@ -77,7 +77,7 @@ fn name_of_data_service(input: &Inputs<'_>, after: &Service, before: Option<&Ser
         let has_data = |other: &&Service| Data::of(other).place(world, None) != DataPlace::Nowhere;
         answering.filter(|other| is_foreign(input, other)).filter(has_data).map(|other| other.name.clone()).collect()
     };
-    let rivals = Vec::from_iter(&rivals_of(after) - &before.map(rivals_of).unwrap_or_default());
+    let rivals = Vec::from_iter(&rivals_of(after) - &before.map_or_default(rivals_of));
     let message = format!(
         "takes the DNS name of {} on a shared network, so writes that are meant for one may reach the other",
         join_names(Some(&rivals).filter(|rivals| !rivals.is_empty())?, NAMED)

@@ -31,7 +31,7 @@ pub(super) fn check(input: &Inputs<'_>, draft: &Draft<'_>) -> CheckResult {
     }
     for after in results() {
         checked.findings.extend(input.world.services.get(&after.id).and_then(|before| unprobed(before, after)));
-        let own = input.world.services.get(&after.id).map(Service::port_claims).unwrap_or_default();
+        let own = input.world.services.get(&after.id).map_or_default(Service::port_claims);
         for (port, mode) in after.port_claims().into_iter().filter(|(port, mode)| own.get(port) != Some(mode)) {
             let holder = holders[&port].iter().find(|(other, held)| other.name != after.name && held.excludes(mode));
             let Some((holder, _)) = holder else { continue };

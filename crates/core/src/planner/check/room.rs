@@ -141,7 +141,7 @@ mod tests {
     fn told(service: &Service, on: &[&str], paused: &[&str], order: ReplacementOrder) -> String {
         let world = world(service, on, paused);
         let found = check(service, &service.editable_fields, order, &world, &world.loads());
-        found.map(|found| format!("{}: {}", found.severity, found.message)).unwrap_or_default()
+        found.map_or_default(|found| format!("{}: {}", found.severity, found.message))
     }
 
     #[test]

@@ -188,7 +188,7 @@ fn drifted(group: &GroupKey, in_force: &PinDoc, service: &Service, world: &World
 fn manifest_old(facts: &Facts) -> Option<Finding> {
     let Fact::Known { value: manifest, .. } = facts.versions() else { return None };
     let problem = manifest.problem.as_ref()?;
-    let of = manifest.at.map(|at| format!(" ({at})")).unwrap_or_default();
+    let of = manifest.at.map_or_default(|at| format!(" ({at})"));
     let message = format!("{problem}; using an older copy{of}");
     let hint = "check the address under [manifest] in the configuration";
     Some(Finding::new(Severity::Info, Code::ManifestOld, "the version manifest", message).hint(hint))

@@ -69,10 +69,9 @@ fn mismatch(case: &ImageCheckInput<'_>, doc: &PinDoc, service: &Service) -> Opti
     };
     let (what, has, wanted) = if let Some(wanted) = differs(&tag.postgres, &doc.postgres_version) {
         ("postgres", &tag.postgres, wanted)
-    } else if let Some(wanted) = differs(&tag.spock, &doc.spock_version) {
-        ("spock", &tag.spock, wanted)
     } else {
-        return None;
+        let wanted = differs(&tag.spock, &doc.spock_version)?;
+        ("spock", &tag.spock, wanted)
     };
     let message = format!("image tag {what} version {has} does not match spec version {wanted}");
     let manifest = case.facts.versions().known();

@@ -68,7 +68,7 @@ pub(super) fn estimate(step: &Step, service: Option<&Service>, world: &World) ->
 
     let batch = if super::runs_none(world, service) || policy.start_first { start } else { STOP + start };
 
-    let held = step.canary().and_then(|canary| canary.release_after).map(Duration::from_secs).unwrap_or_default();
+    let held = step.canary().and_then(|canary| canary.release_after).map_or_default(Duration::from_secs);
     let monitor = monitor_period(step, Some(service), world).unwrap_or(START).saturating_add(held);
     batch
         .saturating_mul(batches)

@@ -383,7 +383,7 @@ mod tests {
             world.apply(Observation::Running { of: None, tasks: vec![task] }, sample::NOW);
             let facts = sample::unanswered(&["r/web:1"]);
             let step = plan(&goal, &PlanOptions::default(), &world, &facts, sample::NOW).plan.steps.remove(0);
-            step.notes.into_iter().find(|note| note.code == "task-downtime").map(|note| note.text).unwrap_or_default()
+            step.notes.into_iter().find(|note| note.code == "task-downtime").map_or_default(|note| note.text)
         };
         // The task may have been pending for most of the ten minutes since its creation.
         assert_eq!(away(TaskState::Running, 5), "downtime: up to 10s to stop, then a pull if not cached, then startup");

@@ -8,7 +8,7 @@ use crate::swarm::Service;
 /// True if the plan moves a published port from the service `holder` to the service named `taker`. A port that `taker`
 /// already publishes does not count.
 pub(super) fn takes_port(input: &Inputs<'_>, draft: &Draft<'_>, taker: &str, holder: &Service) -> bool {
-    let own = input.world.service_named(taker).map(Service::port_claims).unwrap_or_default();
+    let own = input.world.service_named(taker).map_or_default(Service::port_claims);
     let mut claimed = draft.claimed_ports.get(taker).into_iter().flatten();
     claimed.any(|(port, _)| holder.port_claims().contains_key(port) && !own.contains_key(port))
 }

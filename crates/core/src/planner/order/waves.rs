@@ -49,7 +49,7 @@ pub(crate) fn form_waves(input: &Inputs<'_>, draft: &mut Draft<'_>) {
         return draft.sort_among(|step| Some(depths[place(step)?]));
     }
     draft.steps.sort_by_cached_key(|step| {
-        (step.stage(), place(step).map(|at| (depths[at], alone[at], takers.contains(&at))).unwrap_or_default())
+        (step.stage(), place(step).map_or_default(|at| (depths[at], alone[at], takers.contains(&at))))
     });
     for step in draft.steps.iter_mut().filter(|step| step.action.is_active()) {
         step.wave = match step.stage() {
@@ -145,9 +145,7 @@ fn goes_alone(input: &Inputs<'_>, step: &Step, service: &Service) -> bool {
 fn port_edges(input: &Inputs<'_>, draft: &Draft<'_>, parties: &[ServiceWithDependencies<'_>]) -> Vec<Edge> {
     let mut holders: BTreeMap<_, Vec<_>> = BTreeMap::new();
     for (at, party) in parties.iter().enumerate() {
-        for (port, mode) in
-            party.step.and_then(|step| input.service(step)).map(Service::port_claims).unwrap_or_default()
-        {
+        for (port, mode) in party.step.and_then(|step| input.service(step)).map_or_default(Service::port_claims) {
             holders.entry(port).or_default().push((at, mode));
         }
     }

@@ -245,7 +245,7 @@ pub fn version_numbers(entries: &[String], names: &[String]) -> BTreeMap<String,
     let numbers = |value: &str| {
         // A Debian package's version may begin with an epoch: `1:10.11.14+maria~ubu2204`.
         let value = value.split_once(':').map_or(value, |(_, rest)| rest);
-        Version::at_start(value).map(|(version, _)| version.to_string()).unwrap_or_default()
+        Version::at_start(value).map_or_default(|(version, _)| version.to_string())
     };
     let versions = entries.filter(|(name, _)| is_version_variable(name, names));
     versions.map(|(name, value)| (name.to_owned(), numbers(value))).collect()

@@ -243,7 +243,7 @@ pub enum SearchSubject {
     #[display("the base image {_0}")]
     Base(ImageRef),
     /// All images that contain a software package.
-    #[display("the package {name}{}", version.as_ref().map(|version| format!(" {version}")).unwrap_or_default())]
+    #[display("the package {name}{}", version.as_ref().map_or_default(|version| format!(" {version}")))]
     Package {
         /// The package's name, as the package manager spells it.
         name: String,

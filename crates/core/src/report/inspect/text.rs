@@ -61,20 +61,20 @@ impl InspectionInput<'_> {
     ///
     /// The last section only counts the image's files. To list the files, use [`listed`] and [`file()`].
     pub fn sections(&self, now: Time, offset: i32) -> Vec<Section> {
-        let contract = self.contract.map(|contract| format!("contract {}", contract.name)).unwrap_or_default();
+        let contract = self.contract.map_or_default(|contract| format!("contract {}", contract.name));
         let mut all = vec![section("image", self.what(now, offset)), section(contract, self.judged())];
         if let Ok(about) = self.image_info() {
             all.push(section("platforms", self.sizes(about)));
         }
         if let Ok(about) = self.shown() {
-            let on = about.platform.as_ref().map(|platform| format!(" ({platform})")).unwrap_or_default();
+            let on = about.platform.as_ref().map_or_default(|platform| format!(" ({platform})"));
             all.extend([
                 section("config", runs(about)),
                 section("labels", pairs(&about.config.labels)),
                 section("annotations", pairs(&about.annotations)),
                 section(format!("layers{on}"), layers(&about.layers)),
                 section("history", history(about, offset)),
-                section(format!("files{on}"), self.files.get(&about.manifest).map(files).unwrap_or_default()),
+                section(format!("files{on}"), self.files.get(&about.manifest).map_or_default(files)),
             ]);
         }
         all.into_iter().flatten().collect()
@@ -104,7 +104,7 @@ impl InspectionInput<'_> {
         }
         match self.shown() {
             Ok(about) => {
-                let on = about.platform.as_ref().map(|platform| format!(" for {platform}")).unwrap_or_default();
+                let on = about.platform.as_ref().map_or_default(|platform| format!(" for {platform}"));
                 let layers = counted(about.layers.len(), "layer");
                 lines.push(line("size", format!("{} in {layers}{on}", size(about.size()))));
                 lines.push(match about.created() {
@@ -144,7 +144,7 @@ impl InspectionInput<'_> {
                 vec![toned(LineTone::Good, "base", format!("{name}, up to date (@{})", digest.short()))]
             }
             BaseStatus::Outdated { name, since, now: newer } => {
-                let since = since.map(|at| format!(" since {}", moment(at, now, offset))).unwrap_or_default();
+                let since = since.map_or_default(|at| format!(" since {}", moment(at, now, offset)));
                 let state = format!("{name}, out of date{since}: the tag now points to @{}", newer.short());
                 let mut lines = vec![toned(LineTone::Warn, "base", state)];
                 if !self.shown().is_ok_and(|about| about.is_official(self.image)) {
@@ -182,7 +182,7 @@ impl InspectionInput<'_> {
             if let Some(state @ (ImageFilesState::Reading(_) | ImageFilesState::Failed(_))) =
                 self.files.get(made.manifest)
             {
-                let on = made.platform.map(ToString::to_string).unwrap_or_default();
+                let on = made.platform.map_or_default(ToString::to_string);
                 lines.extend(
                     files(state)
                         .into_iter()
@@ -298,7 +298,7 @@ fn layers(layers: &[ImageLayer]) -> Vec<LabelledLine> {
 
 fn history(about: &ImageInfo, offset: i32) -> Vec<LabelledLine> {
     let step_line = |step: &crate::image::registry::BuildStep| {
-        let when = step.created.map(|at| at.date(offset)).unwrap_or_default();
+        let when = step.created.map_or_default(|at| at.date(offset));
         let tone = if step.empty { LineTone::Quiet } else { LineTone::Plain };
         toned(tone, when, if step.by.is_empty() { "(not recorded)" } else { step.by.as_str() })
     };

@@ -85,8 +85,8 @@ fn services(world: &World, plan: &Plan, progress: &Progress, naming: Naming) -> 
             let what = match before.map(|image| apart(service.image(), &image.from.image)) {
                 Some((new, old)) if new != old => format!("{new} as a canary, and {old} in the other tasks"),
                 _ => {
-                    let settings = step.map(|(at, step)| settings(step, progress.state(*at))).unwrap_or_default();
-                    let build = step.map(|(_, step)| build_of_same_tag(step, service)).unwrap_or_default();
+                    let settings = step.map_or_default(|(at, step)| settings(step, progress.state(*at)));
+                    let build = step.map_or_default(|(_, step)| build_of_same_tag(step, service));
                     let others = if health.state.is_trouble() { other_image(world, service) } else { String::new() };
                     format!("{}{build}{settings}{}{others}", short_named(service.image()), state(health, counts_tasks))
                 }
@@ -148,7 +148,7 @@ fn build_of_same_tag(step: &Step, service: &Service) -> String {
         !image.keeps_image() && without_digest(&image.from.image) == without_digest(&image.to.image)
     };
     let digest = digest_of(service.image()).filter(|_| step.image().is_some_and(has_moved));
-    digest.map(|digest| format!("@{}", digest.short())).unwrap_or_default()
+    digest.map_or_default(|digest| format!("@{}", digest.short()))
 }
 
 /// Returns a suffix that names the settings that a step changed, since the image name alone would not show the change.

@@ -83,7 +83,7 @@ impl LabelledMember {
     }
 
     pub fn name(&self, service: &ServiceId) -> String {
-        self.cluster.iter().find(|member| member.id == *service).map(|member| clean(&member.member)).unwrap_or_default()
+        self.cluster.iter().find(|member| member.id == *service).map_or_default(|member| clean(&member.member))
     }
 
     /// Describes the result of the command in a member's `label`, for example that it exits with 1.

@@ -57,7 +57,7 @@ impl LoggedTask {
         if self.id.is_empty() {
             return self.service.clone();
         }
-        let slot = self.slot.map(|slot| format!(".{slot}")).unwrap_or_default();
+        let slot = self.slot.map_or_default(|slot| format!(".{slot}"));
         let id: String = self.id.chars().take(4).collect();
         let node = if self.node.is_empty() { String::new() } else { format!("@{}", self.node) };
         format!("{}{slot}.{id}{node}", self.service)

@@ -248,7 +248,7 @@ impl<'a> NodeLoads<'a> {
     fn resources_for(&self, node: &Node, service: &Service, own: OwnTasks) -> (u64, Vec<Shortage>) {
         let Some(offered) = &node.offer.resources else { return (u64::MAX, Vec::new()) };
         let load = self.0.get(&node.id);
-        let mut used = load.map(|load| load.reserved.clone()).unwrap_or_default();
+        let mut used = load.map_or_default(|load| load.reserved.clone());
         if let (Some(mine), OwnTasks::Leave) = (load.and_then(|load| load.services.get(&service.id)), own) {
             used.remove(&mine.reserved);
         }
@@ -424,10 +424,7 @@ mod tests {
         let tasks = [task];
         let loads = NodeLoads::new([(&other, &tasks[..])].into_iter());
         let refusal = |node: &Node, service: &Service, editable_fields| {
-            loads
-                .refusal(node, service, editable_fields, OwnTasks::Stay)
-                .map(|refusal| refusal.to_string())
-                .unwrap_or_default()
+            loads.refusal(node, service, editable_fields, OwnTasks::Stay).map_or_default(|refusal| refusal.to_string())
         };
         assert_eq!(refusal(&node, &service, &arm), "accepts no new tasks");
         node.availability = Availability::Active;

@@ -450,7 +450,7 @@ mod tests {
             let tasks =
                 [ago + ran + 1, ago].map(|ago| Task { restart_limit: limit.clone(), ..exit(&service, ran, ago) });
             let health = health(&service, &tasks);
-            (health.state, health.error.map(|error| error.text).unwrap_or_default())
+            (health.state, health.error.map_or_default(|error| error.text))
         };
         let said = "exited with code 0, and reached the limit of 1 restart";
         for (ran, ago) in [(5, 1), (5, 40), (5, 20_000), (25, 1), (25, 40)] {

@@ -100,7 +100,7 @@ pub(super) fn of_known_program(
     let is_database = product.is_none_or(|product| product.is_database);
     let starts_patroni = starts_patroni(service, image.as_ref(), config);
     // Patroni ignores the `PGDATA` that its image inherits.
-    let of_image = config.filter(|_| !starts_patroni).map(|config| image_settings(service, config)).unwrap_or_default();
+    let of_image = config.filter(|_| !starts_patroni).map_or_default(|config| image_settings(service, config));
     let setting = [&service.names.directory_settings, &of_image].into_iter().find_map(|all| in_force(product?, all));
 
     let loss = match setting {

@@ -39,7 +39,7 @@ impl<'a> Renewal<'a> {
         now: Option<&ServiceRevision>,
     ) -> Result<(), DockerError> {
         let service = spec["Name"].as_str().unwrap_or_default().to_owned();
-        let in_use = now.map(|now| ids(&now.spec)).unwrap_or_default();
+        let in_use = now.map_or_default(|now| ids(&now.spec));
         for ((path, member), resource) in
             REFERENCES.into_iter().zip([Resource::Network, Resource::Secret, Resource::Config])
         {
@@ -69,8 +69,7 @@ impl<'a> Renewal<'a> {
                         is_replaced: successor.is_some(),
                         lost_protection: request
                             .zip(successor)
-                            .map(|(request, successor)| lost_protection(request, &successor))
-                            .unwrap_or_default(),
+                            .map_or_default(|(request, successor)| lost_protection(request, &successor)),
                     });
                 }
             }

@@ -222,8 +222,7 @@ impl Docker {
             while let Some(Ok(_)) = body.frame().await {}
             let limit = resource
                 .and_then(refusals::size_limit)
-                .map(|limit| format!(", which allows at most {limit} bytes"))
-                .unwrap_or_default();
+                .map_or_default(|limit| format!(", which allows at most {limit} bytes"));
             return Ok(reply(
                 StatusCode::BAD_REQUEST,
                 &json!({ "message": format!("the content is too large for the swarm{limit}") }),
@@ -258,7 +257,7 @@ impl Docker {
         let request = build(WHAT, Method::GET, &url, Bytes::new(), &headers)?;
         let answer = if let ["distribution", image @ .., "json"] = &path[..] {
             let image = image.join("/");
-            let host = ImageRef::parse(&image).map(|image| image.host).unwrap_or_default();
+            let host = ImageRef::parse(&image).map_or_default(|image| image.host);
             let is_slow = lock(writes).slow_registries.contains(&host);
             let answer = if is_slow { None } else { self.http().call(WHAT, request, LOOKUP).await.ok() };
             let mut writes = lock(writes);

@@ -69,7 +69,7 @@ impl ReleaseContent {
                 workload: stored.workload,
                 standing: stored.standing,
                 crashed_later: false,
-                changes: earlier.map(|earlier| changes(&state(earlier), &state(&stored.spec))).unwrap_or_default(),
+                changes: earlier.map_or_default(|earlier| changes(&state(earlier), &state(&stored.spec))),
             }
         };
         self.services.iter().map(service).collect()

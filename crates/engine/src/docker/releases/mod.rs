@@ -121,7 +121,7 @@ impl ReleaseAccess {
         let place = ReleasePlace { swarm: &self.swarm, group, number };
         let switch = self.switch.as_ref().ok_or(ReleaseFault::KeyLost);
         let content = switch.and_then(|switch| ReleaseContent::open(&switch.key, place, &sealed));
-        let mut marks = self.switch.as_ref().map(|switch| switch.ledger(group).crashed).unwrap_or_default();
+        let mut marks = self.switch.as_ref().map_or_default(|switch| switch.ledger(group).crashed);
         marks.retain(|mark| mark.release == number);
         Some((number, StoredRelease { config, content, marks }))
     }

@@ -339,7 +339,7 @@ pub(crate) fn show(
         id: task.id.clone(),
         service: String::new(),
         slot: task.slot,
-        node: look.node(task).map(|node| node.hostname.clone()).unwrap_or_default(),
+        node: look.node(task).map_or_default(|node| node.hostname.clone()),
         state: task.state.to_string(),
         error: task.error.to_string(),
         since: task.state_since(),

@@ -101,7 +101,7 @@ fn row(
     match (&entry.target, is_possible) {
         (PaletteTarget::Action(action), possible) => {
             let keys = model.config.keymap.keys_for(model.focus.screen, *action);
-            let keys = keys.map(ToString::to_string).unwrap_or_default();
+            let keys = keys.map_or_default(ToString::to_string);
             pen.column(if possible.is_ok() { StyleRole::Key } else { StyleRole::KeyDim }, &keys, KEYS);
             match possible {
                 Ok(()) => pen.put(StyleRole::Dim, action.help()),
@@ -176,7 +176,7 @@ fn known(model: &Model, world: &World, target: &PaletteTarget) -> (StyleRole, St
             (StyleRole::Dim, format!("{text}  {}", clean(&cluster_state.endpoint)))
         }
         PaletteTarget::Change(group, id) => world.history(group).find(id).map_or(gone, |entry| {
-            (StyleRole::Dim, entry.ticket.labels.at.map(|at| ago_in_words(model, at)).unwrap_or_default())
+            (StyleRole::Dim, entry.ticket.labels.at.map_or_default(|at| ago_in_words(model, at)))
         }),
         PaletteTarget::Finding(finding) => (symbols::severity(finding.severity).1, finding.severity.to_string()),
     }

@@ -637,7 +637,7 @@ pub(crate) fn question(model: &Model, screen: &ChangeScreenState, order: Operato
         _ if order == OperatorCommand::RollBack && seen.returns() => "Undo this rollback?".to_owned(),
         _ if order == OperatorCommand::RollBack => "Roll back this change?".to_owned(),
         (Some(Question::Failed { unit } | Question::Superseded { unit } | Question::Stuck { unit }), _) => {
-            let unit = seen.plan.and_then(|plan| plan.steps.get(*unit)).map(Step::short_name).unwrap_or_default();
+            let unit = seen.plan.and_then(|plan| plan.steps.get(*unit)).map_or_default(Step::short_name);
             format!("Continue past {unit}?")
         }
         _ => "Continue?".to_owned(),
@@ -789,14 +789,14 @@ pub(crate) fn unit_text(model: &Model, screen: &ChangeScreenState) -> Option<Tex
             format!("next     {}", hint::text(hint, model, KeyContext::Change)),
         ]);
     }
-    let wait = step.wait.as_ref().map(ToString::to_string).unwrap_or_default();
+    let wait = step.wait.as_ref().map_or_default(ToString::to_string);
     for (name, text) in [("engine", &step.update), ("pending", &wait)] {
         if !text.is_empty() {
             lines.push(format!("{name:<8} {}", clean(text)));
         }
     }
     for (phase, began, took) in step.steps() {
-        let took = took.map(|took| format!(", {}", age(took))).unwrap_or_default();
+        let took = took.map_or_default(|took| format!(", {}", age(took)));
         lines.push(format!(
             "phase    {} at {}{took}",
             phase.label_in(planned, step.direction),

@@ -98,7 +98,7 @@ impl<'a> ChangeView<'a> {
         let screen = self.screen.at_cursor(self.model);
         let seen = shown(self.model, &screen);
         let selected = seen.as_ref().map(|seen| ChangeView::new(self.model, &screen, seen));
-        let tasks = selected.map(|selected| selected.add_selected_step(&mut pane.lines)).unwrap_or_default();
+        let tasks = selected.map_or_default(|selected| selected.add_selected_step(&mut pane.lines));
         self.add_reminders(&mut pane);
 
         let has_chart = self.charted().is_some();
@@ -174,11 +174,11 @@ impl<'a> ChangeView<'a> {
         let is_stopping = matches!(self.seen.stage, Some(ChangeStage::Running { stop: StopRequest::AfterUnit, .. }));
         if is_stopping && progress.ended.is_none() && progress.asking.is_none() {
             let key = self.model.config.keymap.keys_for(KeyContext::Change, Action::Stop);
-            let again = key.map(|key| format!("; press {key} again to detach at once")).unwrap_or_default();
+            let again = key.map_or_default(|key| format!("; press {key} again to detach at once"));
             let text = format!("The change stops after the current {}{again}.", self.noun());
             if let Some(step) = self.seen.unstoppable() {
                 let key = self.model.config.keymap.keys_for(KeyContext::Change, Action::Rollback);
-                let back = key.map(|key| format!(" Press {key} to roll back now.")).unwrap_or_default();
+                let back = key.map_or_default(|key| format!(" Press {key} to roll back now."));
                 let text = format!(
                     "Docker cannot stop partway through {}, and will replace all its tasks.{back}",
                     step.short_name()
@@ -201,7 +201,7 @@ impl<'a> ChangeView<'a> {
         let cluster_state = &self.model.clusters[self.screen.cluster];
         let since = find(&cluster_state.local_changes, &self.screen.id).map(|local| local.since);
         let waited = since.map(|since| self.model.now.since(since)).filter(|waited| waited.as_secs() > 0);
-        waited.map(|waited| format!(" {}", age(waited))).unwrap_or_default()
+        waited.map_or_default(|waited| format!(" {}", age(waited)))
     }
 
     /// Describes an unfinished change that does not run in this console: who owns the change, and what each possible

@@ -350,7 +350,7 @@ impl Screen for ChooserState {
             },
             Action::Complete => self.complete(model),
             Action::Filter => self.is_typing = true,
-            Action::Copy => copy(model, &self.chosen_image().map(clean).unwrap_or_default(), effects),
+            Action::Copy => copy(model, &self.chosen_image().map_or_default(clean), effects),
             Action::Details => return ActionOutcome::show(view::details(model, self)),
             _ if edits_line(action) => self.edit(model, |line| line.run(action)),
             _ => {

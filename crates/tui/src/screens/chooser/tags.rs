@@ -145,7 +145,7 @@ impl<'a> CoveredServices<'a> {
     /// Finds the images in `all` that failed in some other service. Images that these services have run are skipped,
     /// because their own history is better evidence.
     fn failed_elsewhere(&self, cluster: &ClusterState, all: &[TagCandidate]) -> BTreeMap<usize, String> {
-        let builds = self.runs.first().map(|image| FailedBuilds::of(&cluster.world, image)).unwrap_or_default();
+        let builds = self.runs.first().map_or_default(|image| FailedBuilds::of(&cluster.world, image));
         let is_new = |image: &TagCandidate| matches!(image.here, None | Some(ImageRunState::Moved));
         let find = |image: &TagCandidate| {
             let digest = image.digest.clone().or_else(|| cluster.facts.digest(&image.text));
@@ -228,7 +228,7 @@ impl<'a> CoveredServices<'a> {
 
         let facts = &cluster.facts;
         let running = self.runs.iter().find(|image| image.repository() == repository).zip(names);
-        let commits = running.map(|(image, tags)| CommitTags::of(image, &tags.names, facts)).unwrap_or_default();
+        let commits = running.map_or_default(|(image, tags)| CommitTags::of(image, &tags.names, facts));
         let is_local = facts.is_listed_locally(repository);
         let known = list.all.iter().filter(|image| image.here.is_some() || is_local);
         list.date_queries = Build::queries(known.map(|image| image.text.as_str()), facts);

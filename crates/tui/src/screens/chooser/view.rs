@@ -131,7 +131,7 @@ fn row(model: &Model, screen: &ChooserState, choice: &ImageChoice) -> Row {
     }
     Row::new([
         styled(StyleRole::Text, name(&screen.choices, choice, image.as_ref())),
-        styled(StyleRole::Dim, built.map(|at| age(model.now.since(at))).unwrap_or_default()),
+        styled(StyleRole::Dim, built.map_or_default(|at| age(model.now.since(at)))),
         styled(StyleRole::Dim, commit.unwrap_or_default()),
         dotted(status_cell(model, &screen.choices, choice)),
         dotted(notes),
@@ -167,7 +167,7 @@ fn status_cell(model: &Model, choices: &ImageChoices, choice: &ImageChoice) -> V
         ChoiceSource::Typed => vec![styled(StyleRole::Dim, "as typed")],
         ChoiceSource::Keyword => vec![styled(StyleRole::Accent, "follows the manifest")],
         ChoiceSource::Revision(revision) => {
-            let until = revision.last.map(|at| format!(", until {}", ago_in_words(model, at))).unwrap_or_default();
+            let until = revision.last.map_or_default(|at| format!(", until {}", ago_in_words(model, at)));
             vec![match (revision.is_now, revision.run_outcome.has_failed()) {
                 (true, true) => styled(StyleRole::Failing, "✖ runs now, failing"),
                 (true, false) => styled(StyleRole::Accent, "● runs now"),
@@ -238,8 +238,7 @@ fn checks(screen: &ChooserState, choice: &ImageChoice) -> Vec<ImageCheckItem> {
 
 fn pane<'a>(model: &'a Model, screen: &ChooserState) -> Pane<'a> {
     let chosen = screen.chosen();
-    let mut pane =
-        Pane::new(model, Title::new(chosen.map(|choice| clean(without_digest(&choice.image))).unwrap_or_default()));
+    let mut pane = Pane::new(model, Title::new(chosen.map_or_default(|choice| clean(without_digest(&choice.image)))));
     for Problem { why, hint, .. } in problems(model, screen) {
         pane.item(
             StyleRole::Warning,

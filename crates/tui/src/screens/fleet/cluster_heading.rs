@@ -53,7 +53,7 @@ fn condition(
         }
         ConnectionState::Closed => {
             let key = model.config.keymap.keys_for(KeyContext::Fleet, Action::Open);
-            let key = key.map(|key| format!("; press {key} to connect")).unwrap_or_default();
+            let key = key.map_or_default(|key| format!("; press {key} to connect"));
             Some((StyleRole::Dim, format!("not connected{key}")))
         }
         _ if !cluster_state.world.has_nodes_and_services() => {

@@ -64,7 +64,7 @@ fn switch(model: &mut Model, fleet: &mut FleetState) {
     } else if chosen != before {
         let place = |cluster| (cluster, "fleet");
         model.filters.insert(place(before), fleet.filter.typed().to_owned());
-        fleet.filter = model.filters.get(&place(chosen)).map(|text| FleetFilter::read(text)).unwrap_or_default();
+        fleet.filter = model.filters.get(&place(chosen)).map_or_default(|text| FleetFilter::read(text));
         (fleet.cursor, fleet.since, fleet.top) = (None, None, 0);
     }
     fleet.pane = FocusedPane::Services;

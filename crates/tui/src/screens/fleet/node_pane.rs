@@ -70,7 +70,7 @@ pub(super) fn spread_note(model: &Model, fleet: &FleetState) -> Option<LabelledT
     let uneven = fleet.uneven.as_ref()?;
     let key =
         model.config.keymap.keys_for(KeyContext::Fleet, Action::Redeploy).filter(|_| fleet.pane == FocusedPane::Nodes);
-    let offer = key.map(|key| format!("; press {key} to restart {}", uneven.counted())).unwrap_or_default();
+    let offer = key.map_or_default(|key| format!("; press {key} to restart {}", uneven.counted()));
     Some(LabelledText::new("spread", StyleRole::Waiting, uneven.describe() + &offer))
 }
 

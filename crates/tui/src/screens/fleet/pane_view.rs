@@ -70,7 +70,7 @@ fn group<'a>(model: &'a Model, group: &GroupKey, lines: usize) -> Pane<'a> {
     let world = model.world();
     let note = format!("{} of {}", group.kind.as_str(), counted(world.member_ids(group).len(), "service"));
     let mut pane = Pane::new(model, Title::new(clean(&group.name)).with_note(styled(StyleRole::Dim, note)));
-    let doc = world.pins(group).ok().flatten().map(pins::read).unwrap_or_default();
+    let doc = world.pins(group).ok().flatten().map_or_default(pins::read);
     let pin = |(scope, image): (&PinScope, &String)| {
         let name = scope.name();
         clean(&format!("{name} {}", if image == MANIFEST { MANIFEST.to_owned() } else { short(image) }))
@@ -96,7 +96,7 @@ fn group<'a>(model: &'a Model, group: &GroupKey, lines: usize) -> Pane<'a> {
             world.members(group).map(|service| (LastChange::of(world, service), service)).collect();
         members.sort_by_key(|(change, _)| Reverse(change.at));
         for (change, service) in members.into_iter().take(lines) {
-            let age = change.at.map(|at| ago_in_words(model, at)).unwrap_or_default();
+            let age = change.at.map_or_default(|at| ago_in_words(model, at));
             let what = dotted([(StyleRole::Text, clean(&member_of(service))), (StyleRole::Dim, change.parts)]);
             pane.line(&[styled(StyleRole::Dim, left(&age, TIME)), what].concat());
         }

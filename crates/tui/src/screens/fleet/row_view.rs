@@ -229,7 +229,7 @@ impl RowView<'_> {
             return Row::new([name, cluster, styled(StyleRole::Waiting, change)]);
         }
         if let Some((services, at)) = row.bad_deploy {
-            let when = at.map(|at| format!(", {}", ago_in_words(self.model, at))).unwrap_or_default();
+            let when = at.map_or_default(|at| format!(", {}", ago_in_words(self.model, at)));
             name.push((status.role, format!("   {services} services failing since the same deploy{when}")));
         }
         if row.open {
@@ -357,7 +357,7 @@ impl RowView<'_> {
         let Some(Explanation { brief, full, kind, at }) = &row.summary.explanation else {
             return styled(role, old);
         };
-        let age = at.map(|at| ago_in_words(self.model, at)).unwrap_or_default();
+        let age = at.map_or_default(|at| ago_in_words(self.model, at));
         let (text, age) = match width(full) {
             needed if needed + width(" · ") + width(&age) <= left => (full.clone(), age),
             needed if needed <= left => (full.clone(), String::new()),

@@ -180,7 +180,7 @@ impl HistoryState {
     /// deploy of the group `newest_of`, or else of the whole cluster.
     pub fn new(model: &Model, cluster: ClusterId, span: HistoryScope, newest_of: Option<GroupKey>) -> Self {
         let kept = filter_name(&span).and_then(|name| model.filters.get(&(cluster, name)));
-        let filter = kept.map(|text| TextFilter::read(text)).unwrap_or_default();
+        let filter = kept.map_or_default(|text| TextFilter::read(text));
         let world = &model.clusters[cluster].world;
         let newest = |entries: Vec<HistoryEntry<'_>>| {
             episodes(&entries).first().map(|episode| HistoryRow::plain(episode.entry).id())
@@ -278,7 +278,7 @@ impl Screen for HistoryState {
         match (&self.span, active.as_slice()) {
             (HistoryScope::Service(group, name), active) => {
                 let service = cluster_state.world.service_named(name);
-                let id = service.map(|service| service.id.clone()).unwrap_or_default();
+                let id = service.map_or_default(|service| service.id.clone());
                 selection = selection.with_service(cluster_state, &id, name);
                 selection.group.get_or_insert_with(|| group.clone());
                 step = active.iter().copied().find(|step| step.name == *name).or(step);

@@ -108,7 +108,7 @@ fn unfolded(model: &Model, change: &ChangeEntry) -> Vec<StyledText> {
 
 /// Builds the pane with an entry's full text, which the table row may have truncated.
 fn pane<'a>(model: &'a Model, entry: &HistoryEntry<'_>) -> Pane<'a> {
-    let when = entry.at().map(|at| ago_in_words(model, at)).unwrap_or_default();
+    let when = entry.at().map_or_default(|at| ago_in_words(model, at));
     let note = dotted([(StyleRole::Dim, when), (StyleRole::Dim, entry.by())]);
     let mut pane = Pane::new(model, Title::new(entry.group_name()).with_note(note));
     pane.paragraph(StyleRole::Text, entry.describe_at(model.offset));

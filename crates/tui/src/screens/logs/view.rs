@@ -96,7 +96,7 @@ impl<'a> LogView<'a> {
         // If only the task filter hides lines, do not show a count such as "3 of 90".
         let is_whole = shown == all || (screen.lines.task().is_some() && screen.lines.filter().is_empty());
         let count = if is_whole { counted(shown, "line") } else { format!("{shown} of {}", counted(all, "line")) };
-        let since = screen.since.as_ref().map(|(_, since)| format!(" since {since}")).unwrap_or_default();
+        let since = screen.since.as_ref().map_or_default(|(_, since)| format!(" since {since}"));
         parts.push((StyleRole::Dim, count + &since));
         if !screen.lines.filter().is_empty() {
             parts.push((StyleRole::Match, format!("only: {}", screen.lines.filter().typed())));
@@ -133,7 +133,7 @@ impl<'a> LogView<'a> {
         if task.is_stopping() {
             return Some(format!("task {name}, stopping"));
         }
-        let since = task.since.map(|at| self.time(at, is_old(at))).unwrap_or_default();
+        let since = task.since.map_or_default(|at| self.time(at, is_old(at)));
         if !task.state.is_over() {
             return Some(format!("task {name}, {} since {since}", task.state.as_str()));
         }
@@ -160,7 +160,7 @@ impl<'a> LogView<'a> {
         let (screen, all) = (self.screen, self.screen.lines.len());
         let keymap = &self.model.config.keymap;
         let key = |action, what: &str| {
-            keymap.keys_for(KeyContext::Logs, action).map(|key| format!("; press {key} to {what}")).unwrap_or_default()
+            keymap.keys_for(KeyContext::Logs, action).map_or_default(|key| format!("; press {key} to {what}"))
         };
         match (screen.lines.filter().is_empty(), screen.lines.task()) {
             _ if !screen.is_complete && all == 0 => String::new(),
@@ -183,14 +183,14 @@ impl<'a> LogView<'a> {
         let cells = self.screen.label_cells(self.room);
         pen.gap(1);
         if is_first {
-            let at = line.entry.at.map(|at| self.time(at, self.time_cells > 9)).unwrap_or_default();
+            let at = line.entry.at.map_or_default(|at| self.time(at, self.time_cells > 9));
             pen.column(StyleRole::Dim, &at, self.time_cells);
             if cells > 0 {
                 let label = self.screen.tasks.get(&line.entry.task.id);
                 let own = label.map_or(StyleRole::Dim, |label| TASKS[label.nth % TASKS.len()]);
                 let is_match = label.is_some_and(|label| find(&label.text, self.searched(), 0).is_some());
                 let role = if is_match { StyleRole::Match } else { own };
-                let name = label.map(|label| label.describe_in(self.room)).unwrap_or_default();
+                let name = label.map_or_default(|label| label.describe_in(self.room));
                 pen.column(role, &middle(&name, cells - 1), cells);
             }
             let (role, mark) = match (line.is_late, line.entry.origin) {
@@ -234,7 +234,7 @@ impl<'a> LogView<'a> {
             }
             let is_match = found.as_ref().is_some_and(|range| range.contains(&at));
             let next = text.styles().partition_point(|style| style.from as usize <= at);
-            let style = next.checked_sub(1).map(|last| self.style(text.styles()[last])).unwrap_or_default();
+            let style = next.checked_sub(1).map_or_default(|last| self.style(text.styles()[last]));
             let style = if is_red { style.patch(self.model.theme().style(StyleRole::TintRed)) } else { style };
             let change = text.styles().get(next).map_or(part.end, |style| style.from as usize);
             let edge = found.as_ref().map_or(part.end, |range| if is_match { range.end } else { range.start });

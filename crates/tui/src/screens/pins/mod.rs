@@ -210,7 +210,7 @@ impl PinsState {
         match self.table.drafts.get_mut(&self.group) {
             None if self.draft != SavedDraft::Asked => {
                 let mut text = EditedPins::open(in_force, &unedited(), &self.draft);
-                text.go_to(&service.map(|service| pins::keys_of(&self.group, service)).unwrap_or_default());
+                text.go_to(&service.map_or_default(|service| pins::keys_of(&self.group, service)));
                 self.table.drafts.insert(self.group.clone(), text);
             }
             Some(text) => {
@@ -399,7 +399,7 @@ impl Screen for PinsState {
             }
             Action::Edit => self.mode = PinsMode::Editing,
             Action::NextTrouble | Action::PreviousTrouble => next_trouble(self, action == Action::NextTrouble),
-            Action::Copy => copy(model, &self.text().map(|text| text.editor.text()).unwrap_or_default(), effects),
+            Action::Copy => copy(model, &self.text().map_or_default(|text| text.editor.text()), effects),
             Action::Details if is_table => return ActionOutcome::show(table::view::details(model, &self.table)),
             Action::Details => return ActionOutcome::show(details(model, self)),
             _ if is_table => return ActionOutcome::NotMine,

@@ -97,7 +97,7 @@ impl EditedPins {
     /// otherwise. A draft that equals `unedited` does not count as a draft.
     pub(crate) fn open(in_force: Option<&str>, unedited: &str, draft: &SavedDraft) -> Self {
         let start = Editor::new(unedited).text();
-        let doc = in_force.map(pins::read).unwrap_or_default();
+        let doc = in_force.map_or_default(pins::read);
         let (saved, at) = match draft {
             SavedDraft::Text(stored, at) => (Some(pins::restore_draft(stored, &doc)), *at),
             _ => (None, None),
@@ -125,7 +125,7 @@ impl EditedPins {
         if self.in_force_text.as_deref() == in_force {
             return false;
         }
-        let doc = in_force.map(pins::read).unwrap_or_default();
+        let doc = in_force.map_or_default(pins::read);
         self.in_force_text = in_force.map(str::to_owned);
         self.has_news = true;
         let is_new = !self.in_force.means_as(&doc);

@@ -224,7 +224,7 @@ fn add_step(pane: &mut Pane<'_>, model: &Model, screen: &PlanState, step: &Step,
             _ if from.image == to.image => vec![("image", whole(&to.image))],
             // The table already shows the new tag.
             Some(difference) => {
-                let repository = ImageRef::parse(&to.image).map(|image| clean(image.repository())).unwrap_or_default();
+                let repository = ImageRef::parse(&to.image).map_or_default(|image| clean(image.repository()));
                 let origin = (!is_origin_shown).then_some(("was", difference.from));
                 [("image", repository)].into_iter().chain(origin).collect()
             }

@@ -40,7 +40,7 @@ pub(super) fn describe(model: &Model, screen: &PlanState) -> Option<(StyleRole, 
         }
         Freshness::Incomplete => {
             let waited = worst.waits.map(|since| model.now.since(since)).filter(|waited| waited.as_secs() > 0);
-            let waited = waited.map(|waited| format!(" {}", age(waited))).unwrap_or_default();
+            let waited = waited.map_or_default(|waited| format!(" {}", age(waited)));
             Some((StyleRole::Dim, waits(worst) + &waited))
         }
         _ if screen.has_others() && screen.each().all(PlanState::is_left_out) => {

@@ -27,7 +27,7 @@ pub(super) fn view(frame: &mut Frame<'_>, model: &Model, screen: &ReleasesState)
         let release = rows[at].release;
         Row::new([
             styled(StyleRole::Text, format!("{}{}", release.number, if rows[at].runs_now { " runs now" } else { "" })),
-            styled(StyleRole::Dim, release.stored.map(|at| age(model.now.since(at))).unwrap_or_default()),
+            styled(StyleRole::Dim, release.stored.map_or_default(|at| age(model.now.since(at)))),
             styled(StyleRole::Dim, &release.by),
             styled(StyleRole::Text, rows[at].changes().join("; ")),
         ])

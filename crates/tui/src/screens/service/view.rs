@@ -63,14 +63,14 @@ fn tasks_table(model: &Model, world: &World, screen: &ServiceState, panes: &Pane
     Table::paged(columns, panes, screen.scroll, order.len(), |at| {
         let Some(task) = task_at(at) else { return Row::line(Vec::new()) };
         let follows_its_slot = at.checked_sub(1).and_then(task_at).is_some_and(|above| above.slot == task.slot);
-        let slot = task.slot.filter(|_| !follows_its_slot).map(|slot| slot.to_string()).unwrap_or_default();
+        let slot = task.slot.filter(|_| !follows_its_slot).map_or_default(|slot| slot.to_string());
         task_table::row(model, world, task, &slot, &widest.node_label(&tasks::host(world, task)))
     })
 }
 
 fn settings_table(world: &World, screen: &ServiceState, panes: &Panes) -> Table {
     let service = world.services.get(&screen.service);
-    let settings = service.map(|service| service_settings::settings(world, service)).unwrap_or_default();
+    let settings = service.map_or_default(|service| service_settings::settings(world, service));
     let columns = [Column::new("SETTING", Fit::Name), Column::new("VALUE", Fit::Rest).at_least(40)];
     Table::paged(columns, panes, screen.scroll, settings.len(), |at| match &settings[at] {
         ServiceSettingLine::Title(text) => Row::line(styled(StyleRole::Title, *text)),

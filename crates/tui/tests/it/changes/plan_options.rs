@@ -62,7 +62,7 @@ fn a_unit_at_the_end_of_the_order_says_why_it_does_not_move() {
         [("g g shift-up", "this is already the first step"), ("} } }", "this is already the last step")]
     {
         press(&mut state, keys);
-        let said = state.model.notice.take().map(|notice| notice.text).unwrap_or_default();
+        let said = state.model.notice.take().map_or_default(|notice| notice.text);
         assert!(said.ends_with(expected), "{keys}: {said}");
     }
 }

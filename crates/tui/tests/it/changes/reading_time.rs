@@ -50,7 +50,7 @@ fn a_plan_that_changed_must_be_read_again() {
     pass(&mut state, 500);
     assert_eq!(type_at(&mut state, 0, "+ a"), 0);
     let Some(OpenScreen::Plan(plan)) = state.screens.last() else { panic!("{}", text(&state)) };
-    assert!(plan.shown.plan.active().count() == 1);
+    assert_eq!(plan.shown.plan.active().count(), 1);
     pass(&mut state, 500);
     assert_eq!(type_at(&mut state, 0, "i esc a"), 1, "a look at something else does not count");
 }

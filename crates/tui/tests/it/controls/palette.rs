@@ -24,7 +24,7 @@ fn search(state: &mut State, typed: &str) -> String {
         press(state, &if c == ' ' { "space".to_owned() } else { c.to_string() });
     }
     let Some(Dialog::Palette(palette)) = &state.modal else { panic!("{:?}", state.modal) };
-    palette.chosen().map(|entry| entry.name.clone()).unwrap_or_default()
+    palette.chosen().map_or_default(|entry| entry.name.clone())
 }
 
 #[test]

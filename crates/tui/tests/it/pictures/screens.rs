@@ -286,7 +286,7 @@ fn forty_services_fit_the_first_page_where_it_matters() {
         for text in ["queue", "2 crashes in 2 min", "4.1-management", "No such image", "no suitable node"] {
             assert!(page.contains(text), "{text} at {width}x{height}\n{page}");
         }
-        assert!(state.fleet.list.rows.iter().filter(|row| row.is_trouble()).count() == 3);
+        assert_eq!(state.fleet.list.rows.iter().filter(|row| row.is_trouble()).count(), 3);
         // The remaining rows are reachable by expanding folded rows and moving down.
         press(&mut state, "home");
         while state.fleet.index() + 1 < state.fleet.list.rows.len()

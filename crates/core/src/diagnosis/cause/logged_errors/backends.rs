@@ -137,7 +137,7 @@ pub(super) fn with_lower_limit<'a>(
 pub(super) fn is_in_doubt(world: &World, client: &Service, server: &Service, error: &LoggedError) -> bool {
     let around_onset = error.oldest.before(CLIENT_FOLLOWS)..=error.oldest.after(SAME_ONSET);
     let complains = |other: &Service| {
-        let named = world.recurring_error(&other.id).map(|own| world.named_in(other, &own.words)).unwrap_or_default();
+        let named = world.recurring_error(&other.id).map_or_default(|own| world.named_in(other, &own.words));
         other.id != client.id && named.iter().any(|named| named.id == server.id)
     };
     world.timeline(server).restart().is_some_and(|at| around_onset.contains(&at))

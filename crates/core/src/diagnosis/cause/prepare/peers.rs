@@ -17,7 +17,7 @@ pub(in crate::diagnosis::cause) fn peer<'a>(
 ) -> PeerFacts {
     let Complaint { world, began, last_failure, own_deploy, crashes, .. } = *complaint;
     let mut between = used.through.iter().map(|name| Trouble::of(world, world.service_named(name)?));
-    let survivors = crashes.map(Trouble::survivors).unwrap_or_default();
+    let survivors = crashes.map_or_default(Trouble::survivors);
     PeerFacts {
         began,
         last_failure,

@@ -78,7 +78,7 @@ impl Describe for NodeStep {
         let Some(edit) = self.edits.first().filter(|edit| edit.path != WHOLE_NODE) else {
             return Values { from: "in the swarm".to_owned(), to: "removed".to_owned() };
         };
-        let text = |value: &Option<Value>| value.as_ref().and_then(Value::as_str).map(clean).unwrap_or_default();
+        let text = |value: &Option<Value>| value.as_ref().and_then(Value::as_str).map_or_default(clean);
         Values { from: text(&edit.before), to: text(&edit.after) }
     }
 

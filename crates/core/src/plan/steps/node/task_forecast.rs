@@ -158,7 +158,7 @@ impl TaskForecast {
     /// Explains the outcome, and mentions if the replacement task runs a different spec.
     fn reason(&self) -> String {
         let changed = self.returns_with.as_ref().map(|image| {
-            let digest = digest_of(image).map(|digest| format!("@{}", &digest.short()[..4])).unwrap_or_default();
+            let digest = digest_of(image).map_or_default(|digest| format!("@{}", &digest.short()[..4]));
             format!("its replacement runs the service's current spec, {}{digest}", short(image))
         });
         let parts = [Some(self.why.clone()).filter(|why| !why.is_empty()), changed];

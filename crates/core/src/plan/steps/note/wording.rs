@@ -69,7 +69,7 @@ impl Note {
             Self::StartFirst => "old tasks stop after new ones are running".into(),
             Self::TaskDowntime { stop, pull_bytes, last_start, is_only_task } => {
                 let of = if *is_only_task { "" } else { " per task" };
-                let took = last_start.map(|took| format!(" ({} last time)", age(took))).unwrap_or_default();
+                let took = last_start.map_or_default(|took| format!(" ({} last time)", age(took)));
                 format!("downtime{of}: up to {} to stop, then {}, then startup{took}", age(*stop), pull(*pull_bytes))
             }
             Self::StartsAfterPull { pull_bytes } => format!("starts after {}", pull(*pull_bytes)),
@@ -161,7 +161,7 @@ impl Note {
             }
             Self::RestoresSpec => "if the update fails, pinnace restores the current spec".into(),
             Self::RollsBackTo { image, doubt, service, reruns_job } => {
-                let digest = digest_of(image).map(|digest| format!("@{}", digest.short())).unwrap_or_default();
+                let digest = digest_of(image).map_or_default(|digest| format!("@{}", digest.short()));
                 let doubt = match doubt {
                     Some(TargetDoubt::Failed) => format!(", which failed in {service}"),
                     Some(TargetDoubt::NotKnownToRun) => format!(", not known to have run in {service}"),

@@ -55,7 +55,7 @@ pub(super) fn explain(
             draft.findings.extend(doubts(input, proposed, restored.choice.number));
         }
         draft.findings.extend(newer_data(input, service));
-        let host = ImageRef::parse(service.image()).map(|image| image.host).unwrap_or_default();
+        let host = ImageRef::parse(service.image()).map_or_default(|image| image.host);
         if restored.without_login.contains(&service.name) {
             let message =
                 format!("the image needs registry credentials for {host}, and releases do not store credentials");
@@ -104,7 +104,7 @@ fn doubts(input: &Inputs<'_>, proposed: &ProposedService, number: u64) -> Vec<Fi
     let releases = input.world.releases(input.group);
     let present = releases.present(&service.name).map_or(&[][..], |spec| &spec.content.template.parts);
     let now = input.world.services.get(&service.id);
-    let revisions = now.map(|now| history::revisions(input.world, now)).unwrap_or_default();
+    let revisions = now.map_or_default(|now| history::revisions(input.world, now));
     let way =
         revisions.iter().find(|revision| revision.source == CandidateSource::Release(number)).map(RollbackTarget::from);
     let target = &proposed.content.template.parts;

@@ -73,7 +73,7 @@ pub(crate) fn restore_settings(input: &Inputs<'_>, draft: &mut Draft<'_>, servic
     let is_left_to_scheduler = |path: &str| rewrite.is_scheduled && path == MODE;
     for setting in rewrite.settings.iter().filter(|setting| !is_left_to_scheduler(&setting.path)) {
         if setting.path == PORTS {
-            let ports = setting.before.as_ref().map(PublishedPort::of_endpoint).unwrap_or_default();
+            let ports = setting.before.as_ref().map_or_default(PublishedPort::of_endpoint);
             draft.claimed_ports.insert(service.name.clone(), PublishedPort::claims(&ports));
         }
         if !can_restore(service, step, setting) {

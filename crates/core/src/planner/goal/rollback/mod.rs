@@ -486,7 +486,7 @@ pub(crate) fn check_provenance(input: &Inputs<'_>, draft: &mut Draft<'_>, servic
         && !(present.same_repository(image) || present.is_id() || image.is_id())
     {
         let (to, from) = (image.repository(), present.repository());
-        let by = by().map(|by| format!(" (known from {by})")).unwrap_or_default();
+        let by = by().map_or_default(|by| format!(" (known from {by})"));
         let message = format!("rolls back to a different repository: {to} instead of {from}{by}");
         let hint =
             "check that this is the right repository: " + Command::Inspect(image.text.clone()).shows("the image");

@@ -58,5 +58,5 @@ fn whole_change<'a>(input: &Inputs<'a>, ways: &[(Service, RollbackTarget)]) -> O
 }
 
 fn read(text: Option<&String>) -> PinDoc {
-    text.map(|text| pins::read(text)).unwrap_or_default()
+    text.map_or_default(|text| pins::read(text))
 }

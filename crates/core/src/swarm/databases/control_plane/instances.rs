@@ -267,7 +267,7 @@ mod tests {
         ];
         for (text, troubles, replicating) in cases {
             let managed = read(text, captured!("hosts-healthy"));
-            let trouble = |instance| managed.trouble(instance, |_| false).map(|one| one.describe()).unwrap_or_default();
+            let trouble = |instance| managed.trouble(instance, |_| false).map_or_default(|one| one.describe());
             assert_eq!(managed.instances.iter().map(trouble).collect::<Vec<_>>(), troubles);
             assert_eq!(managed.replicating().len(), replicating, "{troubles:?}");
             assert!(managed.instances.iter().all(|instance| managed.trouble(instance, |_| true).is_none()));

@@ -90,7 +90,7 @@ pub struct ControlPlaneResponses<'a> {
 }
 
 fn text(value: &Value) -> String {
-    value.as_str().map(clean).unwrap_or_default()
+    value.as_str().map_or_default(clean)
 }
 
 /// True if `image` matches a pin in a database's spec. A pin without a digest matches any digest.

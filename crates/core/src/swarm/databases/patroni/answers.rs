@@ -186,7 +186,7 @@ fn cluster(peers: &[&MemberEvidence]) -> PatroniCluster {
     let is_synchronous = is_on(&shared.config["synchronous_mode"]) && !is_standby;
     let newest_line = lines().max_by_key(|line| line.at).filter(|_| !has_answered);
     PatroniCluster {
-        scope: replies().find_map(PatroniReply::scope).map(clean).unwrap_or_default(),
+        scope: replies().find_map(PatroniReply::scope).map_or_default(clean),
         db_node: peers.iter().find_map(|seen| seen.service.db_node.clone()),
         has_answered,
         is_leaderless: !has_leader && (!listed.is_empty() || lines().any(|line| line.leads.is_none())),

@@ -235,6 +235,6 @@ impl Member {
             None if self.state == MemberState::Unknown => "",
             None => ", streaming state unknown",
         };
-        format!("{role}{stream}{}", self.lag.map(|lag| format!(", lag {}", size(lag))).unwrap_or_default())
+        format!("{role}{stream}{}", self.lag.map_or_default(|lag| format!(", lag {}", size(lag))))
     }
 }

@@ -29,7 +29,7 @@ fn place(image: &str, declared: &str, spec: &str) -> DataPlace {
         data_directories: variables.map(|(name, path)| (name.into(), path.into())).collect(),
         ..ImageConfig::default()
     };
-    Data::of(&service).place(&World::default(), Some(&config).filter(|_| declared != "?"))
+    Data::of(&service).place(&World::default(), (declared != "?").then_some(&config))
 }
 
 fn loss(image: &str, declared: &str, spec: &str) -> String {

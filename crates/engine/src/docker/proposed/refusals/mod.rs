@@ -27,7 +27,7 @@ use crate::docker::spec_parts::NETWORKS;
 /// A problem that the current spec (`now`) also has is ignored, because the engine has evidently accepted it.
 pub(super) fn of_service(spec: &Value, now: Option<&ServiceRevision>, networks: &Networks) -> Vec<(String, Problem)> {
     let name = spec["Name"].as_str().unwrap_or_default();
-    let accepted = now.map(|now| of_spec(&now.spec, networks)).unwrap_or_default();
+    let accepted = now.map_or_default(|now| of_spec(&now.spec, networks));
     let refusals = of_spec(spec, networks).into_iter().filter(|refusal| !accepted.contains(refusal));
     refusals.map(|refusal| (name.to_owned(), refusal)).collect()
 }

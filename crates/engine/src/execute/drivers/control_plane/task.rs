@@ -95,7 +95,7 @@ impl ControlPlaneTaskWatch<'_> {
             Some(status) if !is_open(&log["task_status"]) && status != "unknown" => {
                 let error = self.api.error(&self.request.database, &self.id).await;
                 let at = error.as_ref().and_then(|error| self.step_in(error)).unwrap_or(self.current);
-                let cause = error.map(|error| format!(": {}", task_cause(&error))).unwrap_or_default();
+                let cause = error.map_or_default(|error| format!(": {}", task_cause(&error)));
                 let end = if status == "canceled" { "was cancelled" } else { "failed" };
                 let hint = Hint::cause(&run.name_of(at));
                 self.state = ControlPlaneTaskState::Failed(

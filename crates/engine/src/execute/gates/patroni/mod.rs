@@ -116,7 +116,7 @@ impl PatroniGate {
             Ok(survey) => survey,
             Err(fault) => return Ok(Err(fault.why())),
         };
-        let mut cluster = survey.find(&self.rule.service).map(|(cluster, _)| cluster.clone()).unwrap_or_default();
+        let mut cluster = survey.find(&self.rule.service).map_or_default(|(cluster, _)| cluster.clone());
         for member in &mut cluster.members {
             let is_noted = |concern: fn(ServiceId) -> ChangeRisk| {
                 member.service.clone().is_some_and(|id| run.progress.answered.contains(&concern(id)))

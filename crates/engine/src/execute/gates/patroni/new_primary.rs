@@ -86,7 +86,7 @@ impl PatroniGate {
         }
         if let NewPrimaryState::Watched(promotion) = &mut self.new_primary.state {
             let service = promotion.service.clone();
-            let member = cluster.member(&service).map(|member| member.title.clone()).unwrap_or_default();
+            let member = cluster.member(&service).map_or_default(|member| member.title.clone());
             match promotion.check(cluster, run.now()) {
                 PromotionCheck::Watching => {
                     return Ok(Some(GateVerdict::Wait(GateWait::NewPrimary { member, time: NEW_PRIMARY })));

@@ -227,7 +227,7 @@ impl<'a> ChangeView<'a> {
     /// Reports that another tool has edited the service of step `at`, and what the service runs now.
     pub(crate) fn edited_since(&self, at: usize, lines: &mut Vec<Line<'static>>) {
         let Some(step) = self.unit_of(at) else { return };
-        let now = self.present(step).map(|now| format!(": {now}")).unwrap_or_default();
+        let now = self.present(step).map_or_default(|now| format!(": {now}"));
         let text = format!("Another tool has since changed {}{now}.", clean(&step.name));
         self.say(StyleRole::Waiting, &text, lines);
     }

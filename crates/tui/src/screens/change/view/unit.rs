@@ -125,7 +125,7 @@ impl ChangeView<'_> {
         let most = if self.model.size.height < 30 { 4 } else { 10 };
         for entry in entries.iter().skip(entries.len().saturating_sub(most)) {
             let mut pen = self.pen();
-            let clock = entry.at.map(|at| at.clock(self.model.offset)).unwrap_or_default();
+            let clock = entry.at.map_or_default(|at| at.clock(self.model.offset));
             pen.column(StyleRole::Dim, &clock, 9);
             let mark = if entry.origin == LogOrigin::Out { "  " } else { "! " };
             pen.put(StyleRole::Waiting, mark).put(StyleRole::Text, entry.text.as_str());
@@ -141,7 +141,7 @@ impl ChangeView<'_> {
             text if text.is_empty() => format!("update {}", update.state),
             text => text,
         });
-        let update = update.map(|text| format!(" · Docker: {text}")).unwrap_or_default();
+        let update = update.map_or_default(|text| format!(" · Docker: {text}"));
         let tasks = world.health(&service.id).map(|health| format!(" · {}/{} running", health.fresh, health.desired));
         Some(format!("now on {}{update}{}", image_at(service.image()), tasks.unwrap_or_default()))
     }
@@ -192,7 +192,7 @@ impl ChangeView<'_> {
     fn task(&self, task: &TaskLine, marks: TaskWords) -> Line<'static> {
         let mut pen = self.pen();
         let widest = &self.model.clusters[self.screen.cluster].widest;
-        let slot = task.slot.map(|slot| format!("slot {slot}")).unwrap_or_default();
+        let slot = task.slot.map_or_default(|slot| format!("slot {slot}"));
         let service = clean(&task.service);
         let text = if task.fresh { StyleRole::Text } else { StyleRole::Dim };
         let mark = if task.fresh { marks.target } else { marks.other };

@@ -150,7 +150,7 @@ fn row(model: &Model, table: &PinTable, row: &PinRow, newest: NewestPlace) -> Ro
         .filter(|check| table.is_edited(row) || check.role != StyleRole::Ok);
     let offer = table.offer(row);
     let doc = table.drafts.get(&row.group).map(|text| &text.doc);
-    let in_spec = table.drafts.get(&row.group).map(|text| text.in_spec(world, &row.group)).unwrap_or_default();
+    let in_spec = table.drafts.get(&row.group).map_or_default(|text| text.in_spec(world, &row.group));
     let shows_pin = table.is_edited(row) || !is_refresh;
     let pin = match doc.and_then(|doc| row.own_pin(doc)).filter(|_| shows_pin) {
         Some(pin) => {
@@ -167,7 +167,7 @@ fn row(model: &Model, table: &PinTable, row: &PinRow, newest: NewestPlace) -> Ro
             vec![(StyleRole::Text, short_beside(pin, row.members(world).next())), (StyleRole::Dim, IN_SPEC.to_owned())]
         }
         None if shows_pin && row.pin(&in_spec).is_some() => styled(StyleRole::Dim, "inherited"),
-        None => offer.filter(|_| is_refresh).map(|offer| styled(StyleRole::Dim, name_of(offer))).unwrap_or_default(),
+        None => offer.filter(|_| is_refresh).map_or_default(|offer| styled(StyleRole::Dim, name_of(offer))),
     };
     let (sign, brief) = check.map(|check| (styled(check.role, check.sign), styled(check.role, check.brief))).unzip();
     let remark =
@@ -266,7 +266,7 @@ fn pane<'a>(model: &'a Model, table: &PinTable) -> Pane<'a> {
     let world = &model.clusters[table.cluster].world;
     let text = table.drafts.get(&row.group);
     let image = row.image(text.map_or(&PinDoc::default(), |text| &text.doc), world);
-    let repository = image.map(|image| clean(image.repository())).unwrap_or_default();
+    let repository = image.map_or_default(|image| clean(image.repository()));
     let title =
         Title::new(format!("{} {}", row.name, row.host).trim_end()).with_note(styled(StyleRole::Dim, repository));
     let mut pane = Pane::new(model, title);
@@ -331,7 +331,7 @@ fn about(model: &Model, table: &PinTable, row: &PinRow) -> Vec<LabelledText> {
     let mut facts = vec![LabelledText::new("runs", StyleRole::Text, tags.join(", ") + &build.unwrap_or_default())];
 
     let text = table.drafts.get(&row.group);
-    let in_spec = text.map(|text| text.in_spec(world, &row.group)).unwrap_or_default();
+    let in_spec = text.map_or_default(|text| text.in_spec(world, &row.group));
     let spec_pin = row.pin(&in_spec);
     match text.and_then(|text| row.pin(&text.doc).filter(|_| row.own_pin(&text.doc).is_none())) {
         Some((level, image)) => {
@@ -340,7 +340,7 @@ fn about(model: &Model, table: &PinTable, row: &PinRow) -> Vec<LabelledText> {
         }
         None if spec_pin.is_some() || table.is_edited(row) => {}
         None if text.is_some_and(|text| row.pin(&text.doc).is_none()) && model.focus.screen == KeyContext::Pins => {
-            let how = key(Action::Edit).map(|key| format!("; press {key} to set one")).unwrap_or_default();
+            let how = key(Action::Edit).map_or_default(|key| format!("; press {key} to set one"));
             facts.push(LabelledText::new(
                 "pin",
                 StyleRole::Dim,
@@ -394,7 +394,7 @@ fn consequences(cluster: &ClusterState, row: &PinRow, text: &EditedPins) -> Vec<
     let doc = &text.doc;
     let ClusterState { world, facts, .. } = cluster;
     let Some(service) = row.members(world).next() else { return Vec::new() };
-    let in_force = world.pins(&row.group).ok().flatten().map(pins::read).unwrap_or_default();
+    let in_force = world.pins(&row.group).ok().flatten().map_or_default(pins::read);
     let in_force = with_cleared_spec_pins(world, &row.group, in_force, doc, &text.named);
     let found = effective(&row.group, doc, &in_force, service, world, facts);
     let mut lines = Vec::new();
