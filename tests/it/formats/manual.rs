@@ -154,8 +154,10 @@ fn each_link_leads_to_a_file_and_a_heading() {
 
 #[test]
 fn each_command_and_flag_of_the_manual_exists() {
-    // Flags of Docker, the benchmark and MySQL, which the manual mentions without their command.
-    const FOREIGN: [&str; 7] = [
+    // Flags of Docker, the benchmark, MySQL and Redis, which the manual mentions without their command.
+    const FOREIGN: [&str; 9] = [
+        "--force",
+        "--appendonly",
         "--resolve-image",
         "--with-registry-auth",
         "--secret-add",

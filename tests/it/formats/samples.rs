@@ -360,6 +360,15 @@ fn an_instance_of_pgedge_keeps_its_gates() {
 }
 
 #[test]
+fn an_update_keeps_the_node_that_it_stays_on() {
+    let written = config(include_str!("../../compatibility/journal/v12/stay.json"));
+    let record: ChangeRecord = serde_json::from_value(written.data.clone()).unwrap();
+    assert!(keeps(&written.data, &serde_json::to_value(&record).unwrap()) && !is_newer(&record));
+    assert_eq!((record.v, identity(&record.plan)), (12, record.plan.id.clone()));
+    assert_eq!(record.plan.steps[0].stay().unwrap().host, "node-2");
+}
+
+#[test]
 fn an_update_keeps_its_backup_and_its_versions() {
     let written = config(include_str!("../../compatibility/journal/v11/backup.json"));
     let record: ChangeRecord = serde_json::from_value(written.data.clone()).unwrap();

@@ -2,7 +2,7 @@
 
 use std::path::{Component, Path};
 
-use super::{TaskPair, hash};
+use super::hash;
 use crate::reference::product::directory_setting;
 
 /// The system's folders for devices, sockets, logs and caches, and the files that give a container the host's time zone.
@@ -122,6 +122,15 @@ impl DataHostName {
         }
         Self::Fixed(hash([program, "@", host].into_iter().flat_map(str::bytes)))
     }
+}
+
+/// Two tasks of one service that run at the same time.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum TaskPair {
+    /// Two tasks in different slots.
+    Replicas,
+    /// A task and its replacement, in the same slot.
+    OldAndNew,
 }
 
 /// True if the engine expands the templates in `text`, such as `{{.Task.Slot}}`, differently for the two tasks.

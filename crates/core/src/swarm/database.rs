@@ -3,20 +3,11 @@
 //!
 //! All other code relies on this module for both questions. Start at `Database::of`.
 
-use super::container_paths::{Mount, is_beside_data};
+use super::container_paths::{Mount, TaskPair, is_beside_data};
 use super::{Clustering, ROLE, Service, is_postgres, member_of};
 use crate::reference::ImageRef;
 use crate::reference::product::Product;
 use crate::text::{Problem, clean};
-
-/// Two tasks of one service that run at the same time.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum TaskPair {
-    /// Two tasks in different slots.
-    Replicas,
-    /// A task and its replacement, in the same slot.
-    OldAndNew,
-}
 
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Database<'a> {

@@ -63,9 +63,9 @@ pub use api_enums::{Availability, FailureAction, NodeState, RestartCondition, Ro
 pub(crate) use checkup::CheckFault;
 pub use checkup::Checkup;
 pub use comparison::{CanaryComparison, ComparisonQuery, LogCount, Side, describe_spread};
-pub use container_paths::{Mount, MountKind};
+pub use container_paths::{Mount, MountKind, TaskPair};
+pub use database::shared_database;
 pub(crate) use database::{Database, MemberRole};
-pub use database::{TaskPair, shared_database};
 pub use databases::control_plane::settings::ControlPlaneSettings;
 pub use editable_fields::{
     AVAILABILITY, CONSTRAINTS, CPU_LIMIT, FORCE, IMAGE, MEMORY_LIMIT, MODE, PLACEMENT, PLATFORMS, REPLICAS,

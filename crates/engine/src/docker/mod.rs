@@ -19,7 +19,7 @@
 //!   into the types of `pinnace_core`. `service_events` reads the past events that a manager still has.
 //! - Time: `clock_offset` and `node_clocks` estimate how far the swarm's clocks are from this machine's.
 //! - Updating: `service_update` and `node_update` post specs, which `splice` edits. `restore` builds the spec for a
-//!   rollback, `rollback_pace` adds temporary update policies, and `stay` a temporary constraint.
+//!   rollback, `rollback_pace` adds temporary update policies, and `stay` and `stay_update` a temporary constraint.
 //! - Comparing specs: `spec_fields`, `spec_parts`, `spec_changes` and `stored_form`. `shown_settings` lists settings
 //!   whose values cannot be secret, and `amounts` formats resource limits and reservations.
 //! - Deploying: `proposed` works out what a stack file, a release or a hotfix would change, and `releases` stores the
@@ -76,6 +76,7 @@ mod spec_parts;
 mod specs_in_use;
 mod splice;
 mod stay;
+mod stay_update;
 mod stored_form;
 mod task_addresses;
 mod task_health;

@@ -13,10 +13,6 @@ use pinnace_core::swarm::PLACEMENT;
 use pinnace_core::swarm::id::NodeId;
 use serde_json::{Value, json};
 
-use super::client::Docker;
-use super::error::DockerError;
-use super::service_update::{ServiceRevision, UpdateCredentials};
-use super::spec_parts::set;
 use super::splice::{self, SpliceError};
 
 /// The start of the marker. Its value is `NODE.INDEX`, followed by [`ALONE`] where that applies.
@@ -29,7 +25,7 @@ const ALONE: &str = ".alone";
 pub(super) struct TemporaryConstraint {
     pub node: NodeId,
     /// The service's version index when the constraint was added.
-    index: u64,
+    pub index: u64,
 }
 
 impl TemporaryConstraint {
@@ -58,12 +54,11 @@ impl TemporaryConstraint {
 
     /// Removes the constraint from a service spec, and returns it.
     pub(super) fn take_from_spec(spec: &mut Value) -> Option<Self> {
-        let placement =
-            spec.get("TaskTemplate")?.get("Placement").filter(|placement| placement["Constraints"].is_array());
-        let mut placement = placement.cloned();
-        let found = Self::take(&mut placement)?;
-        set(spec, PLACEMENT, placement);
-        Some(found)
+        let template = spec.get_mut("TaskTemplate")?.as_object_mut()?;
+        let mut placement = template.remove("Placement");
+        let found = Self::take(&mut placement);
+        template.extend(placement.map(|placement| ("Placement".to_owned(), placement)));
+        found
     }
 
     /// Returns the JSON text of a spec without the constraint, and the constraint if the spec had one.
@@ -109,34 +104,6 @@ impl Stays {
     /// True if the next write is the one that adds the constraint.
     pub(super) fn is_new(&self) -> bool {
         self.next.is_some() && self.next != self.present
-    }
-}
-
-impl ServiceRevision {
-    /// Makes the writes that are based on this revision keep the service on `node`, or free the service if `node` is
-    /// `None`. Without this call, they leave a temporary constraint as it is.
-    #[must_use]
-    pub(crate) fn staying_on(mut self, node: Option<&NodeId>) -> Self {
-        let present = self.stays.present.clone().filter(|present| Some(&present.node) == node);
-        let new = node.map(|node| TemporaryConstraint { node: node.clone(), index: self.index() });
-        self.stays.next = present.or(new);
-        self.service.stays_on = node.cloned();
-        self
-    }
-
-    /// True if the spec has the temporary constraint, or if `docker service rollback` would bring back nothing else.
-    pub(crate) fn has_trace_of_stay(&self) -> bool {
-        let is_only_difference = || self.previous_spec().is_some_and(|previous| previous == self.spec);
-        self.stays.present.is_some() || (self.stays.previous.is_some() && is_only_difference())
-    }
-}
-
-impl Docker {
-    /// Posts the spec without the temporary constraint. This replaces no task that runs the spec.
-    pub(crate) async fn end_stay(&self, now: ServiceRevision) -> Result<(), DockerError> {
-        let what = format!("removing the temporary constraint of {}", now.service.name);
-        let now = now.staying_on(None);
-        self.post_body(&what, &now, now.raw.clone(), &UpdateCredentials::Stored, "").await.map(drop)
     }
 }
 

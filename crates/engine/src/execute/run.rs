@@ -343,6 +343,13 @@ impl ChangeRun {
         Ok(())
     }
 
+    /// Writes a step's next update request to the ticket, without reporting the step's state a second time.
+    pub(super) async fn announce_again(&mut self, post: UpdateIntent) -> Result<(), LeaseLost> {
+        self.write(move |labels| labels.post = Some(post)).await?;
+        self.emit(ChangeEventKind::Announced { unit: post.unit, index: post.index });
+        Ok(())
+    }
+
     /// Sets the state of several steps in a single ticket write.
     pub(super) async fn mark_all(&mut self, units: &[usize], state: StepState) -> Result<(), LeaseLost> {
         let marked = units.to_vec();

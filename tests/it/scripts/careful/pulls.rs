@@ -2,7 +2,8 @@
 
 use super::*;
 
-const DATABASE: &str = "spec.TaskTemplate.ContainerSpec.Env = ['PGDATA=/data']\n";
+const DATABASE: &str =
+    "spec.TaskTemplate.ContainerSpec.Env = ['PGDATA=/data']\nlabels = { 'pinnace.data' = 'disposable' }\n";
 
 fn is_job(call: &Call) -> bool {
     call.path.ends_with("/services/create")

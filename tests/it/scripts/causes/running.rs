@@ -57,7 +57,7 @@ async fn one_key_moves_a_database_back_to_its_data() {
     let host = async || operator.run(&["top", REDIS, "--json"]).await.json()["services"][0]["tasks"][0]["node"].clone();
     let home = host().await;
     for action in ["drain", "activate"] {
-        operator.run(&["node", action, home.as_str().unwrap(), "--ack"]).await.exit(0);
+        operator.run(&["node", action, home.as_str().unwrap(), "--ack=data-stays:shop_redis"]).await.exit(0);
     }
     pass(60).await;
     assert_ne!(host().await, home);
@@ -69,6 +69,8 @@ async fn one_key_moves_a_database_back_to_its_data() {
     desk.press("enter");
     desk.wait("the warning", 10, |text| text.contains("returns to its older data") && text.contains("preview")).await;
     desk.press("w a");
+    desk.type_in(REDIS);
+    desk.press("enter");
     desk.wait("the outcome", 120, |text| text.contains("Done.")).await;
     assert_eq!(host().await, home);
     assert_eq!(operator.run(&["status", REDIS, "--json"]).await.json()["services"][0]["concerns"], Value::Null);
@@ -119,7 +121,8 @@ async fn a_new_service_in_the_stack_is_a_recent_change() {
 async fn any_single_replica_that_has_left_its_volume_is_marked() {
     let of_stack = json!({ "Labels": { "com.docker.stack.namespace": "shop" } });
     let volume = json!({ "Type": "volume", "Source": "shop_data", "Target": "/data", "VolumeOptions": of_stack });
-    for (mount, state) in [(volume, "moved"), (json!({ "Type": "bind", "Source": "/tmp", "Target": "/data" }), "ok")] {
+    let bind = |target: &str| json!({ "Type": "bind", "Source": "/tmp", "Target": target });
+    for (mount, state) in [(volume, "moved"), (bind("/data"), "moved"), (bind("/var/cache/app"), "ok")] {
         let mut incident = Incident::of(SHOP);
         incident.edit_container("shop_docs", &json!({ "Mounts": [mount] }));
         pass(3600).await;

@@ -198,7 +198,7 @@ async fn a_database_never_has_two_servers() {
             }
         }
     });
-    let start = operator.run(&["scale", "ledger=1", "--ack"]).await.exit(0);
+    let start = operator.run(&["scale", "ledger=1", "--ack=data-stays:ledger"]).await.exit(0);
     watch.abort();
     assert!(start.out.contains("waiting for the old task on"), "{}", start.out);
     assert_eq!(most.load(Ordering::SeqCst), 1);

@@ -98,3 +98,17 @@ async fn an_older_major_version_does_not_get_migrated_data_unasked() {
         assert_eq!(said.has("warning migrated-since"), code == 3, "{said:?}");
     }
 }
+
+#[tokio::test(start_paused = true)]
+#[ignore = "needs docker"]
+async fn a_new_image_line_replaces_the_pin_of_a_refresh() {
+    let undated = |tag: &str, more: &str| {
+        format!("[[image]]\nref = '{HUB}/wiki:{tag}'\ncreated = '1970-01-01'\nsalt = '{tag}'\n{more}\n")
+    };
+    let text =
+        scenario("app", "") + &undated("1.0.0", "also = ['latest']") + &undated("1.0.1", "") + &undated("1.1.0", "");
+    let (swarm, operator) = deployed(&text, &file("wiki:latest", &["pages:/data"])).await;
+    swarm.retag("latest", "wiki:1.0.1");
+    says(&operator.run(&["refresh", "shop"]).await.exit(0), "1 updated");
+    deploy(&operator, "shop", &file("wiki:1.1.0", &["pages:/data"]), &[]).await.exit(0);
+}

@@ -95,26 +95,37 @@ impl Play {
         operator.run(&[words, &["--ack"]].concat()).await
     }
 
-    /// Makes a change, which may be killed and resumed, and checks the result. Returns true if the task was replaced.
-    async fn check(&self, change: Change, round: usize, dice: &mut Dice) -> Result<bool, String> {
+    /// Makes a change, and checks the result. If the change is killed, it is continued or rolled back. Returns true if the
+    /// task was replaced.
+    async fn check(&self, change: Change, round: usize, dice: &mut Dice, may_kill: bool) -> Result<bool, String> {
         let (swarm, place) = (&self.swarm, self.kind.0);
         let before = swarm.tasks(&[WIKI]).await;
-        let kill = (3 + dice.below(16), dice.one(&[When::Before, When::After]));
-        let said = self.make(&killed_at(swarm, kill), change, round).await;
+        let kill = (3 + dice.below(12), dice.one(&[When::Before, When::After]));
+        let operator = if may_kill { killed_at(swarm, kill) } else { swarm.at("node-1") };
+        let said = self.make(&operator, change, round).await;
         let mut story = format!("{}{}", said.out, said.err);
         if is_unfinished(swarm).await {
-            let choice = dice.one(&["--continue", "--roll-back"]);
+            // A later change may have to undo this one, and a refresh does not repeat what was rolled back.
+            let must_stay = matches!(change, Change::Deploy | Change::Update | Change::Refresh);
+            let choice = if must_stay { "--continue" } else { dice.one(&["--continue", "--roll-back"]) };
             let resumed = swarm.at("node-2").run(&["resume", "shop", choice]).await;
             write!(story, "killed at {kill:?}, then {choice}\n{}{}", resumed.out, resumed.err).unwrap();
+            // The values of a deploy end with its process.
+            if resumed.err.contains("run the same") || resumed.out.contains("run the same") {
+                story += &self.make(&swarm.at("node-2"), change, round).await.out;
+            }
         }
-        // A killed deploy takes its values with it, so it may be unable to continue.
-        if is_unfinished(swarm).await {
-            swarm.at("node-2").run(&["resume", "shop", "--roll-back"]).await.exit(0);
+        // `--continue` accepts a failure that it finds.
+        if swarm.spec(WIKI).await.contains(":crash") {
+            story += &self.make(&swarm.at("node-2"), Change::Rollback, round).await.out;
         }
         pass(400).await;
 
         let is_replaced = swarm.tasks(&[WIKI]).await != before;
+        let is_skipped = place == Place::InTask || (place == Place::PerhapsInTask && change == Change::Refresh);
+        let has_to_replace = !may_kill && !is_skipped && change != Change::FailingDeploy;
         let fault = match place {
+            _ if has_to_replace && !is_replaced => "was not changed",
             Place::OnOneNode if nodes_used(swarm).await != [self.home.clone()].into() => "left its data",
             Place::InTask if is_replaced => "lost its data",
             Place::PerhapsInTask if is_replaced && change == Change::Refresh => "may have lost its data",
@@ -137,12 +148,11 @@ async fn play(seed: u64, kind: DataKind) -> Result<(), String> {
     while !left.is_empty() {
         changes.extend(left.remove(dice.below(left.len())));
     }
-    let mut replaced = 0;
-    for (round, change) in changes.into_iter().enumerate() {
-        replaced += usize::from(play.check(change, round + 1, &mut dice).await?);
-    }
-    if kind.0 != Place::InTask && replaced < 4 {
-        return Err(format!("{kind:?}: only {replaced} changes replaced the task"));
+    for (round, change) in (1..).zip(changes) {
+        let may_kill = dice.one(&[true, false]);
+        if !play.check(change, round, &mut dice, may_kill).await? && may_kill {
+            play.check(change, round, &mut dice, false).await?;
+        }
     }
     Ok(())
 }

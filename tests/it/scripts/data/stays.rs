@@ -144,7 +144,7 @@ async fn killed_at_every_write() {
             let context = format!("{policy} {moment:?} {choice}");
             if is_unfinished(&swarm).await {
                 let said = swarm.at("node-2").run(&["resume", "shop", choice, "--settle", "2"]).await;
-                assert!(matches!(said.code, Some(0 | 5)), "{context}: {said:?}");
+                assert!(said.code == Some(0) || choice == "--keep", "{context}: {said:?}");
             }
             pass(60).await;
             assert!(!has_constraint(&swarm).await && !running_tag(&swarm).await.is_empty(), "{context}");

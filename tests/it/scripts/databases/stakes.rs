@@ -41,6 +41,9 @@ fn cases() -> Vec<Case> {
     let [pg, mysql, mongo] = &["/var/lib/postgresql/data", "/var/lib/mysql", "/data/db"].map(volume);
     let (set, sentinel) = (&command("mongod --replSet rs"), &command("redis-server s.conf --sentinel"));
     let ends = [ENDS, ENDS, ENDS, ENDS, ENDS, "", ENDS];
+    let perhaps = "info data-ends";
+    let may_end = [perhaps, perhaps, perhaps, perhaps, perhaps, "", perhaps];
+    let stays = ["", "", "", "info data-stays", STAYS, STAYS, STAYS];
     let stops = |finding| [finding, finding, finding, finding, finding, "", ""];
     let primary = "warning writes-stop";
     vec![
@@ -50,11 +53,13 @@ fn cases() -> Vec<Case> {
         case("mariadb", &[&volume("/var/lib/mariadb")], &[], ends),
         case("mariadb", &[mysql, &command("--datadir /data")], &[], ends),
         case("postgres", &[&volume("/var/lib/postgresql")], &[], ends),
-        case("queue", &[], &[], ends),
-        case("queue", &[&volume("/var/lib/qeueu")], &[], ends),
+        case("queue", &[], &[], may_end),
+        case("queue", &[&volume("/var/lib/qeueu")], &[], may_end),
+        case("redis", &[FREE], &[], may_end),
+        case("redis", &[&command("redis-server --appendonly yes")], &[], ends),
         case("redis", &[], &[&[&command("redis-server --replicaof it 6379")]], ends),
-        case("postgres", &[FREE, pg], &[], [STAYS, STAYS, STAYS, "info data-stays", STAYS, STAYS, STAYS]),
-        case("app", &[FREE, data], &[], [STAYS, "info data-stays", STAYS, "info data-stays", STAYS, STAYS, STAYS]),
+        case("postgres", &[FREE, pg], &[], stays),
+        case("app", &[FREE, data], &[], stays),
         case("etcd", &[data], &[&[data], &[data, down]], stops("warning etcd-majority")),
         case("mongo", &[mongo, set], &[&[mongo, set], &[mongo, set, down]], stops("warning majority-lost")),
         case("redis", &[sentinel], &[&[sentinel], &[sentinel, down]], stops("warning majority-lost")),
@@ -67,10 +72,8 @@ fn cases() -> Vec<Case> {
         // Cases that put nothing at risk.
         case("app", &[FREE], &[], NONE),
         case("queue", &[&volume("/var/lib/queue/")], &[], NONE),
-        case("queue", &[data, &command("serve --store=/data/queue")], &[], NONE),
         case("queue", &[FREE, &label("data", "disposable")], &[], NONE),
         case("mariadb", &[data, &command("--datadir /data")], &[], NONE),
-        case("redis", &[FREE], &[], NONE),
         case("postgres", &[data, "spec.TaskTemplate.ContainerSpec.Env = ['PGDATA=/data/pg']\n"], &[], NONE),
         case("postgres", &[FREE, &command("pg_dump -h postgres")], &[], NONE),
         case("postgres", &[FREE, &label("data", "disposable")], &[], NONE),
@@ -120,9 +123,9 @@ async fn no_verb_is_silent_and_no_harmless_plan_warns() {
         let update = dry(&["apply", "x", &pin]).await;
         let node = operator.run(&["redeploy", "x_it", "--dry-run", "--json"]).await.json()["units"][0]["node"].take();
         let drain = dry(&["node", "drain", node.as_str().unwrap()]).await;
-        operator.run(&["apply", "x", &pin, "--ack"]).await.exit(0);
+        operator.run(&["apply", "x", &pin, "--ack", "--ack=data-ends:it"]).await.exit(0);
         let (rollback, redeploy) = (dry(&["rollback", "x_it"]).await, dry(&["redeploy", "x_it"]).await);
-        let stop = operator.run(&["scale", "x_it=0", "--ack", "--verbose"]).await.exit(0);
+        let stop = operator.run(&["scale", "x_it=0", "--ack", "--ack=data-ends:it", "--verbose"]).await.exit(0);
         let all = [update, rollback, redeploy, stop, drain, dry(&["scale", "x_it=start"]).await, check];
         for (nth, (said, wanted)) in all.iter().zip(case.wanted).enumerate() {
             // Ignore `task-stranded`, because a drain strands any task that is bound to its node.

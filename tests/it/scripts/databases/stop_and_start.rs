@@ -112,7 +112,7 @@ async fn its_etcd_stops_last_and_starts_first() {
     let more = "[[image]]\nref = 'r.example:5000/etcd:3.5'\n[[service]]\nname = 'db_etcd'\nstack = 'db'\nimage = 'r.example:5000/etcd:3.5'\n";
     let swarm = Stack { more, ..Stack::default() }.led_by(1);
     let operator = swarm.at("node-1");
-    operator.run(&[&STOP[..], &["db_etcd=0"]].concat()).await.exit(0);
+    operator.run(&[&STOP[..], &["db_etcd=0", "--ack=data-ends:etcd"]].concat()).await.exit(0);
     operator.run(&[&START[..], &["db_etcd=start"]].concat()).await.exit(0);
     assert_eq!(updated(&operator)[2..6], ["db_pg-1", "db_etcd", "db_etcd", "db_pg-1"]);
 }

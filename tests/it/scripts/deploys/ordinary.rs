@@ -35,12 +35,12 @@ async fn a_backup_loop_is_no_member_of_its_database() {
 
 #[tokio::test(start_paused = true)]
 #[ignore = "needs docker"]
-async fn only_data_that_is_known_to_stay_behind_needs_an_acknowledgement() {
-    for (mount, replicas, exit) in [
-        ("/mnt/nfs/uploads:/uploads", 1, 7),
-        ("uploads:/uploads", 2, 7),
-        ("uploads:/uploads", 1, 3),
-        ("/srv/db:/var/lib/postgresql/data", 1, 3),
+async fn a_service_with_local_data_needs_no_acknowledgement() {
+    for (mount, replicas, words) in [
+        ("/mnt/nfs/uploads:/uploads", 1, "stays with its data"),
+        ("uploads:/uploads", 2, "but the service may restart"),
+        ("uploads:/uploads", 1, "stays with its data"),
+        ("/srv/db:/var/lib/postgresql/data", 1, "stays with its data"),
     ] {
         let file = |tag| {
             let mut api = app(tag, &[], &json!({ "replicas": replicas }));
@@ -48,10 +48,7 @@ async fn only_data_that_is_known_to_stay_behind_needs_an_acknowledgement() {
             json!({ "api": api })
         };
         let (_swarm, operator) = deployed(&file("1")).await;
-        says(
-            &deploy(&operator, &file("2"), &["--dry-run", "--exit-code"]).await.exit(exit),
-            &["stays on", "but the service may"],
-        );
+        says(&deploy(&operator, &file("2"), &["--dry-run", "--exit-code"]).await.exit(7), &[words]);
     }
 }
 

@@ -112,8 +112,8 @@ async fn shared_storage_and_the_fix_of_a_rolled_back_release_need_no_acknowledge
     };
     let shared = ["pinnace.data=shared"];
     let (_swarm, operator) = deployed(&release("1", &[], &shared)).await;
-    says(&deploy(&operator, &release("2", &["POOL=9"], &[]), &[]).await.exit(3), &["warning data-stays"]);
-    deploy(&operator, &release("2", &["POOL=9"], &shared), &[]).await.exit(0);
+    says(&deploy(&operator, &release("2", &["POOL=9"], &[]), &["--dry-run"]).await, &["stays with its data"]);
+    assert!(!deploy(&operator, &release("2", &["POOL=9"], &shared), &[]).await.exit(0).has("stays with its data"));
     run(&operator, &["rollback", "shop"]).await.exit(0);
     says(&deploy(&operator, &release("1", &["POOL=9"], &shared), &[]).await.exit(3), &["warning brings-back"]);
     deploy(&operator, &release("3", &["POOL=9"], &shared), &[]).await.exit(0);
@@ -140,7 +140,7 @@ async fn an_unsigned_image_that_already_runs_stops_a_deploy_as_it_stops_the_gate
 
 #[tokio::test(start_paused = true)]
 #[ignore = "needs docker"]
-async fn a_new_database_without_a_safe_volume_is_named_and_needs_no_acknowledgement() {
+async fn a_new_database_without_a_safe_volume_is_named_and_stops_if_it_would_lose_data() {
     let pinned = json!({ "placement": { "constraints": ["node.hostname==node-1"] } });
     let disposable = json!({ "labels": { "pinnace.data": "disposable" } });
     for (volumes, section, expected) in [
@@ -157,7 +157,7 @@ async fn a_new_database_without_a_safe_volume_is_named_and_needs_no_acknowledgem
         let checked = run(&operator, &["check", "shop", "-f", path.to_str().unwrap(), "--json"]).await.exit(0);
         assert_eq!(checked.json()["findings"][0]["code"].as_str(), expected, "{checked:?}");
 
-        let said = deploy(&operator, &file, &["--json"]).await.exit(0);
+        let said = deploy(&operator, &file, &["--json"]).await.exit(if expected == Some("data-ends") { 3 } else { 0 });
         let findings = said.json()["plan"]["findings"].as_array().unwrap().clone();
         let code =
             findings.iter().filter_map(|finding| finding["code"].as_str()).find(|code| code.starts_with("data-"));

@@ -55,7 +55,7 @@ async fn there_is_something_to_remark_in_the_demo_and_not_too_much() {
         (&["ledger"], &["newer-version"]),
         (&["tickets"], &["newer-build", "newer-version"]),
         (&["storefront"], &["newer-version"]),
-        (&["shop"], &["base-outdated", "runs-by-tag", "tag-moved"]),
+        (&["shop"], &["base-outdated", "data-ends", "runs-by-tag", "tag-moved"]),
         (&["backup"], &["digest-gone"]),
         (&["cron-box"], &[]),
     ];

@@ -73,7 +73,7 @@ async fn the_report_has_what_the_next_one_must_know() {
     let run = async |line: &str, code: i32| operator.run(&line.split(' ').collect::<Vec<_>>()).await.exit(code);
     run(&format!("apply shop --pin=files={HUB}/app:2 --ack --reason=@all"), 0).await;
     run(&format!("apply shop --pin=one={HUB}/app:crashes --ack"), 1).await;
-    run("node drain node-4 --ack --reason=disk", 0).await;
+    run("node drain node-4 --ack --ack=data-stays:shop_files --reason=disk", 0).await;
     run(&format!("apply shop --pin=web={HUB}/app:2 --ack --canary=1"), 5).await;
 
     let report = run("report --since 2h --json", 0).await.json();
@@ -142,7 +142,7 @@ async fn many_deploys_by_others_push_no_change_out_of_the_report() {
 async fn the_end_of_an_activation_offers_to_spread_the_tasks() {
     let swarm = shop();
     let operator = swarm.at("node-1");
-    operator.run(&["node", "drain", "node-4", "--ack"]).await.exit(0);
+    operator.run(&["node", "drain", "node-4", "--ack", "--ack=data-stays:shop_files"]).await.exit(0);
     let mut desk = Desk::open(&operator, (80, 24));
     desk.wait("the fleet", 10, |text| text.contains("node-4 drained")).await;
     desk.press("tab G o enter");
@@ -188,7 +188,7 @@ async fn a_start_first_service_is_spread_and_keeps_its_policy() {
     let policy = serde_json::json!({ "UpdateConfig": { "Order": "start-first", "Parallelism": 2 } });
     swarm.sim.with(|world| swarm_sim::merge_spec(world, "shop_web", &policy)).unwrap();
     for action in ["drain", "activate"] {
-        operator.run(&["node", action, "node-3", "node-4", "--ack"]).await.exit(0);
+        operator.run(&["node", action, "node-3", "node-4", "--ack", "--ack=data-stays:shop_files"]).await.exit(0);
     }
     let mut desk = Desk::open(&operator, (120, 40));
     desk.wait("the fleet", 10, |text| text.contains("shop")).await;

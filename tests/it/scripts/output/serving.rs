@@ -70,14 +70,14 @@ async fn a_database_that_left_its_data() {
     )
     .await;
     for step in ["activate prod-swarm-worker-02", "drain prod-swarm-worker-01", "activate prod-swarm-worker-01"] {
-        terminal.prepare(&format!("node {step} --ack")).await;
+        terminal.prepare(&format!("node {step} --ack=data-stays:commerce-prod_postgres")).await;
     }
     terminal.run("status postgres", 0).await;
     terminal.pipe("report postgres", 0).await;
     terminal.run("set postgres --constraint-add node.hostname==prod-swarm-worker-01", 3).await;
     terminal
         .run(
-            "set postgres --constraint-add node.hostname==prod-swarm-worker-01 --constraint-rm node.role==worker --ack",
+            "set postgres --constraint-add node.hostname==prod-swarm-worker-01 --constraint-rm node.role==worker --ack=data-stays:postgres",
             0,
         )
         .await;

@@ -288,7 +288,7 @@ async fn a_database_goes_back_across_a_data_step_only_on_an_acknowledged_order()
          [[service]]\nname = 'm_web'\nstack = 'm'\nimage = '{HUB}/app:1'\npinned = true\n"
     );
     let pins = [format!("--pin=db={HUB}/mongo:7.0.1"), format!("--pin=web={HUB}/app:bad")];
-    let apply = ["apply", "m", &pins[0], &pins[1], "--ack", "--settle", "1"];
+    let apply = ["apply", "m", &pins[0], &pins[1], "--ack=major-jump,data-ends:db", "--settle", "1"];
     let failing = swarm(&stack);
     let said = failing.at("node-1").run(&apply).await.exit(5);
     assert!(said.out.contains("because the previous image may no longer be able to read the data"), "{}", said.out);

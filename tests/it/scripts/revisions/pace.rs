@@ -101,7 +101,7 @@ async fn a_database_goes_one_at_a_time_and_stop_first() {
     deploy(&swarm, "db", "1.1.0", |_| ());
     pass(400).await;
     let operator = swarm.at("node-1");
-    let told = roll_back(&operator, &["db", "--all-at-once", "--ack", "--json"]).await.exit(0).json();
+    let told = roll_back(&operator, &["db", "--all-at-once", "--ack=data-ends:db", "--json"]).await.exit(0).json();
     let step = &told["plan"]["units"][0];
     assert_eq!((&step["pace"]["parallelism"], &step["pace"]["start_first"]), (&json!(1), &json!(false)));
     assert!(

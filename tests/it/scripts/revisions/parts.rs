@@ -295,18 +295,18 @@ async fn a_removed_secret_is_named_and_the_rest_is_offered() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn the_mounts_of_a_database_need_an_acknowledgement() {
+async fn a_return_to_the_mounts_that_worked_goes_ahead_on_the_same_day() {
     let mount = |volume: &str| json!([{"Type": "volume", "Source": volume, "Target": "/var/lib/postgresql/data"}]);
-    let swarm = swarm_of(&["db"], 1, "");
-    meddle(&swarm, "db", |spec| container(spec)["Mounts"] = mount("old"));
-    pass(400).await;
-    meddle(&swarm, "db", |spec| {
-        container(spec)["Mounts"] = mount("new");
-        crash(spec);
-    });
-    pass(15).await;
-    let said = roll_back(&swarm.at("node-1"), &["db"]).await.exit(3);
-    assert!(said.out.contains("warning database-mounts") && said.out.contains("(new → old)"), "{}", said.out);
+    for (seconds, code) in [(400, 0), (90_000, 3)] {
+        let swarm = swarm_of(&["db"], 1, "");
+        meddle(&swarm, "db", |spec| container(spec)["Mounts"] = mount("old"));
+        pass(400).await;
+        meddle(&swarm, "db", |spec| container(spec)["Mounts"] = mount("new"));
+        pass(seconds).await;
+        let said = roll_back(&swarm.at("node-1"), &["db", "--ack"]).await.exit(code);
+        assert_eq!(said.has("warning database-mounts"), code == 3, "{}", said.out);
+        assert!(said.has("(new → old)"), "{}", said.out);
+    }
 }
 
 #[tokio::test(start_paused = true)]

@@ -10,7 +10,6 @@ use crate::image::registry::{Fact, FactQuery, FactSource, Facts, ImageConfig, is
 use crate::plan::{ServiceFate, Step, StepState};
 use crate::planner::check::CheckResult;
 use crate::planner::interruptions::{How, Interruption, interruptions};
-use crate::planner::order::stays::is_single;
 use crate::planner::{Draft, Inputs, NAMED, about};
 use crate::reference::ImageRef;
 use crate::swarm::safety_labels::{DATA_LABEL, DISPOSABLE};
@@ -113,10 +112,11 @@ fn image_config<'a>(facts: &'a Facts, reference: &str, wants: &mut Vec<FactQuery
 fn data_ends(service: &Service, place: &DataPlace) -> Option<Finding> {
     let (severity, loss, effect) = match place {
         DataPlace::InTask(loss) => (Severity::Warning, loss, "the data is lost when the task is replaced"),
-        DataPlace::PerhapsInTask(loss) => (Severity::Info, loss, "any data there is lost when the task is replaced"),
+        DataPlace::PerhapsInTask(loss) => (Severity::Info, loss, "any data is lost when the task is replaced"),
         DataPlace::Nowhere | DataPlace::OnOneNode | DataPlace::Shared => return None,
     };
     let cause = match loss {
+        DataLoss::NoMount if severity == Severity::Info => "the service has no mount".to_owned(),
         DataLoss::NoMount => "the service seems to be a database, but has no mount for its data".to_owned(),
         DataLoss::Uncovered(directory) => format!("no persistent mount covers the data directory {directory}"),
         DataLoss::UncoveredSetting(name) => format!("no persistent mount covers the data directory that {name} sets"),
@@ -181,13 +181,22 @@ fn lost_data(
     }
     let place = place_in_plan(input, service, wants);
     let finding = data_ends(service, &place)?;
+    // The operator's own change goes ahead, so only a refresh needs a remedy.
+    if finding.severity == Severity::Info && !input.is_refresh {
+        return Some(Finding { shared_hint: None, ..finding.hint("") });
+    }
     if !input.deploys_file() || input.restores_release() {
         return Some(finding);
     }
     Some(Finding { shared_hint: None, ..finding.hint(format!("save the data first, and {}", remedy_in_file(&place))) })
 }
 
-pub(in crate::planner) fn named(hosts: &BTreeSet<&str>) -> String {
+/// True if the service has one replica both before and after its step.
+pub(in crate::planner) fn is_single(before: &Service, after: &Service) -> bool {
+    before.mode == ServiceMode::Replicated(1) && after.mode == before.mode
+}
+
+fn named(hosts: &BTreeSet<&str>) -> String {
     clean(&join_names(&hosts.iter().collect::<Vec<_>>(), NAMED))
 }
 

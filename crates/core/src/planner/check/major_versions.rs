@@ -22,7 +22,8 @@ pub(super) fn check(input: &Inputs<'_>, draft: &Draft<'_>) -> CheckResult {
         let Some(change) = VersionChange::of(input, service, image) else { continue };
         if change.new.major() > change.old.major() {
             checked.findings.extend(moved_to_new_major(input, draft.subject(service), &change));
-        } else if change.new.major() < change.old.major() {
+        } else if change.new.major() < change.old.major() && change.old.numbers().len() > 1 {
+            // A tag with a single number is more often a pipeline's counter than a major version.
             checked.findings.extend(on_migrated_data(input, service, &change, &mut checked.wants));
         }
     }

@@ -14,7 +14,8 @@ pub(super) fn supersedes(image: &ImageRef, service: &Service, facts: &Facts) -> 
     let (tag, pinned) = (image.tag_or_latest(), pin.tag_or_latest());
     // The pin may be a deliberate downgrade. The stack's previous image is then newer than the pin, but is exactly what
     // the pin excludes.
-    if let Some(Ok(deployed)) = service.label(STACK_IMAGE).map(ImageRef::parse)
+    let deployed = service.label(STACK_IMAGE).and_then(|text| ImageRef::parse(text).ok());
+    if let Some(deployed) = &deployed
         && (deployed.tag_or_latest() == tag || is_older(tag, deployed.tag_or_latest()))
     {
         return false;
@@ -22,5 +23,7 @@ pub(super) fn supersedes(image: &ImageRef, service: &Service, facts: &Facts) -> 
     if ReleaseTag::parse(tag).is_some() && ReleaseTag::parse(pinned).is_some() {
         return is_older(pinned, tag);
     }
-    built(&pin.text, facts).zip(built(&image.text, facts)).is_some_and(|(pin, image)| pin < image)
+    // A pin that only chose a build of the file's earlier tag says nothing against another tag.
+    let is_of_file = deployed.is_some_and(|deployed| deployed.tag_or_latest() == pinned);
+    built(&pin.text, facts).zip(built(&image.text, facts)).map_or(is_of_file, |(pin, image)| pin < image)
 }

@@ -21,7 +21,7 @@ pub(super) mod patroni;
 mod patroni_start;
 pub(crate) mod precautions;
 mod replication;
-pub(super) mod stays;
+mod stays;
 mod uses;
 mod waves;
 

@@ -8,19 +8,14 @@ use std::collections::BTreeSet;
 use crate::finding::{Code, Finding, Severity};
 use crate::history::{redone, unread};
 use crate::plan::{CredentialOrigin, ObjectStep, PaceMeans, PlannedGate, Stay, Step, StepKind};
-use crate::planner::check::data_at_stake::{data_stays, local_data};
+use crate::planner::check::data_at_stake::{data_stays, is_single, local_data};
 use crate::planner::{Draft, Inputs, about};
-use crate::swarm::{Node, NodeLoads, OwnTasks, SchedulerRefusal, Service, ServiceId, ServiceMode};
+use crate::swarm::{Node, NodeLoads, OwnTasks, SchedulerRefusal, Service, ServiceId};
 use crate::text::clean;
 use crate::text::command::{Command, Flag};
 use crate::timeline::Workload;
 use crate::world::exposure::home::{self, Home};
 use crate::world::exposure::{Data, Exposure};
-
-/// True if the service has one replica both before and after its step.
-pub(in crate::planner) fn is_single(before: &Service, after: &Service) -> bool {
-    before.mode == ServiceMode::Replicated(1) && after.mode == before.mode
-}
 
 pub(super) fn stay_with_data(input: &Inputs<'_>, draft: &mut Draft<'_>) {
     let mut loads = None;

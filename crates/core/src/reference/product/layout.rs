@@ -25,7 +25,7 @@ impl Product {
     pub(crate) fn layout(&self, image: &ImageRef, declared: Option<&[String]>) -> Layout {
         let volumes = declared.unwrap_or_default();
         let mut directories: Vec<String> = self.default_directories.iter().map(|path| (*path).to_owned()).collect();
-        let mut official = directories.first().cloned();
+        let mut official = directories.first().cloned().filter(|_| self.is_database);
         if *self == POSTGRESQL {
             let declares = |path: &str| volumes.iter().any(|volume| Path::new(volume) == Path::new(path));
             let major = self.named_version(image, None).map(|version| version.major());

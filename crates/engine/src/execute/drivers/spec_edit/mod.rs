@@ -277,9 +277,11 @@ async fn post_until_applied<K: SpecEditor>(
             Err(problem) => return Ok(UpdateResult::refused(problem)),
         };
         let intent = UpdateIntent { unit: at, index: revision.index(), direction };
-        run.mark(at, state, Some(intent)).await?;
         if is_first {
+            run.mark(at, state, Some(intent)).await?;
             run.emit(ChangeEventKind::Phase { unit: at, phase: StepPhase::Update, direction });
+        } else {
+            run.announce_again(intent).await?;
         }
         tries += 1;
         if let Err(fault) = post(run, turn, &revision, &prepared).await? {
