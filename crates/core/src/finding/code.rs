@@ -455,7 +455,7 @@ codes! {
         "Docker's tasks";
     DatabaseMounts = "database-mounts", "warning, accepted only by name; info for a return to the mounts that last \
          worked":
-        "The change drops or renames a mount that holds data, or moves the data directory through a setting such as \
+        "The change drops, renames or covers a mount that holds data, or moves the data directory through a setting such as \
          `PGDATA`. The service may then start with older data, or with an empty directory. This applies to any service, \
          not only to databases.";
         "/data gets wiki_pages instead of wiki_data, and the data stays in wiki_data";

@@ -4,6 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::finding::Finding;
+use crate::history::redone;
 use crate::image::registry::{self, FactQuery};
 use crate::pins::{self, PinDoc};
 use crate::plan::{Acceptance, DeploySource, ProposedService, Step};
@@ -89,6 +90,21 @@ impl Draft<'_> {
     /// Returns the service with the task template and update policy that apply during its step.
     pub(super) fn subject<'a>(&'a self, service: &'a Service) -> &'a Service {
         self.projected.get(&service.id).unwrap_or(service)
+    }
+
+    /// Returns the service that `step` creates.
+    pub(super) fn created_by<'a>(&self, input: &Inputs<'a>, step: &Step) -> Option<&'a Service> {
+        let mut all = self.proposed(input).map(|proposed| &proposed.after);
+        step.creates_service().then(|| all.find(|service| service.name == step.name))?
+    }
+
+    /// Like [`Self::subject`], but also with the image that `step` gives the service.
+    pub(super) fn after_step(&self, step: &Step, service: &Service) -> Service {
+        let mut after = self.subject(service).clone();
+        if let Some(image) = step.image() {
+            after.editable_fields = redone(&after.editable_fields, &image.edits, &image.to.image);
+        }
+        after
     }
 
     /// Iterates over the services that the stack file, release or hotfix defines, except the skipped ones. Empty if the

@@ -19,7 +19,7 @@ async fn deployed(scenario: &str, services: &Value) -> (Swarm, Operator) {
 async fn a_mount_with_data_is_dropped_only_by_name_and_a_rollback_returns_to_it() {
     let (pages, logs) = ("pages:/data", "/srv/logs:/var/log/wiki");
     let (swarm, operator) = deployed(&scenario("app", ""), &file("app:1.0.0", &[pages, logs])).await;
-    for volumes in [&["renamed:/data"][..], &["pages:/srv"], &[]] {
+    for volumes in [&["renamed:/data"][..], &["pages:/srv"], &[], &[pages, "renamed:/data/db"]] {
         let said = deploy(&operator, "shop", &file("app:1.0.0", volumes), &["--ack"]).await.exit(3);
         says(&said, "`--ack=database-mounts:wiki`");
     }
@@ -73,6 +73,8 @@ async fn a_moved_tag_is_deployed_unless_it_is_held_or_a_major_version_for_data()
         let (swarm, operator) = deployed(&text, &services).await;
         let before = swarm.tasks(&[WIKI]).await;
         swarm.retag("latest", &format!("wiki:{new}"));
+        let restart = operator.run(&["restart", WIKI, "--newest", "--dry-run"]).await;
+        assert_eq!(restart.has("warning major-jump"), new == "2.0.0" && !volumes.is_empty(), "{restart:?}");
         says(&deploy(&operator, "shop", &services, &[]).await.exit(code), words);
         assert_eq!(swarm.tasks(&[WIKI]).await != before, words == "Done", "{new} {labels}");
     }
@@ -111,4 +113,37 @@ async fn a_new_image_line_replaces_the_pin_of_a_refresh() {
     swarm.retag("latest", "wiki:1.0.1");
     says(&operator.run(&["refresh", "shop"]).await.exit(0), "1 updated");
     deploy(&operator, "shop", &file("wiki:1.1.0", &["pages:/data"]), &[]).await.exit(0);
+}
+
+#[tokio::test(start_paused = true)]
+#[ignore = "needs docker"]
+async fn a_removed_service_returns_to_its_data() {
+    let (wiki, other) =
+        (file("app:1.0.0", &["pages:/data"]), json!({ "web": { "image": format!("{HUB}/app:1.0.0") } }));
+    for restores in [true, false] {
+        let (swarm, operator) = deployed(&scenario("app", ""), &wiki).await;
+        operator.run(&["releases", "enable"]).await.exit(0);
+        operator.run(&["record", "shop"]).await.exit(0);
+        let home = nodes_used(&swarm).await;
+        deploy(&operator, "shop", &other, &["--prune", "--ack"]).await.exit(0);
+        pass(60).await;
+        if restores {
+            operator.run(&["rollback", "shop", "--release", "1"]).await.exit(0);
+        } else {
+            deploy(&operator, "shop", &wiki, &[]).await.exit(0);
+        }
+        assert_eq!((nodes_used(&swarm).await, has_constraint(&swarm).await), (home, false));
+    }
+}
+
+#[tokio::test(start_paused = true)]
+#[ignore = "needs docker"]
+async fn a_renamed_service_does_not_leave_its_volume_unasked() {
+    let old = file("app:1.0.0", &["pages:/data"]);
+    let (swarm, operator) = deployed(&scenario("app", ""), &old).await;
+    let mut new = json!({ "docs": old["wiki"] });
+    says(&deploy(&operator, "shop", &new, &["--prune", "--ack"]).await.exit(3), "data-stays:docs");
+    let home = nodes_used(&swarm).await.pop_first().unwrap();
+    new["docs"]["deploy"] = json!({ "placement": { "constraints": [format!("node.id=={home}")] } });
+    deploy(&operator, "shop", &new, &["--prune", "--ack"]).await.exit(0);
 }

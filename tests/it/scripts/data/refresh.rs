@@ -78,3 +78,10 @@ async fn the_version_of_a_base_image_is_not_that_of_the_application() {
         assert_eq!(is_taken, is_safe, "{new} on {base}: {text}");
     }
 }
+
+#[tokio::test(start_paused = true)]
+async fn an_image_whose_new_volume_would_hide_the_data_is_left_out() {
+    let (is_taken, text) =
+        refreshed([("app:1.0.0", ""), ("app:1.0.1", "volumes = ['/data/db']")], "app:1.0.0", PAGES).await;
+    assert!(!is_taken && text.contains("mount a volume at /data/db"), "{text}");
+}

@@ -72,6 +72,28 @@ async fn a_rollback_of_another_tools_bad_deploy_finds_the_data() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn the_nodes_of_crashed_tasks_do_not_count_as_having_the_data() {
+    let (swarm, home) = wiki(&format!("[[image]]\nref = '{HUB}/app:late'\nbehaviour = 'exit-after:14:1'\n")).await;
+    let operator = swarm.at("node-1");
+    operator.run(&["update", WIKI, "--image", "late"]).await.exit(0);
+    pass(200).await;
+    assert!(!nodes_used(&swarm).await.contains(&home), "Docker has forgotten the tasks that had the data");
+    says(&operator.run(&["rollback", WIKI]).await.exit(0), &format!("its data on {}", host_name(&swarm, &home).await));
+    pass(400).await;
+    assert_eq!(operator.run(&["status", WIKI, "--json"]).await.json()["services"][0]["summary"]["state"], "ok");
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_stopped_service_starts_where_it_ran() {
+    let (swarm, home) = wiki("").await;
+    let operator = swarm.at("node-1");
+    operator.run(&["scale", "shop_wiki=0"]).await.exit(0);
+    pass(60).await;
+    operator.run(&["scale", "shop_wiki=start"]).await.exit(0);
+    assert_eq!((nodes_used(&swarm).await, has_constraint(&swarm).await), ([home].into(), false));
+}
+
+#[tokio::test(start_paused = true)]
 async fn no_constraint_is_added_where_none_is_needed() {
     for more in
         ["on_node = 'node-2'", "labels = { 'pinnace.data' = 'shared' }", "labels = { 'pinnace.data' = 'disposable' }"]

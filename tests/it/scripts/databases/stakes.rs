@@ -43,7 +43,7 @@ fn cases() -> Vec<Case> {
     let ends = [ENDS, ENDS, ENDS, ENDS, ENDS, "", ENDS];
     let perhaps = "info data-ends";
     let may_end = [perhaps, perhaps, perhaps, perhaps, perhaps, "", perhaps];
-    let stays = ["", "", "", "info data-stays", STAYS, STAYS, STAYS];
+    let stays = ["", "", "", "info data-stays", STAYS, "", STAYS];
     let stops = |finding| [finding, finding, finding, finding, finding, "", ""];
     let primary = "warning writes-stop";
     vec![
@@ -146,12 +146,11 @@ async fn the_hints_end_their_warnings() {
     let free = |keys: String| Case { image: "postgres", keys: keys + FREE, peers: Vec::new(), wanted: NONE }.swarm();
     let swarm = free(volume("/var/lib/postgresql/data"));
     let operator = swarm.at("node-1");
-    operator.run(&["scale", "x_it=0"]).await.exit(0);
-    let said = operator.run(&["scale", "x_it=start"]).await.exit(3);
+    let said = operator.run(&["check", "x_it"]).await.exit(0);
     let rule = said.out.split_once("--constraint-add ").unwrap().1.split('`').next().unwrap().to_owned();
     says(&said, &format!("stays on {}", rule.strip_prefix("node.hostname==").unwrap()));
     operator.run(&["set", "x_it", "--constraint-add", &rule]).await.exit(0);
-    operator.run(&["scale", "x_it=start"]).await.exit(0);
+    assert_eq!(stakes(&operator.run(&["check", "x_it"]).await.exit(0)), "");
 
     let swarm = free(String::new());
     says(&swarm.at("node-1").run(&["redeploy", "x_it"]).await.exit(3), "--label-add pinnace.data=disposable x_it");

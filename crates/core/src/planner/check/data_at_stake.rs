@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 
 use crate::finding::{Code, Finding, Severity};
 use crate::image::registry::{Fact, FactQuery, FactSource, Facts, ImageConfig, is_answered};
-use crate::plan::{ServiceFate, Step, StepState};
+use crate::plan::{Step, StepState};
 use crate::planner::check::CheckResult;
 use crate::planner::interruptions::{How, Interruption, interruptions};
 use crate::planner::{Draft, Inputs, NAMED, about};
@@ -52,23 +52,69 @@ pub(super) fn check(input: &Inputs<'_>, draft: &Draft<'_>) -> CheckResult {
         ];
         checked.findings.extend(found.into_iter().flatten().map(|finding| interruption.attach(finding, draft)));
     }
-    // A release has worked, so restoring it needs no second look at its mounts.
-    for proposed in draft.proposed(input).filter(|_| !input.restores_release()) {
-        let mut place_of = |service| place_in_plan(input, service, &mut checked.wants);
-        let found = match &proposed.fate {
-            ServiceFate::Created(_) => later_risk(input.world, &proposed.after, &place_of(&proposed.after)),
-            ServiceFate::Changed { before, .. } if Data::of(before).is_mounted() => {
-                match (place_of(before), place_of(&proposed.after)) {
-                    (DataPlace::InTask(_), _) => None,
-                    (_, after @ DataPlace::InTask(_)) => later_risk(input.world, &proposed.after, &after),
-                    _ => None,
-                }
-            }
-            ServiceFate::Changed { .. } | ServiceFate::Unchanged => None,
+    for step in draft.steps.iter().filter(|step| step.action.is_active()) {
+        let found = match (draft.created_by(input, step), input.service(step)) {
+            (Some(service), _) => risk_of_new_service(input, step, service, &mut checked.wants),
+            (None, Some(service)) => new_risk(input, draft, step, service, &mut checked.wants),
+            (None, None) => None,
         };
         checked.findings.extend(found);
     }
     checked
+}
+
+/// Reports a service that is created away from its data, or that would lose its data later.
+fn risk_of_new_service(
+    input: &Inputs<'_>,
+    step: &Step,
+    service: &Service,
+    wants: &mut Vec<FactQuery>,
+) -> Option<Finding> {
+    let world = input.world;
+    if Data::of(service).is_local() && step.stay().is_none() {
+        let hosts = &last_hosts(input, service, wants) | &hosts_under_old_name(input, service);
+        if let Some(finding) = data_stays(world, service, &hosts, "start").filter(|_| !hosts.is_empty()) {
+            return Some(finding);
+        }
+    }
+    // A release has worked, so restoring it needs no second look at its mounts.
+    if input.restores_release() {
+        return None;
+    }
+    let finding = later_risk(world, service, &place_in_plan(input, service, wants))?;
+    (step.stay().is_none() || !finding.is(Code::DataStays)).then_some(finding)
+}
+
+/// Returns the nodes of the services that have the new service's volumes, and that the file no longer has.
+///
+/// A renamed service is not kept on that node, because the old service would still be using the data.
+fn hosts_under_old_name<'a>(input: &Inputs<'a>, service: &Service) -> BTreeSet<&'a str> {
+    let sources = Data::of(service).local_sources();
+    let is_in_file =
+        |other: &Service| input.proposal.iter().flat_map(|file| &file.services).any(|one| one.after.id == other.id);
+    let has_same_data = |other: &Service| Data::of(other).local_mounts().any(|mount| sources.contains(&mount.source));
+    let replaced = input.members().filter(|other| has_same_data(other) && !is_in_file(other));
+    replaced.flat_map(|other| Exposure::of(input.world, other).hosts()).collect()
+}
+
+/// Warns if a step's new spec or new image would put the data inside the task, as a newly declared volume can.
+fn new_risk(
+    input: &Inputs<'_>,
+    draft: &Draft<'_>,
+    step: &Step,
+    service: &Service,
+    wants: &mut Vec<FactQuery>,
+) -> Option<Finding> {
+    let has_worked = input.is_rollback() || input.restores_release();
+    if has_worked || step.effect.restarts == 0 || !Data::of(service).is_mounted() {
+        return None;
+    }
+    let after = draft.after_step(step, service);
+    match (place_in_plan(input, service, wants), place_in_plan(input, &after, wants)) {
+        (DataPlace::InTask(_), _) => None,
+        (_, place @ DataPlace::InTask(_)) => later_risk(input.world, &after, &place),
+        _ => None,
+    }
 }
 
 /// Decides where a service's data is, and adds the image queries that this needs to `wants`.
@@ -294,26 +340,39 @@ fn left_data(
             Some(about(service, Severity::Info, Code::DataStays, message))
         }
         // A service that was created with 0 replicas and never updated has no data yet.
-        How::Start if service.previous.is_none() => None,
-        How::Start => data_stays(world, service, &hosts_at_stop(input, service, wants), "start"),
+        How::Start if service.previous.is_none() || draft.steps[interruption.at].stay().is_some() => None,
+        How::Start => data_stays(world, service, &last_hosts(input, service, wants), "start"),
     }
 }
 
-/// Returns the nodes on which a stopped service last ran. Empty if the journal has no record of the stop.
-fn hosts_at_stop<'a>(input: &Inputs<'a>, service: &Service, wants: &mut Vec<FactQuery>) -> BTreeSet<&'a str> {
-    let history = input.history;
+/// Returns the nodes on which a service last ran before it was stopped or removed. Empty if the journal does not know.
+pub(in crate::planner) fn last_hosts<'a>(
+    input: &Inputs<'a>,
+    service: &Service,
+    wants: &mut Vec<FactQuery>,
+) -> BTreeSet<&'a str> {
+    let (history, exists) = (input.history, input.world.services.contains_key(&service.id));
     for entry in history.newest_first().filter(|entry| !history.is_gone(entry)) {
         let Some(record) = &entry.record else {
             wants.push(FactQuery::Record(entry.ticket.change.clone()));
             break;
         };
         let is_it = |(at, step): &(usize, &Step)| {
-            step.is_on(&service.id) && step.replicas().is_some() && entry.step_state(*at) == StepState::Done
+            let is_about_it = if exists {
+                step.is_on(&service.id) && step.replicas().is_some()
+            } else {
+                step.name == service.name && !(step.removes_service() && step.effect.ends == 0)
+            };
+            is_about_it && entry.step_state(*at) == StepState::Done
         };
-        if let Some((_, step)) = record.plan.active().find(is_it) {
-            let is_stop = step.replicas().is_some_and(|replicas| replicas.to == 0) && step.effect.ends > 0;
-            return step.hosts.split(',').filter(|host| is_stop && !host.is_empty()).collect();
-        }
+        let Some((_, step)) = record.plan.active().find(is_it) else { continue };
+        let stops = step.removes_service() || step.replicas().is_some_and(|replicas| replicas.to == 0);
+        return if stops && step.effect.ends > 0 {
+            step.hosts.split(',').filter(|host| !host.is_empty()).collect()
+        } else {
+            // Another tool has stopped or removed the service since.
+            step.stay().map(|stay| stay.host.as_str()).into_iter().collect()
+        };
     }
     BTreeSet::new()
 }

@@ -1,12 +1,15 @@
-//! Stops a change after which a service would no longer find its data: a mount that is dropped or renamed, or a data
+//! Stops a change after which a service would no longer find its data: a mount that is dropped, renamed or covered, or a data
 //! directory that moves. A program that finds an empty directory starts afresh, and looks healthy.
+
+use std::path::Path;
 
 use crate::finding::{Code, Finding, Severity};
 use crate::history::revisions;
 use crate::image::registry::FactQuery;
 use crate::planner::check::CheckResult;
 use crate::planner::{Draft, Inputs, about};
-use crate::swarm::{Mount, Service};
+use crate::swarm::container_paths::is_beside_data;
+use crate::swarm::{Mount, MountKind, Service};
 use crate::text::clean;
 use crate::text::command::Flag;
 use crate::timeline::RunVerdict;
@@ -31,12 +34,28 @@ pub(super) fn check(input: &Inputs<'_>, draft: &Draft<'_>) -> CheckResult {
             }
             checked.findings.push(lost_mount(input, service, after, mount));
         }
+        if !input.is_rollback() && !input.restores_release() {
+            checked.findings.extend(covering_mount(service, after));
+        }
     }
     checked
 }
 
 fn is_among(mount: &Mount, mounts: &[Mount]) -> bool {
     mounts.iter().any(|other| other.has_same_files(mount))
+}
+
+/// Warns about a new mount inside a mount with data. A read-only mount or a configuration file is meant to replace what
+/// is there.
+fn covering_mount(service: &Service, after: &Service) -> Option<Finding> {
+    let is_new = |new: &&Mount| service.mounts.iter().all(|old| Path::new(&old.target) != Path::new(&new.target));
+    let added = after.mounts.iter().filter(is_new);
+    added.filter(|new| new.kind != MountKind::ReadOnly && !is_beside_data(&new.target)).find_map(|new| {
+        let outer = Data::of(service).mounts().find(|old| Path::new(&new.target).starts_with(&old.target))?;
+        let message = format!("the new mount at {} hides any files that {} has there", new.target, outer.source);
+        let hint = "copy those files to the new mount first";
+        Some(about(service, Severity::Warning, Code::DatabaseMounts, clean(&message)).hint(hint))
+    })
 }
 
 fn lost_mount(input: &Inputs<'_>, service: &Service, after: &Service, mount: &Mount) -> Finding {

@@ -4,7 +4,7 @@
 use crate::finding::{Code, Finding, Severity};
 use crate::history::tag_versions;
 use crate::image::registry::FactQuery;
-use crate::plan::ImageStep;
+use crate::plan::{Goal, ImageStep};
 use crate::planner::check::CheckResult;
 use crate::planner::check::data_step::named_product;
 use crate::planner::{Draft, Inputs, NAMED, about};
@@ -54,18 +54,24 @@ impl VersionChange {
     }
 }
 
-/// Warns if a deploy would upgrade a service's data only because the service's tag has moved.
+/// Warns if a deploy or a restart would upgrade a service's data only because the service's tag has moved.
 fn moved_to_new_major(input: &Inputs<'_>, service: &Service, change: &VersionChange) -> Option<Finding> {
     let VersionChange { image, is_moved_tag, old, new } = change;
     let has_own_rules = named_product(service, image).is_some_and(|product| product.data_step.is_some());
-    if !is_moved_tag || has_own_rules || !input.deploys_file() || input.restores_release() {
+    let is_on_the_side =
+        (input.deploys_file() && !input.restores_release()) || matches!(input.goal, Goal::Redeploy { .. });
+    if !is_moved_tag || has_own_rules || !is_on_the_side {
         return None;
     }
     let tag = image.tag_or_latest();
     let message = format!(
         "`{tag}` has moved from {old} to {new}: a new major version may convert the data, and no rollback undoes that"
     );
-    let hint = "back up the data first; to keep the current build, add `pinnace.update: hold` to the service's `deploy.labels`";
+    let hint = if input.deploys_file() {
+        "back up the data first; to keep the current build, add `pinnace.update: hold` to the service's `deploy.labels`"
+    } else {
+        "back up the data first"
+    };
     Data::of(service)
         .is_mounted()
         .then(|| about(service, Severity::Warning, Code::MajorJump, clean(&message)).hint(hint))

@@ -1,4 +1,4 @@
-//! Keeps a single replica with its local data while a step replaces its task.
+//! Keeps a single replica with its local data while a step replaces or starts its task.
 //!
 //! Docker's scheduler has no memory: a new task goes to the node with the fewest tasks, wherever its volume is. So the
 //! step gets a [`Stay`], for which the executor adds a temporary constraint. If the task cannot stay, the plan warns.
@@ -6,11 +6,11 @@
 use std::collections::BTreeSet;
 
 use crate::finding::{Code, Finding, Severity};
-use crate::history::{redone, unread};
-use crate::plan::{CredentialOrigin, ObjectStep, PaceMeans, PlannedGate, Stay, Step, StepKind};
-use crate::planner::check::data_at_stake::{data_stays, is_single, local_data};
+use crate::history::unread;
+use crate::plan::{CredentialOrigin, ObjectStep, PaceMeans, PlannedGate, Rewrite, Stay, Step, StepKind};
+use crate::planner::check::data_at_stake::{data_stays, is_single, last_hosts, local_data};
 use crate::planner::{Draft, Inputs, about};
-use crate::swarm::{Node, NodeLoads, OwnTasks, SchedulerRefusal, Service, ServiceId};
+use crate::swarm::{Node, NodeLoads, OwnTasks, SchedulerRefusal, Service, ServiceId, ServiceMode};
 use crate::text::clean;
 use crate::text::command::{Command, Flag};
 use crate::timeline::Workload;
@@ -20,6 +20,10 @@ use crate::world::exposure::{Data, Exposure};
 pub(super) fn stay_with_data(input: &Inputs<'_>, draft: &mut Draft<'_>) {
     let mut loads = None;
     for at in 0..draft.steps.len() {
+        if let Some(service) = started_service(input, draft, &draft.steps[at]) {
+            start_with_data(input, draft, at, &service);
+            continue;
+        }
         let step = &draft.steps[at];
         let Some(service) = posted_service(step).and_then(|id| input.world.services.get(id)) else { continue };
         let replaces_task =
@@ -30,10 +34,7 @@ pub(super) fn stay_with_data(input: &Inputs<'_>, draft: &mut Draft<'_>) {
         if !has_leftover && !(replaces_task && (Data::of(service).is_local() || Data::of(subject).is_local())) {
             continue;
         }
-        let mut after = Service { stays_on: None, ..subject.clone() };
-        if let Some(image) = step.image() {
-            after.editable_fields = redone(&after.editable_fields, &image.edits, &image.to.image);
-        }
+        let after = Service { stays_on: None, ..draft.after_step(step, service) };
         let is_waived = after.is_disposable() || after.has_shared_data();
         let mut stay = None;
         if is_single(service, &after) && !is_waived {
@@ -46,6 +47,32 @@ pub(super) fn stay_with_data(input: &Inputs<'_>, draft: &mut Draft<'_>) {
             add_stay(&mut draft.steps[at], service, node);
             draft.findings.extend(older_data(input, service));
         }
+    }
+}
+
+/// Returns the service as it will be, if the step starts the only task of a stopped or new service with local data.
+fn started_service(input: &Inputs<'_>, draft: &Draft<'_>, step: &Step) -> Option<Service> {
+    let service = if let Some(created) = draft.created_by(input, step) {
+        Some(created).filter(|service| service.mode == ServiceMode::Replicated(1))?.clone()
+    } else {
+        let replicas = step.replicas().or(step.rewrite().and_then(Rewrite::replicas));
+        replicas.filter(|replicas| (replicas.from, replicas.to) == (0, 1))?;
+        Service { stays_on: None, ..draft.after_step(step, input.service(step)?) }
+    };
+    (step.action.is_active() && Data::of(&service).is_local()).then_some(service)
+}
+
+/// Starts the task on the node where the service last ran. If that is not possible, `check::data_at_stake` warns.
+fn start_with_data(input: &Inputs<'_>, draft: &mut Draft<'_>, at: usize, service: &Service) {
+    let (world, mut wants) = (input.world, Vec::new());
+    let hosts = last_hosts(input, service, &mut wants);
+    draft.wants.extend(wants);
+    let named: Vec<&Node> = world.nodes.values().filter(|node| hosts.contains(node.hostname.as_str())).collect();
+    if let [node] = named[..]
+        && Exposure::of(world, service).choices() != hosts
+        && world.loads().refusal(node, service, &service.editable_fields, OwnTasks::Leave).is_none()
+    {
+        add_stay(&mut draft.steps[at], service, node);
     }
 }
 

@@ -18,11 +18,15 @@ pub(crate) enum Home {
     Unknown,
 }
 
-/// Returns the node of the newest task that stayed up with one of `mounts`. A crashing task does not count, because
-/// Docker starts its replacements on any node.
+/// Returns the node of the newest task that has worked with one of `mounts`.
 pub(crate) fn of_working_task(world: &World, service: &Service, mounts: &[&Mount]) -> Option<NodeId> {
-    let has_worked = |run: &&Run<'_>| run.has_lasted || (run.state == RunState::Lost && has_started(run));
-    runs_with(world, service, mounts).iter().find(has_worked)?.task.node.clone()
+    runs_with(world, service, mounts).iter().find(|run| has_worked(run))?.task.node.clone()
+}
+
+/// True if the task's node has data worth keeping. A crashing task does not count, because Docker starts its
+/// replacements on any node.
+pub(super) fn has_worked(run: &Run<'_>) -> bool {
+    run.has_lasted || (run.state == RunState::Lost && has_started(run))
 }
 
 /// Returns the most likely node with the data in `mounts`, if no known task has stayed up with them.

@@ -26,8 +26,7 @@ use crate::swarm::members::cluster_members;
 use crate::swarm::{
     Database, GroupKey, MOUNTS, MemberRole, Node, Service, ServiceMode, admits, is_postgres, member_of, tasks_by_slot,
 };
-use crate::timeline::limits::SETTLED;
-use crate::timeline::{Run, RunState};
+use crate::timeline::Run;
 
 /// A task's move from one node to another, by host name.
 pub(crate) struct Move<'a> {
@@ -74,21 +73,18 @@ impl<'a> Exposure<'a> {
     }
 
     /// Detects that a task runs on a different node than its local data. The data is assumed to be on the node of the
-    /// slot's oldest known task that could have written data.
+    /// slot's oldest known task that has worked.
     pub(crate) fn move_from_data(self) -> Option<Move<'a>> {
         if !Data::of(self.service).is_local() || !matches!(self.service.mode, ServiceMode::Replicated(_)) {
             return None;
         }
         let host = |run: &Run<'_>| Some(self.world.nodes.get(run.task.node.as_ref()?)?.hostname.as_str());
-        let has_written = |run: &&Run<'_>| {
-            run.task.container.is_some() && (run.uptime.at_most >= SETTLED || run.state == RunState::Lost)
-        };
         let had_mount = |run: &&Run<'_>| {
             run.task.parts.as_ref().is_none_or(|all| all.parts.iter().any(|part| part.key.path == MOUNTS))
         };
         self.world.timeline(self.service).slots().find_map(|slot| {
             let to = slot.iter().find_map(host)?;
-            let from = slot.iter().rev().filter(had_mount).filter(has_written).find_map(host)?;
+            let from = slot.iter().rev().filter(had_mount).filter(|run| home::has_worked(run)).find_map(host)?;
             (from != to).then_some(Move { from, to })
         })
     }

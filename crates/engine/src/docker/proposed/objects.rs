@@ -15,6 +15,7 @@ use crate::docker::DockerError;
 use crate::docker::client::{Docker, encoded};
 use crate::docker::service_update::{ServiceRevision, UpdateCredentials};
 use crate::docker::spec_parts::set;
+use crate::docker::stay::TemporaryConstraint;
 use crate::docker::stored_form::{CREDENTIALS, REFERENCES, objects};
 
 pub(super) fn if_found<T>(read: Result<T, DockerError>) -> Result<Option<T>, DockerError> {
@@ -144,9 +145,12 @@ impl Docker {
                 let login = Vec::from_iter(
                     self.proposed_login(name).map(|login| ("x-registry-auth", login.reveal().to_owned())),
                 );
-                self.write(&what("creating"), Method::POST, "/services/create", spec.to_string().into(), &login)
-                    .await
-                    .map(drop)
+                let (what, mut body) = (what("creating"), spec.to_string());
+                if let Some(node) = stay {
+                    let stay = TemporaryConstraint { node: node.clone(), index: 0 };
+                    body = stay.added_to(&body).map_err(|refused| DockerError::bad(&what, refused))?;
+                }
+                self.write(&what, Method::POST, "/services/create", body.into(), &login).await.map(drop)
             }
             ObjectStep::Login { service } => {
                 let now = self.get_for_update(service).await?.staying_on(stay);

@@ -74,8 +74,10 @@ impl ChangeRun {
     pub(in crate::execute) async fn end_stays(&mut self) -> Result<(), LeaseLost> {
         let record = self.record.clone();
         for (at, step) in record.plan.active() {
-            let (Some(stay), Target::Service(id)) = (step.stay(), step.target()) else { continue };
-            let is_removed = self.end_stay(at, id).await?;
+            let Some(stay) = step.stay() else { continue };
+            // The plan knows only the name of a service that it creates.
+            let service = if let Target::Service(id) = step.target() { id.clone() } else { step.name.as_str().into() };
+            let is_removed = self.end_stay(at, &service).await?;
             self.show_wait(at, None, Vec::new());
             if !is_removed {
                 let host = &stay.host;
@@ -97,7 +99,7 @@ impl ChangeRun {
             if !now.has_trace_of_stay() {
                 break;
             }
-            let tasks = self.retry_read(|| docker.tasks_of(id)).await?;
+            let tasks = self.retry_read(|| docker.tasks_of(&now.service.id)).await?;
             match Footing::of(&now.service, &tasks, has_arrived) {
                 Footing::Firm => {}
                 Footing::Starting if self.now() < began + USUAL_START => {

@@ -145,6 +145,7 @@ pub(crate) fn deploy(input: &Inputs<'_>, draft: &mut Draft<'_>, proposal: &Propo
         let removal = ObjectStep::RemoveService { service: service.id.clone(), makes_way_for: None };
         let mut step = object_step(service, removal, TaskImpact { ends, ..TaskImpact::default() });
         step.expects.workload = jobs::workload(input, draft, service);
+        step.hosts = input.world.hosts(service).join(",");
         draft.steps.push(step);
     }
     sites::add(draft, &proposal.sites);
