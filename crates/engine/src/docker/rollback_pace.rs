@@ -166,7 +166,9 @@ impl ServiceRevision {
             pace.by == PaceMeans::EngineRollback
                 && !self.service.may_act_on_failure()
                 && self.stays.previous == self.stays.next
-                && self.previous_spec().is_some_and(|previous| is_same(previous, planned.clone()))
+                && self.previous_spec().is_some_and(|previous| {
+                    !self.needs_empty_placement(&previous) && is_same(previous, planned.clone())
+                })
         };
         let by = pace.with_means(&service, is_previous).by;
         if by != PaceMeans::TemporaryPolicy {
@@ -213,7 +215,7 @@ fn temporary(service: &Service, pace: Pace, longer: u64) -> Value {
 
 /// True if two specs have the same effect. Their task templates are compared exactly, while other fields only need to
 /// be equivalent.
-fn is_same(mut one: Value, mut other: Value) -> bool {
+pub(super) fn is_same(mut one: Value, mut other: Value) -> bool {
     let editable_fields = |spec: &Value| {
         let editable_fields = spec_fields::editable_fields(spec);
         (

@@ -16,7 +16,7 @@ use bytes::Bytes;
 use http::Method;
 use pinnace_core::plan::{Direction, SpecEdit};
 use pinnace_core::swarm::id::ServiceId;
-use pinnace_core::swarm::{Service, UntouchedHash};
+use pinnace_core::swarm::{IMAGE, PLACEMENT, Service, UntouchedHash};
 use pinnace_core::text::sanitize::clean;
 use pinnace_core::time::ClockOffset;
 use serde::Deserialize;
@@ -25,7 +25,7 @@ use serde_json::Value;
 use super::client::{Docker, encoded};
 use super::error::DockerError;
 use super::json_decoder::ServiceJson;
-use super::stay::{Stays, TemporaryConstraint};
+use super::stay::{Stays, TemporaryConstraint, with_placement};
 use super::{spec_fields, splice};
 use crate::credentials::Redacted;
 
@@ -81,6 +81,14 @@ impl fmt::Debug for ServiceRevision {
 }
 
 impl ServiceRevision {
+    /// True if `spec` has no `Placement`, and a running task might differ from it in nothing else. The swarm's leader
+    /// panics on such a spec (Docker 28.5.2), so it has to be posted with an empty `Placement`.
+    pub(super) fn needs_empty_placement(&self, spec: &Value) -> bool {
+        let has_placement = |spec: &Value| spec.pointer(PLACEMENT).is_some_and(Value::is_object);
+        let may_keep_tasks = has_placement(&self.spec) && spec.pointer(IMAGE) == self.spec.pointer(IMAGE);
+        !has_placement(spec) && (may_keep_tasks || self.stays.present.is_some())
+    }
+
     pub(super) fn read(body: &[u8], api: String, offset: ClockOffset) -> Option<Self> {
         let body: ServiceJson<'_> = serde_json::from_slice(body).ok()?;
         let (raw, present) = TemporaryConstraint::split(body.spec.get());
@@ -199,9 +207,13 @@ impl Docker {
             UpdateCredentials::Stored | UpdateCredentials::Previous => Vec::new(),
         };
         let body = match &revision.stays.next {
-            Some(stay) => stay.added_to(&body).map_err(|refused| DockerError::bad(what, refused))?,
-            None => body,
+            Some(stay) => stay.added_to(&body),
+            None if serde_json::from_str(&body).is_ok_and(|spec| revision.needs_empty_placement(&spec)) => {
+                with_placement(&body, |placement| *placement = Some(serde_json::json!({})))
+            }
+            None => Ok(body),
         };
+        let body = body.map_err(|refused| DockerError::bad(what, refused))?;
         let answer = self.post_spec(what, &revision.api, &path, body, &headers).await?;
         let response = serde_json::from_slice::<UpdateJson>(&answer).ok().and_then(|response| response.warnings);
         Ok(UpdateReply { warnings: response.unwrap_or_default().iter().map(|warning| clean(warning)).collect() })

@@ -17,8 +17,8 @@ use super::splice::{self, SpliceError};
 
 /// The start of the marker. Its value is `NODE.INDEX`, followed by [`ALONE`] where that applies.
 const MARKER: &str = "node.labels.pinnace.temporary!=";
-/// Ends the marker of a spec that has no `Placement` of its own, so that removing the constraint restores the spec
-/// exactly.
+/// Ends the marker of a spec that has no `Placement` of its own, so that the spec reads exactly as before while it
+/// has the constraint.
 const ALONE: &str = ".alone";
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -84,7 +84,8 @@ impl TemporaryConstraint {
     }
 }
 
-fn with_placement(text: &str, edit: impl FnOnce(&mut Option<Value>)) -> Result<String, SpliceError> {
+/// Edits the `Placement` in the JSON text of a spec.
+pub(super) fn with_placement(text: &str, edit: impl FnOnce(&mut Option<Value>)) -> Result<String, SpliceError> {
     let spec: Value = serde_json::from_str(text).map_err(|error| SpliceError::Unreadable(error.to_string()))?;
     let before = spec.pointer(PLACEMENT).cloned();
     let mut after = before.clone();

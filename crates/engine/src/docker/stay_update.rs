@@ -4,6 +4,7 @@ use pinnace_core::swarm::id::NodeId;
 
 use super::client::Docker;
 use super::error::DockerError;
+use super::rollback_pace::is_same;
 use super::service_update::{ServiceRevision, UpdateCredentials};
 use super::stay::TemporaryConstraint;
 
@@ -21,7 +22,7 @@ impl ServiceRevision {
 
     /// True if the spec has the temporary constraint, or if `docker service rollback` would bring back nothing else.
     pub(crate) fn has_trace_of_stay(&self) -> bool {
-        let is_only_difference = || self.previous_spec().is_some_and(|previous| previous == self.spec);
+        let is_only_difference = || self.previous_spec().is_some_and(|previous| is_same(previous, self.spec.clone()));
         self.stays.present.is_some() || (self.stays.previous.is_some() && is_only_difference())
     }
 }

@@ -7,6 +7,11 @@ use crate::support::sample;
 const UPDATE: [&str; 6] = ["update", WIKI, "--image", "1.0.1", "--settle", "2"];
 const ROLLS_BACK: &str = "spec.UpdateConfig = { FailureAction = 'rollback', Parallelism = 1 }\n";
 
+/// Returns the wiki's spec without the empty `Placement` that the constraint leaves.
+async fn own_spec(swarm: &Swarm) -> String {
+    swarm.spec(WIKI).await.replace(r#""Placement":{},"#, "")
+}
+
 #[tokio::test(start_paused = true)]
 async fn docker_alone_moves_the_task() {
     let (swarm, _) = wiki("").await;
@@ -29,7 +34,7 @@ async fn an_update_and_its_rollback_stay_and_leave_no_trace() {
         pass(400).await;
         assert_eq!(swarm.tasks(&[WIKI]).await, tasks, "removing the constraint restarts nothing");
         operator.run(&["rollback", WIKI]).await.exit(0);
-        assert_eq!((swarm.spec(WIKI).await, nodes_used(&swarm).await), (spec, [home].into()));
+        assert_eq!((own_spec(&swarm).await, nodes_used(&swarm).await), (spec, [home].into()));
     }
 }
 
@@ -41,7 +46,7 @@ async fn a_failed_update_returns_to_the_data_whoever_rolls_it_back() {
         swarm.at("node-1").run(&["update", WIKI, "--image", "crash"]).await.exit(1);
         pass(60).await;
         assert_eq!((running_tag(&swarm).await.as_str(), has_constraint(&swarm).await), ("1.0.0", false));
-        assert_eq!((swarm.spec(WIKI).await, nodes_used(&swarm).await), (spec, [home].into()));
+        assert_eq!((own_spec(&swarm).await, nodes_used(&swarm).await), (spec, [home].into()));
     }
 }
 
@@ -91,6 +96,22 @@ async fn a_stopped_service_starts_where_it_ran() {
     pass(60).await;
     operator.run(&["scale", "shop_wiki=start"]).await.exit(0);
     assert_eq!((nodes_used(&swarm).await, has_constraint(&swarm).await), ([home].into(), false));
+}
+
+/// Docker's leader panics if a spec without `Placement` differs from a running task in nothing else.
+#[tokio::test(start_paused = true)]
+async fn a_placement_is_emptied_and_never_removed() {
+    let swarm = wiki("").await.0;
+    meddle(&swarm, WIKI, |spec| {
+        spec["TaskTemplate"].as_object_mut().unwrap().remove("Placement");
+        spec["TaskTemplate"]["ForceUpdate"] = json!(1);
+    });
+    pass(400).await;
+    let operator = swarm.at("node-1");
+    operator.run(&["restart", WIKI]).await.exit(0);
+    let posts: Vec<Call> = operator.writes().into_iter().filter(|call| call.service().is_some()).collect();
+    assert!(posts.iter().all(|call| call.body.contains("\"Placement\":{")) && posts[0].body.contains(MARKER));
+    assert!(!has_constraint(&swarm).await);
 }
 
 #[tokio::test(start_paused = true)]
