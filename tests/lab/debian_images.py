@@ -75,12 +75,15 @@ def layer_of(files: dict[str, bytes]) -> bytes:
     return packed.getvalue()
 
 
-def put_image(to: Registry, repository: str, tag: str, folders: list[pathlib.Path], top: bytes, settings: dict[str, object]) -> None:
+def put_image(to: Registry, repository: str, tag: str, folders: list[pathlib.Path], top: bytes, settings: dict[str, object],
+              created: str | None = None) -> None:
     """Pushes the layers in these folders of the cache, with one more on top."""
     types = TYPES["docker"]
     layers = [(folder / "layer.tar.gz").read_bytes() for folder in folders] + [gzip.compress(top, mtime=0)]
     ids = [(folder / "layer.id").read_text() for folder in folders] + [sha256(top)]
     config = {"os": "linux", "architecture": "amd64", "config": settings, "rootfs": {"type": "layers", "diff_ids": ids}}
+    if created:
+        config["created"] = created
     to.put_manifest(repository, tag, {
         "schemaVersion": 2, "mediaType": types["manifest"], "config": to.put_blob(repository, to_json(config), types["config"]),
         "layers": [to.put_blob(repository, layer, types["layer"]) for layer in layers]})

@@ -11,6 +11,7 @@ import signal
 import subprocess
 import sys
 import tempfile
+import time
 from typing import Any
 
 sys.dont_write_bytecode = True
@@ -57,12 +58,13 @@ def make_system(work: pathlib.Path, into: pathlib.Path) -> None:
     pack(root, into / "layer.tar")
 
 
-def publish(product: str, version: str, moving: str | None, start: str | None = None) -> str:
-    """Pushes a version, and moves a tag to it; returns its reference by digest."""
+def publish(product: str, version: str, moving: str | None, start: str | None = None, age: int = 0) -> str:
+    """Pushes a version that was built `age` days ago, and moves a tag to it; returns its reference by digest."""
     files = {"version": version.encode(), "start": f"#!/bin/sh\nset -e\nDATA={DATA[product]}\n{start or START[product]}\n".encode()}
     settings: dict[str, object] = {"Env": ["PATH=/usr/bin:/usr/sbin", "LANG=C.UTF-8"], "User": "db", "Cmd": ["/start"]}
+    created = time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(time.time() - age * 86400))
     for tag in filter(None, (version, moving)):
-        put_image(registry(HOST), f"nights/{product}", tag, [cached("nights", make_system)], layer_of(files), settings)
+        put_image(registry(HOST), f"nights/{product}", tag, [cached("nights", make_system)], layer_of(files), settings, created)
     return f"{HOST}/nights/{product}@{registry(HOST).digest(f'nights/{product}', version)}"
 
 
@@ -176,7 +178,7 @@ def three_nights(home: pathlib.Path, builds: dict[str, str]) -> None:
 
 
 def prune(home: pathlib.Path, builds: dict[str, str]) -> None:
-    old, foreign = publish("redis", "6.0.0", None), f"{HOST}/nights/foreign:1"
+    old, foreign = publish("redis", "6.0.0", None, age=400), f"{HOST}/nights/foreign:1"
     put_image(registry(HOST), "nights/foreign", "1", [], layer_of({"file": b"foreign"}), {"Cmd": ["/file"]})
     (home / "built.tar").write_bytes(layer_of({"file": b"built here"}))
     for node in (1, 3):
