@@ -16,7 +16,7 @@ use bytes::Bytes;
 use http::Method;
 use pinnace_core::plan::{Direction, SpecEdit};
 use pinnace_core::swarm::id::ServiceId;
-use pinnace_core::swarm::{IMAGE, PLACEMENT, Service, UntouchedHash};
+use pinnace_core::swarm::{FORCE, IMAGE, PLACEMENT, Service, UntouchedHash};
 use pinnace_core::text::sanitize::clean;
 use pinnace_core::time::ClockOffset;
 use serde::Deserialize;
@@ -85,7 +85,10 @@ impl ServiceRevision {
     /// panics on such a spec (Docker 28.5.2), so it has to be posted with an empty `Placement`.
     pub(super) fn needs_empty_placement(&self, spec: &Value) -> bool {
         let has_placement = |spec: &Value| spec.pointer(PLACEMENT).is_some_and(Value::is_object);
-        let may_keep_tasks = has_placement(&self.spec) && spec.pointer(IMAGE) == self.spec.pointer(IMAGE);
+        let restarts = |spec: &Value| spec.pointer(FORCE).and_then(Value::as_u64).unwrap_or_default();
+        let may_keep_tasks = has_placement(&self.spec)
+            && spec.pointer(IMAGE) == self.spec.pointer(IMAGE)
+            && restarts(spec) == restarts(&self.spec);
         !has_placement(spec) && (may_keep_tasks || self.stays.present.is_some())
     }
 

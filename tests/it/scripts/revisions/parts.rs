@@ -49,6 +49,11 @@ async fn a_failing_service_gets_its_whole_revision_back_and_keeps_its_healthy_ta
         // Docker's own rollback would wait a minute for an unscheduled task.
         let has_no_node = ["placement constraints", "resources", "ports"].contains(&words);
         assert!(!(has_no_node && said.out.contains("Docker's own rollback")), "{}", said.out);
+        let mut good = good;
+        if words == "placement constraints" {
+            // Docker's leader may panic if only the `Placement` goes.
+            good["TaskTemplate"]["Placement"] = json!({});
+        }
         assert_eq!(spec(&swarm, "web").await, good, "{words}");
         let now = healthy(&swarm, "web").await;
         assert!(now.len() == 5 && now.is_superset(&left) && !left.is_empty(), "{words}: {left:?} {now:?}");
