@@ -273,6 +273,26 @@ mod tests {
     }
 
     #[tokio::test]
+    async fn a_token_that_is_refused_with_400_is_renewed_once() {
+        for (first_valid, works) in [(2, true), (usize::MAX, false)] {
+            let issued = AtomicUsize::new(0);
+            let fake = Fake::new(move |came| match came.header("authorization") {
+                _ if came.host == "https://auth.example" => {
+                    issued.fetch_add(1, Ordering::SeqCst);
+                    status(200).body(r#"{"token":"t"}"#)
+                }
+                None => status(401).with("www-authenticate", r#"Bearer realm="https://auth.example/token""#),
+                Some(_) if issued.load(Ordering::SeqCst) < first_valid => status(400),
+                Some(_) => status(200).body(r#"{"tags":["1"]}"#),
+            });
+            let tags = fake.registry(CredentialStore::default()).tags(&image("reg.example/a/b:1")).await;
+            assert_eq!(tags.is_ok(), works);
+            // A refused list is requested a second time, without a page size.
+            assert_eq!(fake.lines().iter().filter(|line| line.contains("/token")).count(), if works { 2 } else { 3 });
+        }
+    }
+
+    #[tokio::test]
     async fn many_at_once_ask_for_one_token() {
         let fake = token_server(false, usize::MAX);
         let registry = fake.registry(CredentialStore::default());

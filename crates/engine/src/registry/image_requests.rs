@@ -208,12 +208,16 @@ impl RegistryClientInner {
         uri: Uri,
         accept: &str,
     ) -> Result<StreamedResponse, LookupError> {
-        let mut repeats = 0..REPEATS;
+        let (mut repeats, mut may_renew) = (0..REPEATS, true);
         loop {
             self.pauses.wait(&image.host).await?;
             let answer = self.open_logged_in(image, method.clone(), uri.clone(), accept).boxed().await;
             let again = match &answer {
                 Ok(answer) if answer.status == StatusCode::FORBIDDEN => self.has_new_credentials(image).await,
+                // ECR Public refuses an expired token with 400, and without a challenge.
+                Ok(answer) if answer.status == StatusCode::BAD_REQUEST => {
+                    std::mem::take(&mut may_renew) && self.discard_token(image).await
+                }
                 Ok(answer) => self.pauses.note(&image.host, answer.status, &answer.headers),
                 Err(why) => why.concerns_login() && self.credentials.read_again(image).await,
             };
@@ -221,6 +225,18 @@ impl RegistryClientInner {
                 return answer;
             }
         }
+    }
+
+    /// Discards a repository's token. Returns false if there is none.
+    async fn discard_token(&self, image: &ImageRef) -> bool {
+        let key = (image.host.clone(), image.path.clone());
+        let Some(cell) = lock(&self.grants).get(&key).cloned() else { return false };
+        let has_token =
+            cell.lock().await.header.as_ref().is_some_and(|header| header.as_bytes().starts_with(b"Bearer"));
+        if has_token {
+            lock(&self.grants).remove(&key);
+        }
+        has_token
     }
 
     /// Discards a repository's `Authorization` header if the operator's credentials have changed since it was obtained.

@@ -15,6 +15,8 @@ use crate::http::location::join;
 
 /// The number of tags requested per page. Registries may return fewer.
 const PAGE: usize = 1000;
+/// A registry that limits its pages does so at a multiple of this number.
+const PAGE_STEP: usize = 50;
 /// The maximum number of pages that are read. It allows for Quay, which serves only 100 tags per page.
 const PAGES: usize = NAMES / 100 + 1;
 /// The maximum number of tags that are kept for a repository.
@@ -39,7 +41,7 @@ impl RegistryClientInner {
     pub(super) async fn list(&self, image: &ImageRef) -> Result<Tags, LookupError> {
         let mut next = Some(self.uri(image, &format!("tags/list?n={PAGE}")).await?);
         let (mut asked, since) = (HashSet::new(), Instant::now());
-        let mut known = HashSet::new();
+        let (mut known, mut sends_links) = (HashSet::new(), false);
         let mut tags = Tags::default();
         while let Some(uri) = next.take() {
             // Stop if there are too many pages, if they are too slow, or if the registry links to the same page again.
@@ -54,6 +56,8 @@ impl RegistryClientInner {
             };
             let listed = page.tags.unwrap_or_default();
             let (before, some) = (tags.names.len(), !listed.is_empty());
+            let may_be_full = listed.len().is_multiple_of(PAGE_STEP);
+            sends_links |= headers.contains_key(header::LINK);
             for name in listed {
                 // A name that is not a valid tag cannot be requested either.
                 if ImageRef::parse(&format!("a:{name}")).is_ok_and(|image| image.digest.is_none())
@@ -63,6 +67,13 @@ impl RegistryClientInner {
                 }
             }
             next = after(&uri, &headers, &mut tags.cut);
+            // The `Link` header is optional.
+            if !sends_links
+                && may_be_full
+                && let Some(last) = tags.names[before..].last()
+            {
+                next = Some(self.uri(image, &format!("tags/list?n={PAGE}&last={last}")).await?);
+            }
             if tags.names.len() > NAMES || (some && tags.names.len() == before && next.is_some()) {
                 tags.names.truncate(NAMES);
                 return Ok(Tags { cut: true, ..tags });
@@ -220,6 +231,23 @@ mod tests {
             assert_eq!(asked.len(), 3, "two that ask at once ask once: {asked:?}");
             assert_eq!(asked[0], "GET https://reg.example/v2/a/pg/tags/list?n=1000");
             assert!(asked.iter().all(|line| line.starts_with("GET https://reg.example/")), "{asked:?}");
+        }
+    }
+
+    #[tokio::test]
+    async fn a_full_page_without_a_link_is_followed_by_the_next() {
+        for (count, size, knows_last, requests) in
+            [(250, 100, true, 4), (1001, 1000, true, 2), (100, 100, false, 2), (7, 100, true, 1)]
+        {
+            let all: Vec<String> = (0..count).map(|nth| format!("1.{nth:04}")).collect();
+            let names = all.clone();
+            let fake = Fake::new(move |came| {
+                let last = query(came, "last").filter(|_| knows_last);
+                let from = last.map_or(0, |last| names.partition_point(|name| *name <= last));
+                page(&names[from..names.len().min(from + size)])
+            });
+            let tags = fake.registry(CredentialStore::default()).tags(&image("reg.example/a/pg:17")).await;
+            assert_eq!((tags, fake.lines().len()), (Ok(Tags { names: all, ..Tags::default() }), requests));
         }
     }
 
