@@ -155,7 +155,7 @@ impl Cluster {
             last_lines.get_or_insert(lines.into_iter().next().unwrap_or_default());
             (side.logs, side.answers) = (counts, answers);
         }
-        let lines = revision.masked(&last_lines.unwrap_or_default());
+        let lines = self.docker.masked(&revision, &last_lines.unwrap_or_default());
         let lines = lines.iter().map(|line| clean(line).chars().take(WIDEST).collect()).collect();
         Some(CanaryComparison::of(&sides, step, lines))
     }

@@ -43,7 +43,7 @@ impl Docker {
             image,
             test,
             last,
-            variables: words(&spec["Env"]),
+            variables: self.variables_to_mask(spec),
             command: [words(&spec["Command"]), words(&spec["Args"])].concat(),
         }
     }
