@@ -767,6 +767,18 @@ codes! {
         "not in the file, so the service and its logs are removed; no rollback can restore it";
         "To keep the service, deploy without `--prune`.";
         "observed with `docker stack deploy` 28";
+    NotInFile = "not-in-file", "info":
+        "The stack has services that the file does not have. They keep running. With `--dry-run --exit-code`, they count \
+         as a difference.";
+        "services that are not in the file keep running: shop_search";
+        "Add `--prune` to remove them.";
+        "observed with `docker stack deploy` 28";
+    NetworkDiffers = "network-differs", "warning":
+        "A network of the stack has other options than the file states. Docker cannot change a network, and \
+         `docker stack deploy` ignores the difference.";
+        "differs from the file in internal, and Docker cannot change a network";
+        "Give the network a new name in the file, so that the deploy creates it and moves the services there.";
+        "observed with `docker stack deploy` 28";
     EngineRefuses = "engine-refuses", "error":
         "Docker Swarm does not support something in the stack file or hotfix. Examples are the restart condition \
          `always`, changing a service's mode, and changing a config's content without renaming it.";
@@ -785,17 +797,16 @@ codes! {
         "shop_db has the same DNS name on a shared network, so shop_api may reach either service";
         "Use full service names in the clients, such as `shop_db`, or keep the services off the shared network.";
         "moby issues 40129 and 41532";
-    UnsetVariable = "unset-variable", "warning if a value in the running service would be emptied, or if a `$` cuts a \
-         value short; otherwise info":
+    UnsetVariable = "unset-variable", "warning if a value in the running service would be emptied, if a new service would get an \
+         empty password or key, or if a `$` cuts a value short; otherwise info":
         "The stack file uses a variable that is unset or empty, so all or part of a value would be missing.";
         "DB_PASSWORD is not set, and would be missing from the service's environment DB_URL";
         "Set the variable, or load it from a file with `--env-file`. If an empty value is fine, write `${NAME:-}`.";
         "observed with `docker stack deploy` 28";
-    NotResolved = "not-resolved", "info":
+    NotResolved = "not-resolved", "error if the tag has a new build; warning if a moving tag may have one; otherwise info":
         "Docker could not resolve an image in the stack file to a digest. If the service's `image` line is unchanged, \
          the service keeps its current digest.";
-        "ghcr.io did not let Docker look up api:2.8: the service keeps its digest, and a new build under that tag is \
-         not noticed";
+        "ghcr.io did not let Docker look up api:latest: the tag has a new build, which the service would not get";
         "For a private image, add `--with-registry-auth`.";
         "Docker's answer";
     LeftOut = "left-out", "info":

@@ -130,6 +130,13 @@ impl Finding {
             .any(|code| self.is(code))
     }
 
+    /// True if the finding shows that a stack differs from its file, or may differ, in a way that no step changes.
+    pub fn is_lasting_difference(&self) -> bool {
+        self.is(Code::NetworkDiffers)
+            || self.is(Code::NotInFile)
+            || (self.is(Code::NotResolved) && self.severity != Severity::Info)
+    }
+
     /// True if the finding casts doubt on the whole plan, and is therefore shown above the list of services.
     pub fn leads(&self) -> bool {
         self.severity != Severity::Info && (self.is(Code::OtherEdit) || self.is(Code::NotTheImage))

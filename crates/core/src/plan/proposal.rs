@@ -28,6 +28,8 @@ pub struct Proposal {
     pub rotation: Rotation,
     /// The networks, secrets and configs to create or relabel, each with its name.
     pub resources: Vec<(String, ObjectStep)>,
+    /// The networks that exist with other options than the file states, each with the file's keys that differ.
+    pub differing_networks: Vec<(String, Vec<&'static str>)>,
     /// The names of the secrets that already exist. Docker does not reveal their content.
     pub kept_secrets: Vec<String>,
     /// The writes that Docker would reject, each with the name of its service, secret or config.

@@ -15,9 +15,9 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
-use pinnace_core::admission::{Need, plan_needs};
+use pinnace_core::admission::{Acknowledgement, Need, plan_needs};
 use pinnace_core::diagnosis::running_logs::lately_deployed;
-use pinnace_core::finding::{Code, Severity};
+use pinnace_core::finding::{Code, Finding, Severity};
 use pinnace_core::text::command::Command;
 use pinnace_core::text::hint::Hint;
 use pinnace_engine::sites::NamedSites;
@@ -252,12 +252,18 @@ where
             .filter(|found| found.severity == Severity::Error)
             .all(|found| found.is(Code::ChangeUnfinished));
     let has_difference = plan.has_difference();
+    let keeps_differing = plan.findings.iter().any(Finding::is_lasting_difference);
+    let accept = format!("to leave it at that, add `--ack={}`", Acknowledgement::list_for(plan));
     let why = Hint::cause(&plan.group.name);
     let is_repeated = !has_difference && !how.dry_run && plan.deploys_file() && plan.restored_release().is_none();
     let group = plan.group.clone();
     let failing = plan.deploy.as_ref().map_or_default(|source| source.failing.join(", "));
     Ok(match apply::show_or_apply(session, drawn, &how.apply, how.dry_run, None, how.json).await? {
         Exit::Done if how.exit_code && needs_decision => Exit::Choice,
+        Exit::Done if keeps_differing && needs_decision && !how.dry_run => {
+            return Err(Failure::new(Exit::Choice, "this deploy cannot make the stack match the file", accept));
+        }
+        Exit::Done if how.exit_code && keeps_differing => Exit::Differs,
         // A pipeline that deploys only when there is a difference must not skip an edited secret.
         Exit::Done if how.exit_code && (has_difference || !rotation.compared.is_empty()) => Exit::Differs,
         Exit::Done if has_difference && !how.dry_run => {

@@ -76,6 +76,78 @@ async fn an_unchanged_line_keeps_its_digest_when_the_registry_fails() {
 
 #[tokio::test(start_paused = true)]
 #[ignore = "needs docker"]
+async fn a_new_build_that_docker_cannot_look_up_fails_the_deploy() {
+    let (swarm, operator) = deployed(&json!({ "api": server("1", &[]) })).await;
+    swarm.retag("1", "app:2");
+    let denied = swarm.filtered("node-1", |call| call.path.contains("/distribution/").then_some((401, "no")));
+    let said = deploy(&denied, &json!({ "api": server("1", &[]) }), &["--ack"]).await.exit(1);
+    says(&said, &["the tag has a new build", "--with-registry-auth"]);
+    says(&deploy(&operator, &json!({ "api": server("1", &[]) }), &[]).await.exit(0), &["1 task restarts"]);
+}
+
+#[tokio::test(start_paused = true)]
+#[ignore = "needs docker"]
+async fn a_new_service_gets_no_empty_password_unasked() {
+    for (variable, exit) in
+        [("A=$SHOP_PASSWORD", 3), ("SECRET_KEY=$SHOP_X", 3), ("A=${SHOP_PASSWORD:-}", 7), ("A=$SHOP_X", 7)]
+    {
+        let file = json!({ "api": server("1", &[variable]) });
+        deploy(&swarm(&[], "").at("node-1"), &file, &["--dry-run", "--exit-code"]).await.exit(exit);
+    }
+}
+
+#[tokio::test(start_paused = true)]
+#[ignore = "needs docker"]
+async fn a_service_that_the_file_lacks_is_a_difference() {
+    let (_swarm, operator) = deployed(&json!({ "api": server("1", &[]), "old": server("1", &[]) })).await;
+    let file = json!({ "api": server("1", &[]) });
+    says(
+        &deploy(&operator, &file, &["--dry-run", "--exit-code"]).await.exit(7),
+        &["not in the file keep running: shop_old"],
+    );
+    deploy(&operator, &file, &[]).await.exit(0);
+    deploy(&operator, &file, &["--prune", "--ack"]).await.exit(0);
+    deploy(&operator, &file, &["--dry-run", "--exit-code"]).await.exit(0);
+}
+
+#[tokio::test(start_paused = true)]
+#[ignore = "needs docker"]
+async fn a_network_that_differs_from_the_file_is_no_match() {
+    let operator = swarm(&[], "").at("node-1");
+    let deploy = async |name: &str, is_internal: bool, options: &[&str]| {
+        let api = json!({ "image": format!("{HUB}/app:1"), "networks": [name] });
+        let file =
+            json!({ "version": "3.8", "services": { "api": api }, "networks": { name: { "internal": is_internal } } });
+        let path = operator.home().join("stack.yml");
+        std::fs::write(&path, file.to_string()).unwrap();
+        run(&operator, &[&["deploy", "shop", "-c", path.to_str().unwrap()], options].concat()).await
+    };
+    deploy("back", false, &[]).await.exit(0);
+    deploy("back", false, &["--dry-run", "--exit-code"]).await.exit(0);
+    says(&deploy("back", true, &[]).await.exit(3), &["differs from the file in internal", "--ack=network-differs"]);
+    deploy("back", true, &["--ack=network-differs"]).await.exit(0);
+    deploy("back", true, &["--ack", "--dry-run", "--exit-code"]).await.exit(7);
+    deploy("closed", true, &[]).await.exit(0);
+    deploy("closed", true, &["--dry-run", "--exit-code"]).await.exit(0);
+}
+
+#[tokio::test(start_paused = true)]
+#[ignore = "needs docker"]
+async fn the_content_of_a_secret_file_is_masked_in_a_quoted_log() {
+    const KEY: &str = "3f9a1c0b7e5d4f2a8c6b1d0e9f7a5c3b";
+    let file = |variables: &[&str]| {
+        let mut api = server("1", variables);
+        api["secrets"] = json!(["key"]);
+        json!({ "api": api, "secrets": { "key": KEY } })
+    };
+    let (_swarm, operator) = deployed(&file(&[])).await;
+    let logs = format!("SIM_LOGS=ValueError: bad header value {KEY} in use");
+    let said = deploy(&operator, &file(&[&logs]), &[]).await;
+    assert!(said.has("ValueError: bad header value") && !format!("{said:?}").contains(KEY), "{said:?}");
+}
+
+#[tokio::test(start_paused = true)]
+#[ignore = "needs docker"]
 async fn a_port_opens_although_the_task_has_another_placement() {
     let placed = app("1", &[], &json!({ "placement": { "constraints": ["node.platform.os==linux"] } }));
     let mut published = placed.clone();

@@ -392,6 +392,8 @@ fn no_finding_is_left_out() {
         Code::SimilarStack,
         Code::UndoesPin,
         Code::BringsBack,
+        Code::NotInFile,
+        Code::NetworkDiffers,
     ];
     let left: Vec<_> = Code::ALL.iter().filter(|code| !told(code) && !elsewhere.contains(code)).collect();
     assert!(left.is_empty(), "{left:?}");

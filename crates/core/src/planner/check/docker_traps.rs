@@ -3,15 +3,18 @@
 
 use super::CheckResult;
 use crate::finding::{Code, Finding, Severity};
+use crate::image::registry::FactQuery;
 use crate::plan::{EmptiedValue, FailedLookup, ProposedService, ServiceFate, VariableGap};
 use crate::planner::{Draft, Inputs, NAMED, about};
 use crate::reference::ImageRef;
+use crate::reference::tag::guess_mutability;
+use crate::text::passwords::suggests_secret;
 use crate::text::{clean, grouped_as_met, join_names, quoted};
 
 pub(super) fn check(input: &Inputs<'_>, draft: &Draft<'_>) -> CheckResult {
     let mut checked = CheckResult::default();
     for proposed in draft.proposed(input) {
-        checked.findings.extend(unresolved(input, proposed));
+        checked.findings.extend(unresolved(input, proposed, &mut checked.wants));
         let is_told = |value: &&EmptiedValue| value.is_live || proposed.fate != ServiceFate::Unchanged;
         let values = proposed.emptied.iter().filter(is_told);
         let mut report = |is_warning: bool, message: String, hint: String| {
@@ -20,14 +23,19 @@ pub(super) fn check(input: &Inputs<'_>, draft: &Draft<'_>) -> CheckResult {
             checked.findings.push(finding.hint(clean(&hint)));
         };
         let mut passed_through = Vec::new();
-        for ((variable, gap, is_live), values) in
-            grouped_as_met(values.map(|value| ((&value.variable, &value.gap, value.is_live), value)))
+        // Many programs take an empty password as none.
+        let is_new = matches!(proposed.fate, ServiceFate::Created(_));
+        let is_secret =
+            |value: &EmptiedValue| [&value.variable, &value.part].into_iter().any(|name| suggests_secret(name));
+        let does_harm = |value: &EmptiedValue| value.is_live || (is_new && is_secret(value));
+        for ((variable, gap, does_harm), values) in
+            grouped_as_met(values.map(|value| ((&value.variable, &value.gap, does_harm(value)), value)))
         {
             let (what, hint) = describe(variable, gap);
             let message = match &values[..] {
                 _ if matches!(gap, VariableGap::Cut(_) | VariableGap::Incomplete(_)) => format!("{variable} {what}"),
                 [value] if value.is_passed_through => {
-                    passed_through.push(((gap, is_live), variable.as_str()));
+                    passed_through.push(((gap, does_harm), variable.as_str()));
                     continue;
                 }
                 _ => {
@@ -35,11 +43,11 @@ pub(super) fn check(input: &Inputs<'_>, draft: &Draft<'_>) -> CheckResult {
                     format!("{variable} {what}, and would be missing from the service's {}", join_names(&parts, NAMED))
                 }
             };
-            report(is_live || matches!(gap, VariableGap::Cut(_)), message, hint);
+            report(does_harm || matches!(gap, VariableGap::Cut(_)), message, hint);
         }
-        for ((gap, is_live), variables) in grouped_as_met(passed_through) {
+        for ((gap, does_harm), variables) in grouped_as_met(passed_through) {
             let (message, hint) = without_values(&variables, gap);
-            report(is_live, message, hint);
+            report(does_harm, message, hint);
         }
     }
     checked
@@ -83,7 +91,9 @@ fn describe(variable: &str, gap: &VariableGap) -> (&'static str, String) {
     }
 }
 
-fn unresolved(input: &Inputs<'_>, proposed: &ProposedService) -> Option<Finding> {
+/// Reports a tag that Docker could not resolve. The deploy must not succeed with the old build if the tag has moved, so
+/// pinnace asks the registry itself.
+fn unresolved(input: &Inputs<'_>, proposed: &ProposedService, wants: &mut Vec<FactQuery>) -> Option<Finding> {
     let failure = proposed.failed_lookup?;
     let image = ImageRef::parse(proposed.after.image()).ok()?;
     let (what, hint) = match failure {
@@ -98,10 +108,23 @@ fn unresolved(input: &Inputs<'_>, proposed: &ProposedService) -> Option<Finding>
             ("failed when Docker looked up", "`--resolve-image changed` queries the registry less often")
         }
     };
-    let result = if image.digest.is_some() { "the service keeps its digest" } else { "the service gets no digest" };
-    let message =
-        format!("{} {what} {}: {result}, and a new build under that tag is not noticed", image.host, image.short(true));
-    Some(about(&proposed.after, Severity::Info, Code::NotResolved, clean(&message)).hint(hint))
+    let tag = image.without_digest();
+    let follows_tag = failure != FailedLookup::NotFound && !proposed.after.holds_its_build();
+    if follows_tag && image.digest.is_some() {
+        wants.push(FactQuery::Image(tag.to_owned()));
+    }
+    let (severity, result) = match (&image.digest, input.facts.digest(tag)) {
+        (None, _) => (Severity::Info, "the service gets no digest, and a new build under that tag is not noticed"),
+        (Some(own), Some(newest)) if follows_tag && *own != newest => {
+            (Severity::Error, "the tag has a new build, which the service would not get")
+        }
+        (Some(_), None) if follows_tag && guess_mutability(image.tag_or_latest()).floats() => {
+            (Severity::Warning, "the service keeps its digest, although the tag may have a new build")
+        }
+        (Some(_), _) => (Severity::Info, "the service keeps its digest"),
+    };
+    let message = format!("{} {what} {}: {result}", image.host, image.short(true));
+    Some(about(&proposed.after, severity, Code::NotResolved, clean(&message)).hint(hint))
 }
 
 #[cfg(test)]

@@ -14,7 +14,7 @@ mod overwrites;
 use std::collections::BTreeSet;
 
 use super::{Draft, Inputs, check};
-use crate::finding::{Code, Severity};
+use crate::finding::{Code, Finding, Severity};
 use crate::plan::{PlanKind, StepAction};
 use crate::planner::goal::left_out::pins_without;
 use crate::reference::ImageRef;
@@ -99,6 +99,7 @@ fn say_if_idle(input: &Inputs<'_>, draft: &mut Draft<'_>) {
             }
             _ if !input.options.left_out.is_empty() => "nothing to do: every step is left out",
             _ if input.restores_release() => "nothing to do: the swarm matches this release",
+            _ if draft.findings.iter().any(Finding::is_lasting_difference) => "nothing to do for the file's services",
             _ if input.deploys_file() => "nothing to do: the swarm matches the file",
             _ if input.proposal.is_some() => "nothing to do: the service already has these settings",
             PlanKind::Redeploy => "no task to restart: all selected services are stopped",

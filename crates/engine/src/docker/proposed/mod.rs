@@ -12,7 +12,7 @@
 //! - `stack_client` runs the Docker CLI, and captures its writes.
 //! - `rotation` gives changed configs and secrets new names.
 //! - `corrections` adjusts Docker's specs so that only the right tasks restart.
-//! - `refusals` predicts what the engine would reject.
+//! - `refusals` predicts what the engine would reject, and `network_options` finds what it would ignore.
 //! - `rewrite` describes and applies the change from one spec to another.
 //! - `objects` creates and removes services, and creates networks, secrets and configs.
 //! - `release` proposes a stored release, and `renewal` replaces its references to removed resources.
@@ -22,6 +22,7 @@
 //! preview of a rollback to an earlier revision.
 
 mod corrections;
+mod network_options;
 mod objects;
 mod refusals;
 mod release;
@@ -89,7 +90,11 @@ impl Docker {
                 continue;
             };
             match resource {
-                Resource::Network => continue,
+                Resource::Network => {
+                    let keys = network_options::differences(spec, &found);
+                    proposal.differing_networks.extend((!keys.is_empty()).then(|| (name.clone(), keys)));
+                    continue;
+                }
                 Resource::Secret if command.rotate != Rotate::Yes => proposal.kept_secrets.push(name.clone()),
                 Resource::Config if found["Spec"]["Data"] != spec["Data"] => {
                     let why =

@@ -252,6 +252,11 @@ impl Docker {
             return Ok(reply(StatusCode::OK, &made));
         }
 
+        // The Docker CLI says nothing about a network that exists, so it is told of none. Its requests to create them
+        // then show the options in the file.
+        if path == ["networks"] {
+            return Ok(reply(StatusCode::OK, &json!([])));
+        }
         let url = format!("{}{}", self.base(), head.uri.path_and_query().map_or("/", |path| path.as_str()));
         let headers = Vec::from_iter(login.map(|login| ("x-registry-auth", login.to_owned())));
         let request = build(WHAT, Method::GET, &url, Bytes::new(), &headers)?;

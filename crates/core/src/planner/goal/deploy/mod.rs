@@ -45,11 +45,11 @@ use crate::planner::goal::pins::following_pin;
 use crate::planner::goal::scale::scale;
 use crate::planner::object_steps::object_step;
 use crate::planner::order::precautions::probe;
-use crate::planner::{Draft, Inputs, about, ignored_labels, label_findings};
+use crate::planner::{Draft, Inputs, NAMED, about, ignored_labels, label_findings};
 use crate::swarm::label_mistakes::LabelMistake;
 use crate::swarm::{EditableFields, FailureAction, GroupKey, MOUNTS, Service, ServiceMode, member_of};
 use crate::text::command::Command;
-use crate::text::{clean, quoted};
+use crate::text::{clean, join_names, quoted};
 use crate::timeline::{RunVerdict, Workload};
 
 pub(crate) fn deploy(input: &Inputs<'_>, draft: &mut Draft<'_>, proposal: &Proposal) {
@@ -148,6 +148,7 @@ pub(crate) fn deploy(input: &Inputs<'_>, draft: &mut Draft<'_>, proposal: &Propo
         step.hosts = input.world.hosts(service).join(",");
         draft.steps.push(step);
     }
+    draft.findings.extend(not_in_file(input, proposal));
     sites::add(draft, &proposal.sites);
     if proposal.sends_logins && proposal.services.iter().all(|service| !service.has_login) {
         let message = "you are not logged in to this file's registries, so unchanged services get no credentials";
@@ -162,6 +163,18 @@ pub(crate) fn deploy(input: &Inputs<'_>, draft: &mut Draft<'_>, proposal: &Propo
         let results = draft.proposed(input).map(|proposed| &proposed.after);
         draft.claimed_ports = results.map(|after| (after.name.clone(), after.port_claims())).collect();
     }
+}
+
+/// Names the services of the stack that the file does not have, and that the deploy leaves running.
+fn not_in_file(input: &Inputs<'_>, proposal: &Proposal) -> Option<Finding> {
+    let is_in_file = |service: &Service| proposal.services.iter().any(|proposed| proposed.after.name == service.name);
+    let left = input.members().filter(|service| !is_in_file(service) && !proposal.removed.contains(&service.id));
+    let names: Vec<&String> = left.map(|service| &service.name).collect();
+    if names.is_empty() || !input.deploys_file() || input.restores_release() {
+        return None;
+    }
+    let message = format!("services that are not in the file keep running: {}", join_names(&names, NAMED));
+    Some(input.finding(Severity::Info, Code::NotInFile, clean(&message)).hint("`--prune` removes them"))
 }
 
 fn removed<'a>(input: &Inputs<'a>, proposal: &Proposal) -> impl Iterator<Item = &'a Service> {

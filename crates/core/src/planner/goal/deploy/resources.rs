@@ -31,6 +31,12 @@ pub(super) fn add(input: &Inputs<'_>, draft: &mut Draft<'_>, proposal: &Proposal
         let finding = Finding::new(Severity::Error, Code::EngineRefuses, clean(name), clean(&refusal.why));
         draft.findings.push(finding.hint(refusal.hint.clone()));
     }
+    for (name, keys) in &proposal.differing_networks {
+        let message = format!("differs from the file in {}, and Docker cannot change a network", keys.join(", "));
+        let hint =
+            "give the network a new name in the file, so that the deploy creates it and moves the services there";
+        draft.findings.push(Finding::new(Severity::Warning, Code::NetworkDiffers, clean(name), message).hint(hint));
+    }
     let deployed = proposal.services.iter().filter(|proposed| !input.options.left_out.contains(&proposed.after.name));
     draft.findings.extend(deployed.filter_map(|proposed| name_clash(input, proposal, proposed)));
 
