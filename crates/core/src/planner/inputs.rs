@@ -80,6 +80,12 @@ impl<'a> Inputs<'a> {
         self.world.members(self.group)
     }
 
+    /// Iterates over the group's services that the stack file, release or hotfix does not define.
+    pub(super) fn members_not_proposed(&self) -> impl Iterator<Item = &'a Service> + use<'a> {
+        let proposed = self.proposal.map_or(&[][..], |proposal| &proposal.services);
+        self.members().filter(move |service| proposed.iter().all(|one| one.after.name != service.name))
+    }
+
     pub(super) fn members_in(&self, scope: &Scope) -> impl Iterator<Item = &'a Service> {
         self.members().filter(|service| scope.holds(service))
     }

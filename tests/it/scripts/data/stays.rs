@@ -89,6 +89,19 @@ async fn the_nodes_of_crashed_tasks_do_not_count_as_having_the_data() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn the_node_of_an_earlier_start_is_not_trusted() {
+    let swarm = wiki("").await.0;
+    let operator = swarm.at("node-1");
+    operator.run(&["scale", "shop_wiki=0"]).await.exit(0);
+    operator.run(&["scale", "shop_wiki=1"]).await.exit(0);
+    meddle(&swarm, WIKI, |spec| spec["TaskTemplate"]["ForceUpdate"] = json!(1));
+    pass(400).await;
+    meddle(&swarm, WIKI, |spec| spec["Mode"]["Replicated"]["Replicas"] = json!(0));
+    pass(60).await;
+    says(&operator.run(&["scale", "shop_wiki=1"]).await.exit(3), "is on an unknown node");
+}
+
+#[tokio::test(start_paused = true)]
 async fn a_stopped_service_starts_where_it_ran() {
     let (swarm, home) = wiki("").await;
     let operator = swarm.at("node-1");

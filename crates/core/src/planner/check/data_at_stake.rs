@@ -90,10 +90,8 @@ fn risk_of_new_service(
 /// A renamed service is not kept on that node, because the old service would still be using the data.
 fn hosts_under_old_name<'a>(input: &Inputs<'a>, service: &Service) -> BTreeSet<&'a str> {
     let sources = Data::of(service).local_sources();
-    let is_in_file =
-        |other: &Service| input.proposal.iter().flat_map(|file| &file.services).any(|one| one.after.id == other.id);
     let has_same_data = |other: &Service| Data::of(other).local_mounts().any(|mount| sources.contains(&mount.source));
-    let replaced = input.members().filter(|other| has_same_data(other) && !is_in_file(other));
+    let replaced = input.members_not_proposed().filter(|other| has_same_data(other));
     replaced.flat_map(|other| Exposure::of(input.world, other).hosts()).collect()
 }
 
@@ -370,8 +368,9 @@ pub(in crate::planner) fn last_hosts<'a>(
         return if stops && step.effect.ends > 0 {
             step.hosts.split(',').filter(|host| !host.is_empty()).collect()
         } else {
-            // Another tool has stopped or removed the service since.
-            step.stay().map(|stay| stay.host.as_str()).into_iter().collect()
+            // Another tool has removed or stopped the service since. For a stopped service, `step` is only its last
+            // change of replicas, after which it may have moved.
+            step.stay().filter(|_| !exists).map(|stay| stay.host.as_str()).into_iter().collect()
         };
     }
     BTreeSet::new()

@@ -167,8 +167,7 @@ pub(crate) fn deploy(input: &Inputs<'_>, draft: &mut Draft<'_>, proposal: &Propo
 
 /// Names the services of the stack that the file does not have, and that the deploy leaves running.
 fn not_in_file(input: &Inputs<'_>, proposal: &Proposal) -> Option<Finding> {
-    let is_in_file = |service: &Service| proposal.services.iter().any(|proposed| proposed.after.name == service.name);
-    let left = input.members().filter(|service| !is_in_file(service) && !proposal.removed.contains(&service.id));
+    let left = input.members_not_proposed().filter(|service| !proposal.removed.contains(&service.id));
     let names: Vec<&String> = left.map(|service| &service.name).collect();
     if names.is_empty() || !input.deploys_file() || input.restores_release() {
         return None;
