@@ -148,7 +148,7 @@ Examples:
   pinnace top shop_api                  each task of a service";
 pub(super) const RELEASES: &str = "\
 Examples:
-  pinnace releases enable             start keeping releases, once per swarm
+  pinnace releases enable             keep releases for longer than 90 days
   pinnace releases shop               list what changed in each release
   pinnace rollback shop --release 3   restore a release";
 pub(super) const WHERE: &str = "\

@@ -34,7 +34,6 @@ mod tools;
 mod args;
 mod docker_cancel;
 mod docker_plugin;
-mod end_signals;
 mod failure;
 mod help;
 mod merged_lines;

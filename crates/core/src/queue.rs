@@ -5,16 +5,17 @@
 //! plan is next, whether that plan is still up to date, and how each change ended.
 //!
 //! A failure stops the queue, except in a refresh or the undo of a refresh. The queue exists only in the memory of one
-//! command or console. If that process exits, the remaining plans are not applied.
+//! command or console. If that process exits, the remaining plans are not applied. The journal shows that for a
+//! refresh (`journal/refresh_run.rs`).
 
 use std::collections::BTreeMap;
 
 use serde::Serialize;
 
 use crate::admission::Freshness;
-use crate::change::{ChangeState, Progress};
+use crate::change::{ChangeState, OperatorCommand, Progress};
 use crate::finding::{Code, Finding, Severity};
-use crate::plan::{Goal, Plan, Step, StepState, identity};
+use crate::plan::{Goal, Plan, Step, StepState, WaitingUpdates, identity};
 use crate::planner::PlanDraft;
 use crate::report::outcome::{EndedChange, Verdict};
 use crate::swarm::Naming;
@@ -87,7 +88,7 @@ impl QueueEntry {
     }
 
     pub fn outcome(&self) -> EntryOutcome {
-        let is_rollback = self.plan.is_rollback();
+        let is_rollback = self.plan.is_rollback() || self.undoes_refresh;
         match self.fate {
             Fate::Waits => EntryOutcome::Planned,
             Fate::Ended(Verdict::Done, _) if is_rollback => EntryOutcome::Undone,
@@ -113,6 +114,12 @@ impl QueueEntry {
 impl Queue {
     pub fn push(&mut self, group: String, goal: Option<&Goal>, plan: Plan) {
         let undoes_refresh = goal.is_some_and(Goal::undoes_refresh);
+        self.entries.push(QueueEntry { group, plan, fate: Fate::Waits, undoes_refresh });
+    }
+
+    /// Adds an unfinished change of an earlier refresh, which is about to get `order`.
+    pub fn push_takeover(&mut self, group: String, plan: Plan, order: OperatorCommand) {
+        let undoes_refresh = order == OperatorCommand::RollBack;
         self.entries.push(QueueEntry { group, plan, fate: Fate::Waits, undoes_refresh });
     }
 
@@ -159,6 +166,15 @@ impl Queue {
         }
     }
 
+    /// Counts the plans that wait for their turn after the plan at index `at`.
+    pub fn waiting_after(&self, at: usize) -> WaitingUpdates {
+        let images: Vec<&String> = self.entries[at].plan.image_updates().map(|placed| &placed.image.to.image).collect();
+        let has_same_image =
+            |entry: &&QueueEntry| entry.plan.image_updates().any(|placed| images.contains(&&placed.image.to.image));
+        let waiting = || self.entries[at + 1..].iter().filter(|entry| entry.fate == Fate::Waits);
+        WaitingUpdates { all: waiting().count(), with_same_image: waiting().filter(has_same_image).count() }
+    }
+
     pub fn begin(&mut self, at: usize, plan: Plan) {
         (self.entries[at].plan, self.entries[at].fate) = (plan, Fate::Runs);
     }
@@ -188,6 +204,7 @@ impl Queue {
             plan.steps.iter().zip(&progress.steps).find_map(|(step, own)| Some((step, own, own.failure.as_ref()?)));
         let fate = match (outcome.verdict, failed) {
             (Verdict::Done, _) => Fate::Ended(Verdict::Done, String::new()),
+            (Verdict::Undone, _) if entry.undoes_refresh && plan.refresh => Fate::Ended(Verdict::Done, String::new()),
             (Verdict::Undone, None) if progress.steps.iter().all(|step| step.state == StepState::Untouched) => {
                 Fate::NotStarted("the change was cancelled".to_owned())
             }

@@ -95,6 +95,7 @@ impl Cluster {
         facts: &mut Facts,
     ) -> Result<Vec<PlanDraft>, DockerError> {
         let now = || self.docker.clock().now();
+        world.apply(self.observe_release_use().await, now());
         let mut drafts: Vec<PlanDraft> = goals.iter().map(|goal| plan(goal, options, world, facts, now())).collect();
         let (mut rounds, mut records, mut is_first) = (0, BTreeSet::new(), true);
         let wants = |world: &World, facts: &Facts| {

@@ -1,7 +1,9 @@
-//! Everything that distinguishes one run of pinnace from another: the clock, the name in the journal, the operator and
-//! the generated ids.
+//! Everything that distinguishes one run of pinnace from another: the clock, the name in the journal, the operator, the
+//! generated ids and the signals.
 //!
 //! All of these come from a [`Process`], so that tests and the demo can replace them with reproducible values.
+
+mod end_signals;
 
 use std::path::Path;
 use std::sync::Arc;
@@ -13,6 +15,8 @@ use pinnace_core::text::sanitize::{clean, quoted};
 use sha2::{Digest as _, Sha256};
 use uuid::Uuid;
 
+pub use self::end_signals::EndSignals;
+use self::end_signals::ReceivedSignals;
 use crate::clock::Clock;
 
 /// The maximum number of ancestor processes that are searched for `SSH_CONNECTION`.
@@ -24,6 +28,7 @@ pub struct Process {
     clock: Clock,
     /// `None` for a real process.
     simulated: Option<Arc<Simulated>>,
+    signals: Arc<ReceivedSignals>,
 }
 
 #[derive(Debug)]
@@ -34,13 +39,24 @@ struct Simulated {
 
 impl Process {
     pub fn real(clock: Clock) -> Self {
-        Self { clock, simulated: None }
+        Self { clock, simulated: None, signals: ReceivedSignals::new() }
     }
 
     /// Creates a process that is independent of the machine: the same number and clock always give the same names and
     /// ids. Each simulated process has its own host name, so it cannot detect that another process has ended.
     pub fn simulated(clock: Clock, number: u32) -> Self {
-        Self { clock, simulated: Some(Arc::new(Simulated { number, ids_made: AtomicU32::new(0) })) }
+        let simulated = Some(Arc::new(Simulated { number, ids_made: AtomicU32::new(0) }));
+        Self { clock, simulated, signals: ReceivedSignals::new() }
+    }
+
+    /// Catches SIGTERM, SIGHUP and SIGINT. After the first call, these signals no longer end the process.
+    pub fn end_signals(&self) -> EndSignals {
+        self.signals.listen()
+    }
+
+    /// Delivers a signal without the operating system, which cannot address a simulated process.
+    pub fn simulate_signal(&self, name: &'static str) {
+        self.signals.add(name);
     }
 
     pub fn clock(&self) -> Clock {

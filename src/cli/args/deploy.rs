@@ -36,8 +36,10 @@ pub struct DeployArgs {
     #[command(flatten)]
     pub verify: VerifyArgs,
     /// What to do if the new tasks keep logging errors that the old ones did not
-    #[arg(long, value_enum, value_name = "WHAT", default_value_t, hide_short_help = true)]
-    pub on_errors: OnErrors,
+    ///
+    /// The default is `fail`, except that `deploy` rolls back a version that fails most requests, unless a job has run.
+    #[arg(long, value_enum, value_name = "WHAT", hide_short_help = true)]
+    pub on_errors: Option<OnErrors>,
     /// Remove the services that are not in the file
     ///
     /// They are removed once the rest works.
@@ -65,10 +67,9 @@ pub struct DeployArgs {
 }
 
 /// What to do if the logs have errors that are blamed on the deploy.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, clap::ValueEnum)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
 pub enum OnErrors {
     /// Keep the new version, and exit with 5
-    #[default]
     Fail,
     /// Roll the deploy back, and exit with 1
     #[value(alias = "rollback")]
@@ -199,8 +200,10 @@ pub struct WaitArgs {
     #[command(flatten)]
     pub verify: VerifyArgs,
     /// What to do if the new tasks keep logging errors that the old ones did not
-    #[arg(long, value_enum, value_name = "WHAT", default_value_t, hide_short_help = true)]
-    pub on_errors: OnErrors,
+    ///
+    /// The default is `fail`, except that `deploy` rolls back a version that fails most requests, unless a job has run.
+    #[arg(long, value_enum, value_name = "WHAT", hide_short_help = true)]
+    pub on_errors: Option<OnErrors>,
     /// Roll back if the deploy fails or times out
     ///
     /// The exit code stays 1.

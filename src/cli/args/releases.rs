@@ -13,7 +13,7 @@ pub struct ReleasesArgs {
 
 #[derive(Clone, Debug, clap::Subcommand)]
 pub enum ReleasesVerb {
-    /// Start keeping the specs that work, encrypted in the swarm
+    /// Keep the specs that work, encrypted in the swarm, without letting them expire
     Enable {
         /// Number of releases to keep per stack, up to 100; default: 10
         #[arg(long, value_name = "N", value_parser = clap::value_parser!(u8).range(1..=100))]
@@ -22,7 +22,7 @@ pub enum ReleasesVerb {
         #[arg(long, value_name = "NAME")]
         ack_cluster: Option<String>,
     },
-    /// Remove the key and all releases
+    /// Remove the key and all releases, and store no more
     Disable(RemovalArgs),
     /// Remove releases, such as those with an old password
     Drop {

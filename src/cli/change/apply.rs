@@ -4,7 +4,7 @@ use std::path::Path;
 
 use pinnace_core::admission::{Admitted, Need};
 use pinnace_core::change::{
-    ExecutionPolicy, OnFailure, OperatorCommand, PolicyChoice, Progress, SentCommand, default_policy,
+    self, ExecutionPolicy, OnFailure, OperatorCommand, PolicyChoice, Progress, SentCommand, default_policy,
 };
 use pinnace_core::finding::Severity;
 use pinnace_core::journal::ChangeTicket;
@@ -19,6 +19,7 @@ use pinnace_engine::docker::Rotate;
 use pinnace_engine::execute::{
     ChangeChannels, ExecuteOptions, ExecutionStart, RunOutcome, TakeoverRefusal, change_id, execute,
 };
+use pinnace_engine::process::EndSignals;
 use tokio::sync::mpsc;
 
 use super::planning::{self, PlanWithInput};
@@ -27,7 +28,6 @@ use super::{outcome_text, plan_text, progress_text};
 use crate::cli::args::{OnErrors, OnFailureArg, PinArgs, PlanApplyArgs, PlanArgs, SharedApplyArgs};
 use crate::cli::connect::cluster_guard::{admit_change, admit_journal_write, consent};
 use crate::cli::connect::session::{CliContext, Session};
-use crate::cli::end_signals::EndSignals;
 use crate::cli::failure::StartFailure;
 use crate::cli::{Exit, Failure, releases, trouble, usage};
 use crate::out::{Printer, Stream};
@@ -234,20 +234,20 @@ pub(super) async fn carry_out(
         OnFailureArg::Alone => None,
     });
     let mode = ExecutionPolicy { step: how.step, ..default_policy(&plan.group, false) };
-    let chosen = PolicyChoice { on_failure, settle_seconds: how.settle, stuck_seconds: how.stuck };
+    let on_errors = session.on_errors.map(|chosen| match chosen {
+        OnErrors::RollBack => change::OnErrors::RollBack,
+        OnErrors::Fail | OnErrors::Report => change::OnErrors::Keep,
+    });
+    let chosen = PolicyChoice { on_failure, on_errors, settle_seconds: how.settle, stuck_seconds: how.stuck };
     let options = ExecuteOptions::new(session.cluster.docker.process(), &session.config.settings, mode).with(chosen);
-    let options = ExecuteOptions {
-        is_rerun: rerun.is_some(),
-        deadline: session.deadline,
-        fails_on_errors: session.on_errors == OnErrors::RollBack,
-        ..options
-    };
+    let options = ExecuteOptions { is_rerun: rerun.is_some(), deadline: session.deadline, ..options };
     session.warn_of_the_journal();
     let (orders, inbox) = mpsc::unbounded_channel();
     let (send, mut events) = mpsc::unbounded_channel();
     let control = ChangeChannels { orders: inbox, events: send };
+    let signals = session.cluster.docker.process().end_signals();
+    let signals = tokio::spawn(stop_on_signal(session.out.clone(), signals, orders));
     let running = tokio::spawn(execute(session.cluster.clone(), start, options, control));
-    let signals = tokio::spawn(stop_on_signal(session.out.clone(), orders));
     let mut progress = Progress::new(plan.steps.len());
     if json {
         while let Some(event) = events.recv().await {
@@ -271,8 +271,7 @@ pub(super) async fn carry_out(
 }
 
 /// Stops the change after the current step on the first signal, and detaches immediately on the second signal.
-async fn stop_on_signal(out: Printer, orders: mpsc::UnboundedSender<SentCommand>) {
-    let Ok(mut signals) = EndSignals::listen() else { return std::future::pending().await };
+async fn stop_on_signal(out: Printer, mut signals: EndSignals, orders: mpsc::UnboundedSender<SentCommand>) {
     let signal = Some(signals.next().await);
     let echo = crate::cli::docker_cancel::note_signal();
     out.remark(

@@ -120,7 +120,7 @@ pub(super) async fn findings(
                 && findings.iter().any(|known| (&known.code, &known.message) == (&finding.code, &finding.message))
         };
         let mut planned = draft.plan.findings;
-        planned.retain(|finding| !finding.is(Code::NothingToDo) && !is_known(finding));
+        planned.retain(|finding| !finding.is(Code::NothingToDo) && !finding.is(Code::ReleasesOn) && !is_known(finding));
         findings.extend(planned);
     }
     Ok(findings)

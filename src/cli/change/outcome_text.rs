@@ -4,6 +4,7 @@
 use pinnace_core::change::{NewsKind, ServiceEffect, StepProgress};
 use pinnace_core::diagnosis::Diagnosis;
 use pinnace_core::finding::Code;
+use pinnace_core::journal::KeptRelease;
 use pinnace_core::plan::{Step, StepState};
 use pinnace_core::report::outcome::{Verdict, effect_lines};
 use pinnace_core::swarm::GroupKind;
@@ -40,7 +41,11 @@ pub fn print(session: &Session, result: &ChangeResult<'_>, json: bool) {
                 outcome: &result.outcome,
                 subject: &change,
                 took: begun.map(|begun| now.since(begun)),
-                release: result.progress.release,
+                release: result.progress.release.map(|number| KeptRelease {
+                    number,
+                    is_new: true,
+                    cannot_restore: result.progress.not_in_release.clone(),
+                }),
                 running: result.running.as_deref(),
             };
             ending.print(out);
@@ -198,8 +203,8 @@ pub(super) struct Ending<'a> {
     /// The name of the change, or the target of `pinnace wait`.
     pub subject: &'a str,
     pub took: Option<Duration>,
-    /// The number of the release that stores the result, if one was stored.
-    pub release: Option<u64>,
+    /// The release that stores the result, if one was stored.
+    pub release: Option<KeptRelease>,
     pub running: Option<&'a str>,
 }
 
@@ -224,7 +229,7 @@ impl Ending<'_> {
         let stream = match outcome.verdict {
             Verdict::Done => {
                 let took = self.took.map_or_default(|took| format!(" in {}", span(took)));
-                let kept = self.release.map_or_default(|number| format!(", stored as release {number}"));
+                let kept = self.release.as_ref().map_or_default(|release| format!(", {release}"));
                 let rest = match outcome.next.first() {
                     Some(next) => format!("{took}{kept}; {next}"),
                     None => format!("{took}{kept} ({change})"),

@@ -57,7 +57,10 @@ impl<'a> ChangeResult<'a> {
                 failed.extend(id);
             }
         }
-        let diagnoses = diagnoses::after_failure(session, &failed).await;
+        let mut diagnoses = diagnoses::after_failure(session, &failed).await;
+        for (planned, step) in plan.steps.iter().zip(&progress.steps) {
+            diagnoses.extend(step.diagnosis.clone().map(|found| (planned.name.clone(), *found)));
+        }
         // The executor records only the failures that it sees. A step that it left unfinished may have failed under the
         // change's previous owner, so the state of the step's service decides.
         for (planned, step) in plan.steps.iter().zip(&mut progress.steps).filter(|(_, step)| is_left_open(step)) {
@@ -71,7 +74,7 @@ impl<'a> ChangeResult<'a> {
             if plan.deploys_file() || !json { read_running(session, plan, &progress, naming).await } else { None };
         let state = if let RunOutcome::Ended(state) = run { Some(state) } else { None };
         let mut judged = progress.clone();
-        if session.on_errors == OnErrors::Report {
+        if session.on_errors == Some(OnErrors::Report) {
             judged.effects.values_mut().filter(|effect| !effect.crashes()).for_each(|effect| effect.harm = None);
         }
         let mut outcome = EndedChange { plan, progress: &judged, state, edited: &BTreeSet::new() }.outcome(naming);
@@ -82,7 +85,7 @@ impl<'a> ChangeResult<'a> {
             // A job may have broken a service that the deploy did not change.
             if effect.culprits.is_empty() {
                 outcome.next.push("`--on-errors report` lets a deploy pass despite new errors".into());
-            } else if session.on_errors == OnErrors::Fail {
+            } else if session.on_errors != Some(OnErrors::RollBack) && outcome.verdict != Verdict::Failed {
                 outcome.next.push(ON_ERRORS.into());
             }
         }

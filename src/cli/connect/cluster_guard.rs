@@ -73,9 +73,9 @@ pub async fn admit_journal_write(session: &Session, named: Option<&str>) -> Resu
 }
 
 /// True if pinnace may store releases (snapshots of working specs): the feature is enabled, and the cluster is not
-/// read-only. A protected cluster needs no confirmation, because enabling releases already gave that consent.
+/// read-only. A protected cluster needs no confirmation, because turning releases on already needed one.
 pub async fn stores_releases(session: &Session) -> bool {
-    session.cluster.docker.keeps_releases()
+    session.cluster.stores_releases()
         && ask_guarded_clusters(session).await.is_ok_and(|(guard, _)| guard != WriteProtection::ReadOnly)
 }
 

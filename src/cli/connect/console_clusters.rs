@@ -109,7 +109,7 @@ mod tests {
         let docker = Docker::new(endpoint, true).unwrap();
         Session {
             deadline: None,
-            on_errors: crate::cli::args::OnErrors::default(),
+            on_errors: None,
             is_verbose: false,
             name: "here".to_owned(),
             guard: WriteProtection::ReadOnly,

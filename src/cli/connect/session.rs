@@ -83,7 +83,7 @@ pub struct Session {
     pub is_verbose: bool,
     /// The time on the boot clock at which `--timeout` expires. `None` without a timeout.
     pub deadline: Option<std::time::Duration>,
-    pub on_errors: OnErrors,
+    pub on_errors: Option<OnErrors>,
     /// True if this session runs a rollback on behalf of `pinnace wait`, which prints the final verdict itself.
     pub is_nested: bool,
     pub cluster: Cluster,
@@ -147,7 +147,7 @@ impl Session {
                     out,
                     is_verbose,
                     deadline: None,
-                    on_errors: OnErrors::default(),
+                    on_errors: None,
                     is_nested: false,
                     cluster,
                     state: Some(state),
@@ -214,7 +214,7 @@ impl Session {
             out,
             is_verbose: cli.common.verbose,
             deadline: None,
-            on_errors: OnErrors::default(),
+            on_errors: None,
             is_nested: false,
             cluster,
             state,

@@ -14,7 +14,6 @@ use pinnace_core::text::command::Command;
 use pinnace_core::world::{MEASURED_TASKS, Observation, World};
 
 use crate::cli::connect::session::Session;
-use crate::cli::end_signals::EndSignals;
 use crate::cli::{Exit, Failure, trouble};
 
 /// How long the temporary measuring service keeps running if the command is killed.
@@ -62,8 +61,7 @@ pub async fn read(session: &Session, world: &mut World, query: &UsageQuery, all_
     session.out.note(&format!("measuring with a temporary service: {image}, which reads {SAMPLER_MOUNT}"));
     let nodes: Vec<_> = world.nodes.values().filter(|node| node.takes_tasks()).map(|node| node.id.clone()).collect();
     // Catch signals from here on, so that the sampler is removed before the process exits.
-    let mut signals =
-        EndSignals::listen().map_err(|error| trouble(format!("cannot listen for signals: {error}"), ""))?;
+    let mut signals = cluster.docker.process().end_signals();
     Box::pin(cluster.start_sampler(image, SAMPLER_LIFE)).await?;
     let report = tokio::select! {
         report = Box::pin(cluster.usage_of_nodes(query, &nodes)) => report.map_err(Failure::from),

@@ -9,6 +9,7 @@ use pinnace_core::history::returned::Returned;
 use pinnace_core::history::{DockerRollback, changed_since_good};
 use pinnace_core::image::registry::Facts;
 use pinnace_core::report::summary::Summary;
+use pinnace_core::report::tally::Tally;
 
 use pinnace_core::reference::digest_of;
 use pinnace_core::swarm::databases::Effort;
@@ -99,6 +100,7 @@ pub async fn run(cli: &CliContext, group: Option<&str>, asks: bool, view: View, 
         services: services.into_iter().map(|(_, row)| row).collect(),
         unread_logs: running_logs::unread(&world, ids.iter().filter_map(|id| world.services.get(id))),
         unreadable: world.unreadable().collect(),
+        unfinished_refresh: world.abandoned_refresh(now),
         databases: databases::managed(&world),
         // Check this only if the release key is missing. Otherwise, every `status` would read all releases.
         release_key_lost: !world.keeps_releases()
@@ -133,16 +135,15 @@ pub async fn run(cli: &CliContext, group: Option<&str>, asks: bool, view: View, 
             conditions: own.iter().map(StatusCondition::from).collect(),
         });
     }
+    let shown: Vec<&Service> = world.services.values().filter(|service| is_shown(service)).collect();
+    let tally = Tally::of(&world, &shown);
     match view {
         _ if json => session.out.json(&status),
-        View::Services => status_text::print(&session, &status, &conditions, &world, &facts, only),
-        View::Nodes => status_text::print_nodes(&session, &status, &conditions, &world),
+        View::Services => status_text::print(&session, &status, tally, &conditions, &world, &facts, only),
+        View::Nodes => status_text::print_nodes(&session, &status, tally, &conditions, &world),
     }
-    let trouble = world.services.values().filter(|service| is_shown(service));
-    let trouble = trouble.filter_map(|service| world.health(&service.id)).any(|health| health.state.is_trouble());
     let is_blocked = world.degradation().is_some_and(|limit| limit.blocks_changes());
-    let trouble = trouble || !returned.is_empty();
-    Ok(if trouble || is_blocked || !status.unreadable.is_empty() { Exit::Trouble } else { Exit::Done })
+    Ok(if tally.is_wrong() || is_blocked || !status.unreadable.is_empty() { Exit::Trouble } else { Exit::Done })
 }
 
 /// Returns how many seconds a node's clock is ahead of the leader's, negative if behind. `None` if the difference is

@@ -11,9 +11,10 @@ use pinnace_core::diagnosis::circumstances::Circumstances;
 use pinnace_core::diagnosis::concerns::despite_running;
 use pinnace_core::diagnosis::running_logs::describe_unread;
 use pinnace_core::image::registry::Facts;
-use pinnace_core::journal::ReleaseLoss;
+use pinnace_core::journal::{ReleaseLoss, UnfinishedRefresh};
 use pinnace_core::report::incidents::incidents;
 use pinnace_core::report::summary::Status;
+use pinnace_core::report::tally::Tally;
 use pinnace_core::swarm::{Availability, GroupKey, Naming, Node, NodeState, PublishedPort, Service, Task};
 use pinnace_core::text::command::Command;
 use pinnace_core::text::command::Flag;
@@ -37,6 +38,7 @@ const PORTS: usize = 2;
 pub(super) fn print(
     session: &Session,
     status: &StatusOutput,
+    tally: Tally,
     conditions: &[String],
     world: &World,
     facts: &Facts,
@@ -62,9 +64,7 @@ pub(super) fn print(
     }
 
     document.gap();
-    let failing = count_failing_or_returned(status, world);
-    let ailing = rows.iter().filter(|(service, _)| despite_running(world, service).is_some()).count();
-    document.paragraph("", service_verdict(failing, ailing, rows.len()) + " " + node_verdict(world));
+    document.paragraph("", service_verdict(tally) + " " + node_verdict(world));
     if let Some(unread) = describe_unread(&status.unread_logs) {
         document.paragraph("", Tone::Quiet.of(statement(&unread)));
     }
@@ -80,33 +80,35 @@ pub(super) fn print(
     if status.release_key_lost {
         tell_loss(&session.out, &ReleaseLoss::Key);
     }
+    if let Some(refresh) = status.unfinished_refresh {
+        session.out.warn(&refresh.describe(now), &UnfinishedRefresh::hint());
+    }
     hints(session, status, world, only);
 }
 
 /// Prints the text output of `node ls`. If any services have problems that cause exit code 1, their number is printed
 /// too.
-pub(super) fn print_nodes(session: &Session, status: &StatusOutput, conditions: &[String], world: &World) {
+pub(super) fn print_nodes(
+    session: &Session,
+    status: &StatusOutput,
+    tally: Tally,
+    conditions: &[String],
+    world: &World,
+) {
     let mut document = Document::default();
     document.table(nodes(world, true));
     for problem in conditions.iter().chain(&status.unreadable) {
         document.paragraph(Tone::Warning.of("! "), problem);
     }
-    let failing = count_failing_or_returned(status, world);
-    if failing > 0 {
+    if tally.is_wrong() {
         document.gap();
-        document.paragraph("", service_verdict(failing, 0, status.services.len()));
+        document.paragraph("", service_verdict(Tally { with_problems: 0, ..tally }));
         document.hint(0, &(Command::Status(None).shows("what is wrong")).to_string());
     }
     session.out.print(&document);
     if let Some(limit) = &status.degraded {
         session.out.warn(&limit.text, &limit.hint);
     }
-}
-
-fn count_failing_or_returned(status: &StatusOutput, world: &World) -> usize {
-    let is_failing =
-        |name: &str| world.service_named(name).is_some_and(|service| world.state(&service.id).is_trouble());
-    status.services.iter().filter(|row| is_failing(&row.name) || row.returned.is_some()).count()
 }
 
 pub(super) fn ago(at: Time, now: Time) -> String {
@@ -226,7 +228,7 @@ fn nodes(world: &World, lists_all: bool) -> TextTable {
     table
 }
 
-fn service_verdict(failing: usize, ailing: usize, all: usize) -> Text {
+fn service_verdict(Tally { needing_attention: failing, with_problems: ailing, all }: Tally) -> Text {
     let services = counted(all, "service");
     let more = if ailing > 0 { format!("; {ailing} more running with problems") } else { String::new() };
     match (failing, all) {
@@ -266,7 +268,8 @@ fn add_problems(
         let mut lines = if is_ailing {
             document.gap();
             for concern in &row.concerns {
-                document.paragraph("", Tone::Warning.of(&row.name) + " " + &concern.text);
+                let tone = if concern.needs_attention { Tone::Bad } else { Tone::Warning };
+                document.paragraph("", tone.of(&row.name) + " " + &concern.text);
             }
             Circumstances::of(world, facts, service, &report.attribution)
                 .brief_lines(session.cluster.docker.clock().now())

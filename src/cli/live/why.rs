@@ -15,6 +15,7 @@ use pinnace_core::plan::Scope;
 use pinnace_core::report::chart::Chart;
 use pinnace_core::report::incidents::{Incident, incidents};
 use pinnace_core::report::node_report::{describe_moves, node_report};
+use pinnace_core::report::tally::Tally;
 use pinnace_core::report::usage::{UsageList, UsageOrder};
 use pinnace_core::swarm::databases::Effort;
 use pinnace_core::swarm::id::NodeId;
@@ -30,7 +31,8 @@ use pinnace_core::wire::v1::{
 use pinnace_core::world::{World, selector};
 
 use super::stack_text::{self, Paragraphs};
-use super::{databases, diagnoses, measure, node_conditions, top};
+use super::status_text::ago;
+use super::{databases, diagnoses, measure, node_conditions, returned, top};
 use crate::cli::connect::session::{CliContext, Session};
 use crate::cli::{Exit, Failure};
 use crate::out::{Document, Shrink, Text, TextTable, Tone};
@@ -66,6 +68,8 @@ pub async fn run(cli: &CliContext, target: &str, all_nodes: bool, json: bool) ->
     if is_stack {
         session.cluster.learn_chart(&group, &mut world).await;
     }
+    // If the journal cannot be read, only the check for rolled-back revisions is lost.
+    let returned = returned::read(&session, &mut world, Some(&group)).await.unwrap_or_default();
     let mut facts = diagnoses::read(&session, &mut world, &meant).await;
     // For a running service, only the task history shows whether some nodes reject its tasks.
     let piled_up =
@@ -106,7 +110,7 @@ pub async fn run(cli: &CliContext, target: &str, all_nodes: bool, json: bool) ->
     let checkups = suspects.map(|task| FactQuery::Checkup(task.id.clone())).collect();
     session.cluster.learn(&checkups, &mut world, &mut facts).await?;
     let checks: Vec<_> = services.iter().map(|service| health_check(&session, &world, &facts, service)).collect();
-    let (mut views, mut is_wrong) = (Vec::new(), false);
+    let (mut views, mut has_pending_tasks) = (Vec::new(), false);
     let (mut document, mut hinted) = (Document::default(), BTreeSet::new());
     let (chart, mut paragraphs) = (is_stack.then(|| Chart::of(&world, &group, now)), Paragraphs::default());
     if let Some(chart) = &chart {
@@ -118,7 +122,7 @@ pub async fn run(cli: &CliContext, target: &str, all_nodes: bool, json: bool) ->
         let ServiceReport { service, mut diagnosis, concerns, next, .. } = report.clone();
         let placement = diagnose(&world, service);
         let waits = !placement.pending.is_empty() || placement.has_no_node;
-        is_wrong |= waits || report.has_failing_tasks(&world);
+        has_pending_tasks |= waits;
         // For a placement problem, the node table explains more than the diagnosis does.
         let is_in_table = diagnosis
             .as_ref()
@@ -156,13 +160,19 @@ pub async fn run(cli: &CliContext, target: &str, all_nodes: bool, json: bool) ->
     }
     let meant: Vec<&Service> = meant.iter().filter_map(|id| world.services.get(id)).collect();
     let unread_logs = running_logs::unread(&world, meant.iter().copied());
+    let is_wrong = has_pending_tasks || Tally::of(&world, &meant).is_wrong();
     if json {
         session.out.json(&WhyOutput { services: views, chart, node: None, unread_logs });
     } else {
-        if views.is_empty() && !is_stack {
+        if views.is_empty() && !is_stack && !is_wrong {
             session.out.success(&format!("no service in {} is failing", group.name));
         }
         document.gap();
+        for (service, returned) in meant.iter().filter_map(|service| Some((service, returned.get(&service.id)?))) {
+            let text = returned.describe(|at| ago(at, now));
+            document.paragraph("", Tone::Warning.of(&service.name) + ": " + text);
+            document.hint(2, &Command::Status(Some(service.name.clone())).shows("what to do"));
+        }
         if all_nodes {
             add_node_usage(&mut document, &world, None);
         }

@@ -5,8 +5,8 @@ use std::fmt::Display;
 
 use pinnace_core::history::{HistoryEntry, external_event_queries, external_events, history_entries};
 use pinnace_core::image::registry::{FactQuery, Facts};
-use pinnace_core::journal::GroupHistory;
 use pinnace_core::journal::local_log::{LoggedChange, TicketPresence, fold};
+use pinnace_core::journal::{GroupHistory, UnfinishedRefresh};
 use pinnace_core::plan::{Scope, StepState};
 use pinnace_core::swarm::id::ChangeId;
 use pinnace_core::swarm::{GroupKey, GroupKind};
@@ -56,8 +56,10 @@ pub async fn run(cli: &CliContext, what: Option<&str>, json: bool) -> Result<Exi
         HistoryEntry::Event(event) => Some(HistoryExternalEvent::from(*event)),
         HistoryEntry::Change(_) | HistoryEntry::Gap(_) => None,
     });
+    let now = session.cluster.docker.clock().now();
     let view = HistoryOutput {
         changes: entries.iter().filter_map(HistoryEntry::change).map(change).collect(),
+        unfinished_refresh: world.abandoned_refresh(now),
         events: events.collect(),
         local_only: here,
         external,
@@ -78,6 +80,9 @@ pub async fn run(cli: &CliContext, what: Option<&str>, json: bool) -> Result<Exi
         );
         candidates.add(&mut document, &session, service.map_or("", |(_, name)| name));
         session.out.print(&document);
+        if let Some(refresh) = view.unfinished_refresh {
+            session.out.warn(&refresh.describe(now), &UnfinishedRefresh::hint());
+        }
     }
     Ok(Exit::Done)
 }

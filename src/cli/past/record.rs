@@ -42,7 +42,7 @@ pub async fn run(cli: &CliContext, group: Option<&str>, named: Option<&str>, jso
             && let Some(kept) = Box::pin(releases::probe_and_keep(&session, &world, &group)).await
             && kept.is_new
         {
-            released.push((group.clone(), kept.number));
+            released.push((group.clone(), kept));
         }
         let (mut found, mut unstable) = unrecorded(&session, &mut world, &group, settled).await?;
         found.retain(|seen| scope.names(&seen.member, &seen.service));
@@ -80,8 +80,7 @@ pub async fn run(cli: &CliContext, group: Option<&str>, named: Option<&str>, jso
     }
     if json {
         report.unstable.append(&mut unprobed);
-        let kept =
-            released.iter().map(|(group, number)| KeptReleaseEntry { group: group.to_string(), number: *number });
+        let kept = released.iter().map(|(group, kept)| KeptReleaseEntry::new(group, kept));
         report.releases = stores_releases.then(|| kept.collect());
         session.out.json(&report);
         return Ok(Exit::Done);
@@ -89,8 +88,8 @@ pub async fn run(cli: &CliContext, group: Option<&str>, named: Option<&str>, jso
     for seen in &report.recorded {
         session.out.success(&format!("recorded {} as working with {}", seen.service, session.out.image(&seen.image)));
     }
-    for (group, number) in &released {
-        session.out.success(&format!("{group}: stored as release {number}"));
+    for (group, kept) in &released {
+        session.out.success(&format!("{group}: {kept}"));
     }
     if report.recorded.is_empty() && unprobed.is_empty() && released.is_empty() {
         session.out.success("nothing to record: all stable images are already in the history");

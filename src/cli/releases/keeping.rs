@@ -4,9 +4,9 @@
 use std::collections::BTreeSet;
 
 use pinnace_core::history::releases::Capture;
+use pinnace_core::journal::KeptRelease;
 use pinnace_core::swarm::{GroupKey, HealthState, Probe};
 use pinnace_core::world::World;
-use pinnace_engine::docker::KeptRelease;
 
 use crate::cli::connect::session::Session;
 

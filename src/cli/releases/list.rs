@@ -60,7 +60,7 @@ pub(super) async fn run(session: &Session, world: &World, name: Option<&str>, js
         session.out.hint(&(Command::DropReleases + " removes releases"));
     }
     match (output.enabled, output.skipped.is_empty()) {
-        (false, true) => session.out.say(&format!("releases are not enabled in this swarm; {}", enable_hint())),
+        (false, true) => session.out.say(&format!("releases are off in this swarm; {}", enable_hint())),
         (false, false) => tell_loss(&session.out, &ReleaseLoss::Key),
         (true, _) if output.releases.is_empty() => {
             session.out.say(&format!("no releases yet; {} stores the working services as a release", Command::Record));

@@ -47,7 +47,7 @@ pub async fn report_loss(session: &Session, world: &World, group: Option<&GroupK
             // If this fails, the next command warns again.
             let _ = Box::pin(session.cluster.docker.accept_release_loss(&group)).await;
             if let Some(kept) = super::keep(session, world, &group, &BTreeSet::new()).await {
-                session.out.remark(&format!("{group}: stored the current working state as release {}", kept.number));
+                session.out.remark(&format!("{group}: the current working state is {kept}"));
             }
         }
     }

@@ -7,7 +7,7 @@ use pinnace_core::text::name_list::{counted, join_names};
 use pinnace_core::text::sanitize::clean;
 use pinnace_core::wire::v1::{KeptReleaseEntry, ReleasesEnabled, ReleasesRemoved};
 use pinnace_core::world::World;
-use pinnace_engine::docker::KEY_SERVICE;
+use pinnace_engine::docker::{KEY_SERVICE, NotEnabled};
 
 use crate::cli::args::RemovalArgs;
 use crate::cli::connect::cluster_guard::admit_journal_write;
@@ -25,17 +25,17 @@ pub(super) async fn enable(
     json: bool,
 ) -> Result<Exit, Failure> {
     admit_journal_write(session, cluster).await?;
-    // Warn first, because a new key cannot decrypt the releases that a lost key left behind.
     super::warn_of_loss(session, None).await;
-    let Some(keep) = session.cluster.docker.enable_releases(keep).await? else {
-        let hint = format!("if you do not need that service, remove it: `docker service rm {KEY_SERVICE}`");
-        return Err(trouble(
-            format!("a service named {KEY_SERVICE} already exists, but contains no release key"),
-            hint,
-        ));
-    };
+    let keep = session.cluster.docker.enable_releases(keep).await.map_err(|error| match error {
+        NotEnabled::Fault(fault) => fault.into(),
+        NotEnabled::KeyLost => trouble(error.to_string(), ""),
+        NotEnabled::NameTaken => trouble(
+            error.to_string(),
+            format!("if you do not need that service, remove it: `docker service rm {KEY_SERVICE}`"),
+        ),
+    })?;
     let terms = [
-        "Releases are enabled for every manager and pipeline of this swarm.".to_owned(),
+        "Releases are enabled for every manager and pipeline of this swarm, and do not expire.".to_owned(),
         format!(
             "What is stored: the last {keep} working specs of each stack or standalone service, including \
          the values of environment variables, as encrypted configs."
@@ -59,8 +59,8 @@ pub(super) async fn enable(
     let mut waiting = Vec::new();
     for (group, _) in world.groups() {
         match super::probe_and_keep(session, &world, group).await {
-            Some(release) if json => kept.push(KeptReleaseEntry { group: group.to_string(), number: release.number }),
-            Some(release) => session.out.success(&clean(&format!("{group}: stored as release {}", release.number))),
+            Some(release) if json => kept.push(KeptReleaseEntry::new(group, &release)),
+            Some(release) => session.out.success(&clean(&format!("{group}: {release}"))),
             None => waiting.push(group.to_string()),
         }
     }

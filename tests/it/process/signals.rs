@@ -53,6 +53,19 @@ fn dockers_cancel_stops_a_change_and_counts_once() {
 }
 
 #[test]
+fn a_signal_during_the_last_watch_leaves_the_change_unfinished() {
+    for signal in [Signal::TERM, Signal::HUP, Signal::INT] {
+        let machine = Machine::start();
+        let program = Program::new(&machine.home.path().join("engine"));
+        let running = program.start(&["update", "odd", "--image", "2", "--settle", "2", "--json"]);
+        wait_for("the update", 60, || machine.image_of("odd").contains("app:2").then_some(()));
+        kill_process(Pid::from_raw(running.pid()).unwrap(), signal).unwrap();
+        assert_eq!(running.end().exit(5).json()["outcome"], "detached", "{signal:?}");
+        machine.says("pinnace resume odd --continue", 0, "Done");
+    }
+}
+
+#[test]
 fn a_signal_removes_the_sampler() {
     for signal in [Signal::TERM, Signal::HUP, Signal::INT] {
         let machine = Machine::start();

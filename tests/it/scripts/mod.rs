@@ -361,7 +361,7 @@ impl Operator {
         Said { code, out, err, args: args.join(" "), took: began.elapsed() }
     }
 
-    /// Returns the writes, except for heartbeats and the removal of configs.
+    /// Returns the writes, except for heartbeats, releases and the removal of configs.
     fn writes(&self) -> Vec<Call> {
         self.wire.calls.lock().unwrap().iter().filter(|call| call.nth.is_some()).cloned().collect()
     }

@@ -3,10 +3,11 @@
 //! A hook runs before each request reaches Docker, and before each response reaches pinnace. The hook can forward the
 //! message, cut the connection, kill pinnace (SIGKILL), or stop pinnace (SIGSTOP).
 //!
-//! Writes are numbered. Three kinds are recorded without a number, because they vary between runs:
+//! Writes are numbered. Four kinds are recorded without a number, because they vary between runs:
 //!
 //! - Heartbeats, which are ticket writes that change only the beat. Their count depends on how long the run takes.
 //! - Removals of old journal objects, which depend on the swarm's other changes.
+//! - Writes of releases and their key, which depend on the swarm's other changes too.
 //! - Posts of an unchanged spec, which continue a paused rollout. A busy engine occasionally aborts the start of a
 //!   task, and then pauses the rollout.
 
@@ -82,10 +83,23 @@ impl Call {
         parts
     }
 
-    /// Returns the id in `/services/ID/update`.
+    /// Returns true if the request writes a release, or the service that holds the key for releases.
+    pub fn is_for_releases(&self) -> bool {
+        self.is_write()
+            && [r#""Name":"pinnace-releases""#, r#""Name":"pinnace.release"#]
+                .iter()
+                .any(|name| self.body.contains(name))
+    }
+
+    /// Returns true if the request creates a service other than the one for releases.
+    pub fn creates_service(&self) -> bool {
+        self.parts() == ["services", "create"] && !self.is_for_releases()
+    }
+
+    /// Returns the id in `/services/ID/update`, unless that is the service for releases.
     pub fn service(&self) -> Option<&str> {
         match self.parts()[..] {
-            ["services", id, "update"] if self.is_write() => Some(id),
+            ["services", id, "update"] if self.is_write() && !self.is_for_releases() => Some(id),
             _ => None,
         }
     }
@@ -136,11 +150,11 @@ pub struct Count {
 }
 
 impl Count {
-    /// Counts a write and returns its number. Returns `None` for reads, heartbeats and config removals.
+    /// Counts a write and returns its number. Returns `None` for reads, and for writes that are not numbered.
     pub fn number(&mut self, call: &Call) -> Option<usize> {
         let is_beat = ticket(call, "update").is_some_and(|(id, labels)| self.tickets.get(&id) == Some(&labels));
         let is_removal = call.method == "DELETE" && call.parts().first() == Some(&"configs");
-        if !call.is_write() || is_beat || is_removal {
+        if !call.is_write() || is_beat || is_removal || call.is_for_releases() {
             return None;
         }
         self.writes += 1;

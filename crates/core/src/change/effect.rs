@@ -52,6 +52,15 @@ impl ServiceEffect {
         self.harm.as_ref().is_some_and(|harm| !matches!(harm, Harm::Refusals { serves_others: true, .. }))
     }
 
+    /// True if the service fails most of its requests because of the change, or refuses all of them.
+    pub fn is_outage(&self) -> bool {
+        match self.harm {
+            Some(Harm::Errors) => self.new_error.as_ref().is_some_and(|error| error.fails_most_requests),
+            Some(Harm::Refusals { serves_others, .. }) => !serves_others,
+            Some(Harm::Crashes(_)) | None => false,
+        }
+    }
+
     pub fn crashes(&self) -> bool {
         matches!(self.harm, Some(Harm::Crashes(_)))
     }
@@ -116,6 +125,8 @@ pub struct NewError {
     pub is_of_new_tasks: bool,
     /// The total number of requests to the failing paths. `count` of these requests failed.
     pub requests: Option<usize>,
+    /// True if most of the service's requests have failed since the error began, counting all paths.
+    pub fails_most_requests: bool,
     /// The name of the job after whose run the error first appeared.
     pub job: Option<String>,
 }

@@ -5,6 +5,7 @@ use std::cmp::Ordering;
 use serde::{Deserialize, Serialize};
 
 use crate::change::{ChangeState, OpenQuestion, OperatorCommand, Question, ServiceEffect, StepMark, Wait};
+use crate::finding::diagnosis::Diagnosis;
 use crate::plan::{Direction, Step, StepState};
 use crate::swarm::postmortem::OutputLine;
 use crate::swarm::{TaskState, has_started};
@@ -172,6 +173,12 @@ pub enum ChangeEventKind {
         #[serde(skip)]
         output: Vec<OutputLine>,
     },
+    /// Why a step failed, as found before its tasks were deleted. The event is not logged.
+    Diagnosed {
+        unit: usize,
+        #[serde(skip)]
+        diagnosis: Box<Diagnosis>,
+    },
     /// Before a change ends, pinnace checks whether any service is worse off. `text` says what that check is waiting
     /// for, and is empty once the wait is over. The event is not logged.
     Awaits {
@@ -258,6 +265,9 @@ pub enum ChangeEventKind {
     /// number.
     Kept {
         release: u64,
+        /// The services that the release cannot restore.
+        #[serde(default, skip_serializing_if = "Vec::is_empty")]
+        cannot_restore: Vec<String>,
     },
     Ended {
         state: ChangeState,
@@ -276,6 +286,7 @@ impl ChangeEventKind {
                 | Self::Tasks { .. }
                 | Self::Logged { .. }
                 | Self::Quoted { .. }
+                | Self::Diagnosed { .. }
                 | Self::Awaits { .. }
                 | Self::Watched { .. }
                 | Self::Marked { .. }

@@ -18,6 +18,7 @@
 //! - `question`: the questions to the operator, and the commands that answer them.
 //! - `wait` and `failure_hints`: why a step is not done, and what the operator can do.
 //! - `effect`: whether the change broke or repaired a service.
+//! - `outage`: whether a deploy that causes an outage without a crash is rolled back.
 //! - `advance`: the numbers for a progress bar.
 //! - `record`: the stored record.
 
@@ -26,6 +27,7 @@ mod effect;
 mod event;
 mod failure_hints;
 mod next;
+mod outage;
 mod policy;
 mod progress;
 mod question;
@@ -39,7 +41,7 @@ pub use event::{ChangeEvent, ChangeEventKind, StepPhase, TaskLine};
 pub use failure_hints::for_failure;
 pub(crate) use next::failed_members;
 pub use next::{Decision, next, next_to_provide, taken_with};
-pub use policy::{ExecutionPolicy, OnFailure, PolicyChoice, default_policy};
+pub use policy::{ExecutionPolicy, OnErrors, OnFailure, PolicyChoice, default_policy};
 pub use progress::{Progress, StepProgress};
 pub use question::{ChangeRisk, OpenQuestion, OperatorCommand, Question, SentCommand};
 pub use record::ChangeRecord;

@@ -30,6 +30,14 @@ impl OnFailure {
     }
 }
 
+/// What a deploy does if it is blamed for errors in the logs. Without a choice, only an outage is rolled back.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum OnErrors {
+    Keep,
+    RollBack,
+}
+
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ExecutionPolicy {
     pub on_failure: OnFailure,
@@ -47,6 +55,8 @@ pub struct PolicyChoice {
     #[serde(skip_serializing_if = "Option::is_none")]
     pub on_failure: Option<OnFailure>,
     #[serde(skip_serializing_if = "Option::is_none")]
+    pub on_errors: Option<OnErrors>,
+    #[serde(skip_serializing_if = "Option::is_none")]
     pub settle_seconds: Option<u64>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub stuck_seconds: Option<u64>,
@@ -57,6 +67,7 @@ impl PolicyChoice {
     pub fn or(self, earlier: Self) -> Self {
         Self {
             on_failure: self.on_failure.or(earlier.on_failure),
+            on_errors: self.on_errors.or(earlier.on_errors),
             settle_seconds: self.settle_seconds.or(earlier.settle_seconds),
             stuck_seconds: self.stuck_seconds.or(earlier.stuck_seconds),
         }

@@ -7,6 +7,7 @@ use super::{
     ChangeEvent, ChangeEventKind, ChangeRisk, ChangeState, HoldState, OpenQuestion, OperatorCommand, Question,
     ServiceEffect, StepMark, StepPhase, TaskLine, Wait,
 };
+use crate::finding::diagnosis::Diagnosis;
 use crate::plan::{Direction, Inverse, NoWayBack, Plan, PlannedGate, Step, StepState};
 use crate::swarm::postmortem::OutputLine;
 use crate::swarm::{TaskState, has_started};
@@ -41,6 +42,8 @@ pub struct StepProgress {
     pub failure: Option<Problem>,
     /// The last log lines of a new task that was still running when the step failed.
     pub output: Vec<OutputLine>,
+    /// Why the step failed. Set only if the failed tasks no longer exist, so that they cannot be diagnosed afterwards.
+    pub diagnosis: Option<Box<Diagnosis>>,
     /// True if Docker keeps restarting the step's job.
     pub repeats: bool,
     /// Remarks for the operator, without duplicates.
@@ -152,6 +155,8 @@ pub struct Progress {
     pub ended: Option<(ChangeState, String)>,
     /// The number of the release (a snapshot of the group's specs) that was stored after the change.
     pub release: Option<u64>,
+    /// The services that this release cannot restore, because they were not seen working.
+    pub not_in_release: Vec<String>,
     pub ordered_back: bool,
     /// True once all steps that have begun are to be rolled back.
     pub going_back: bool,
@@ -347,7 +352,9 @@ impl Progress {
                 }
                 self.effects.insert(service.clone(), (**effect).clone());
             }
-            ChangeEventKind::Kept { release } => self.release = Some(*release),
+            ChangeEventKind::Kept { release, cannot_restore } => {
+                (self.release, self.not_in_release) = (Some(*release), cannot_restore.clone());
+            }
             ChangeEventKind::Ended { state, text } => {
                 self.ended = Some((*state, text.clone()));
                 self.asking = None;
@@ -359,6 +366,7 @@ impl Progress {
             | ChangeEventKind::Noted { unit, .. }
             | ChangeEventKind::Logged { unit, .. }
             | ChangeEventKind::Quoted { unit, .. }
+            | ChangeEventKind::Diagnosed { unit, .. }
             | ChangeEventKind::Marked { unit, .. }
             | ChangeEventKind::Repeats { unit }
             | ChangeEventKind::Hold { unit, .. }
@@ -467,6 +475,7 @@ impl Progress {
                 step.failure = Some(Problem { why, hint: hint.clone(), obstacle });
             }
             ChangeEventKind::Quoted { output, .. } if step.output.is_empty() => step.output.clone_from(output),
+            ChangeEventKind::Diagnosed { diagnosis, .. } => step.diagnosis = Some(diagnosis.clone()),
             ChangeEventKind::Marked { mark, .. } => drop(step.marks.insert(*mark)),
             ChangeEventKind::Repeats { .. } => step.repeats = true,
             ChangeEventKind::Hold { state, .. } => step.hold = *state,

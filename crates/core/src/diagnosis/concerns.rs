@@ -72,11 +72,15 @@ pub struct Concern {
     /// A description that follows the service's name in a sentence, such as `is at its CPU limit`.
     pub text: String,
     pub next: NextStep,
+    /// True if the service counts as failing although its tasks run: it has left its data behind, it fails or refuses
+    /// most requests, or its last deploy is blamed for an error.
+    #[serde(default)]
+    pub needs_attention: bool,
 }
 
 impl Concern {
     fn new(kind: ConcernKind, text: &str, next: NextStep) -> Self {
-        Self { kind, text: clean(text), next }
+        Self { kind, text: clean(text), next, needs_attention: kind == ConcernKind::DataLeft }
     }
 }
 
@@ -96,10 +100,12 @@ pub fn of(world: &World, service: &Service) -> Vec<Concern> {
 /// Returns the first concern, such as a full disk, about a service whose tasks are healthy. Returns `None` if the
 /// service's health state is not `Ok`.
 pub fn despite_running(world: &World, service: &Service) -> Option<Concern> {
-    if world.state(&service.id) != HealthState::Ok {
-        return None;
-    }
-    of(world, service).into_iter().next()
+    all_despite_running(world, service).into_iter().next()
+}
+
+/// Lists all concerns about a service whose tasks are healthy.
+pub(crate) fn all_despite_running(world: &World, service: &Service) -> Vec<Concern> {
+    if world.state(&service.id) == HealthState::Ok { of(world, service) } else { Vec::new() }
 }
 
 /// Returns queries for the task histories that show whether a service has moved to another node and left its local data
@@ -213,7 +219,9 @@ fn limits(world: &World, service: &Service) -> Vec<Concern> {
 fn errors(world: &World, service: &Service) -> Option<Concern> {
     let attribution = Attribution::of_errors(world, service)?;
     let text = attribution.with_origin(&format!("logs errors: {}", attribution.error?.describe()));
-    Some(Concern::new(ConcernKind::LogsErrors, &text, attribution.remedy?.step(world, service)?))
+    let needs_attention = world.running_log(&service.id)?.fails_most_requests || attribution.came_with_deploy();
+    let next = attribution.remedy?.step(world, service)?;
+    Some(Concern { needs_attention, ..Concern::new(ConcernKind::LogsErrors, &text, next) })
 }
 
 fn lost_work(world: &World, service: &Service) -> Option<Concern> {
@@ -222,5 +230,7 @@ fn lost_work(world: &World, service: &Service) -> Option<Concern> {
         StoppedWork::Refused { .. } => ConcernKind::RefusesRequests,
         StoppedWork::Silent { .. } => ConcernKind::Silent,
     };
-    Some(Concern::new(kind, &describe_stopped(stopped), step("read the log", Command::Logs(service.name.clone()))))
+    let needs_attention = world.running_log(&service.id)?.refuses_all_requests;
+    let next = step("read the log", Command::Logs(service.name.clone()));
+    Some(Concern { needs_attention, ..Concern::new(kind, &describe_stopped(stopped), next) })
 }

@@ -28,7 +28,6 @@ pub mod concerns;
 pub mod health_check;
 pub mod last_words;
 pub mod log_facts;
-mod model;
 pub mod placement;
 pub mod rejections;
 mod rejoined_nodes;
@@ -38,9 +37,10 @@ pub mod service_report;
 pub mod spread;
 
 pub use cause::Attribution;
-pub use model::{Diagnosis, DiagnosisSuspect, SuspectKind};
-pub use remedy::{NextStep, Remedy};
+pub use remedy::Remedy;
 pub use service_report::ServiceReport;
+
+pub use crate::finding::diagnosis::{Diagnosis, DiagnosisSuspect, NextStep, SuspectKind};
 
 /// The maximum number of related services that are examined when one service is diagnosed.
 const NEIGHBOURS: usize = 32;

@@ -3,8 +3,7 @@
 //! A [`Remedy`] is a typed value, on which plans and console keys base their decisions. Only `Remedy::step` turns a
 //! remedy into a [`NextStep`], which is an instruction with a command for the user.
 
-use serde::{Deserialize, Serialize};
-
+use crate::finding::diagnosis::NextStep;
 use crate::history::last_deploy;
 use crate::swarm::{GroupKey, Service, ServiceId};
 use crate::text::clean;
@@ -82,32 +81,6 @@ fn rollback(world: &World, service: &Service, subject: &Service) -> NextStep {
     }
 }
 
-/// An action that is recommended to the user, for example in a [`Diagnosis`](super::Diagnosis).
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct NextStep {
-    /// The instruction, such as `roll back the service`.
-    pub text: String,
-    /// The command that carries out the instruction, or `None` if no single command does.
-    #[serde(with = "as_line")]
-    pub command: Option<Command>,
-}
-
-impl NextStep {
-    /// Returns the command line, or an empty string if the step has no command.
-    pub fn line(&self) -> String {
-        self.command.as_ref().map_or_default(Command::line)
-    }
-}
-
-impl std::fmt::Display for NextStep {
-    fn fmt(&self, out: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        match &self.command {
-            Some(command) => write!(out, "{}: {command}", self.text),
-            None => out.write_str(&self.text),
-        }
-    }
-}
-
 pub(super) fn advice(text: impl AsRef<str>) -> NextStep {
     NextStep { text: clean(text.as_ref()), command: None }
 }
@@ -126,20 +99,4 @@ pub(super) fn double_memory(service: &Service, limit: u64) -> NextStep {
 
 pub(super) fn free_space(nodes: &str) -> NextStep {
     advice(format!("free up disk space on {nodes}; run `docker system df` there to see what uses it"))
-}
-
-mod as_line {
-    use serde::{Deserialize, Deserializer, Serializer};
-
-    use super::Command;
-
-    #[expect(clippy::ref_option, reason = "serde passes a reference to the field")]
-    pub fn serialize<S: Serializer>(command: &Option<Command>, out: S) -> Result<S::Ok, S::Error> {
-        out.serialize_str(&command.as_ref().map_or_default(Command::line))
-    }
-
-    pub fn deserialize<'a, D: Deserializer<'a>>(input: D) -> Result<Option<Command>, D::Error> {
-        let line = String::deserialize(input)?;
-        Ok((!line.is_empty()).then_some(Command::Line(line)))
-    }
 }

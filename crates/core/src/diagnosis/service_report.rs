@@ -68,14 +68,6 @@ impl<'a> ServiceReport<'a> {
         of_tasks.or_else(|| self.attribution.describe_error_cause())
     }
 
-    /// True if the service's own tasks are failing, or if it makes another service's tasks fail. Logged errors do not
-    /// count, because they do not affect a command's exit code.
-    pub fn has_failing_tasks(&self, world: &World) -> bool {
-        let breaks_others =
-            || cause::causes(world).roots.get(&self.service.id).is_some_and(|root| !root.victims.is_empty());
-        self.fails() && (world.state(&self.service.id).is_trouble() || breaks_others())
-    }
-
     /// True if the report has anything to show, even if only past failures.
     pub fn has_news(&self) -> bool {
         self.diagnosis.is_some() || !self.concerns.is_empty()

@@ -841,10 +841,17 @@ codes! {
         "jobs have run since this release, and are not undone: shop_migrate 2.9.0";
         "Make sure that the release works with the current database schema.";
         "an old migration fails on a newer schema";
+    ReleasesOn = "releases-on", "info":
+        "This is the first change that pinnace makes to the swarm, and it turns releases on. Releases are encrypted \
+         copies of the specs that worked, including the values of environment variables.";
+        "turns on releases: encrypted copies of working specs, for rollbacks";
+        "If you do not want releases, run `pinnace releases disable` first.";
+        "Docker keeps only one previous spec";
     ReleaseSkipped = "release-skipped", "info":
-        "The plan ignores a release that is damaged, forged or too large, or whose key is missing.";
+        "The plan ignores a release that is damaged, forged or too large, or whose key is missing. A rollback also \
+         ignores the releases from before a stack was removed.";
         "release 4 is skipped: it is damaged or forged";
-        "Remove the release with `pinnace releases drop`.";
+        "Remove the release with `pinnace releases drop`. To use a removed stack's release, pass `--release`.";
         "whoever may write configs can replace a release";
     LoginSent = "login-sent", "warning if the service is failing or a database may restart; otherwise info":
         "`--with-registry-auth` also updates unchanged services if you have credentials for their registry. That \

@@ -4,9 +4,10 @@
 //! it names. If an error is only a guess from a name or a tag, the operator can override the error, and the override is
 //! recorded in the plan (see [`Guess`]).
 //!
-//! `code.rs` lists and explains all codes.
+//! `code.rs` lists and explains all codes. `diagnosis.rs` has the result of diagnosing a failure.
 
 mod code;
+pub(crate) mod diagnosis;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;

@@ -33,6 +33,7 @@ mod observations;
 mod operator;
 mod prune;
 mod question;
+mod refresh_run;
 mod release;
 mod sentences;
 mod service_changes;
@@ -51,9 +52,10 @@ pub use external_event::{EventService, ExternalEvent, ExternalEventKind, Service
 pub use group_history::{AmbiguousId, ChangeEntry, GroupHistory, OwnerState, UnreadableRecord, find_change};
 pub use operator::{operator_after_takeover, operator_name, operator_with_sudo};
 pub use prune::{JournalEntryContent, StoredConfig, configs_to_prune};
+pub use refresh_run::UnfinishedRefresh;
 pub use release::{
-    CrashMark, GroupReleases, Release, ReleaseFault, ReleaseLoss, ReleasedService, SkippedRelease, SpecOutline,
-    SpecStanding,
+    CrashMark, GroupReleases, KeptRelease, Release, ReleaseFault, ReleaseLoss, ReleasedService, SkippedRelease,
+    SpecOutline, SpecStanding,
 };
 pub(crate) use service_changes::{JournaledStep, ServiceChange};
 pub use temporary_policy::TemporaryPolicy;

@@ -110,6 +110,7 @@ struct StoreIndex<'a> {
 /// - unfinished changes
 /// - anything that a newer pinnace wrote
 /// - the change with the current pins
+/// - the newest deploy from a stack file, which is the only record of the file's `depends_on`
 /// - the last successful change and the newest external deploy of every service
 ///
 /// Of the remaining entries, the oldest are removed beyond 50 changes and 50 records of external deploys per group, and
@@ -199,6 +200,8 @@ impl<'a> StoreIndex<'a> {
         let mut stays: BTreeSet<u64> = tickets.keys().rev().take(NEWEST).copied().collect();
         let in_force = tickets.values().rev().find(|(_, ticket)| ticket.labels.state == ChangeState::Done);
         stays.extend(in_force.map(|(_, ticket)| ticket.seq));
+        let is_from_file = |ticket: &ChangeTicket| matches!(self.records.get(&ticket.change), Some((_, Some(record))) if record.plan.stack_files().is_some());
+        stays.extend(tickets.values().rev().find(|(_, ticket)| is_from_file(ticket)).map(|(_, ticket)| ticket.seq));
         let mut good: BTreeSet<Target<'_>> = BTreeSet::new();
         for (seq, (_, ticket)) in tickets.iter().rev() {
             let record = self.records.get(&ticket.change);

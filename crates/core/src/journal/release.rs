@@ -4,6 +4,7 @@
 //! and see `history::releases` for when releases are stored.
 
 use std::collections::BTreeSet;
+use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
@@ -12,6 +13,9 @@ use crate::swarm::{EditableFields, Fingerprint, GroupKey, SpecContent, StartFirs
 use crate::text::{clean, join_names};
 use crate::time::Time;
 use crate::timeline::Workload;
+
+/// The maximum number of services or groups that one sentence names.
+const NAMED: usize = 3;
 
 /// Whether a service's spec was known to work when its release was stored. The variants are ordered from worst to best.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -67,6 +71,9 @@ pub struct Release {
     /// When the group last switched to this release's specs, for example through a deploy or a rollback.
     pub reached: Option<Time>,
     pub by: String,
+    /// True if the group has been removed and created again since it last ran this release. The name may now belong to
+    /// another application, so only an explicit restore uses the release.
+    pub predates_group: bool,
     /// The release's services, sorted by name for binary search.
     pub services: Vec<ReleasedService>,
 }
@@ -111,6 +118,25 @@ pub struct CrashMark {
     pub service: String,
 }
 
+/// The release that holds a working group's specs. It is either newly stored, or an existing release with the same specs.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct KeptRelease {
+    pub number: u64,
+    pub is_new: bool,
+    /// The group's services that were not seen working, and that the release therefore cannot restore.
+    pub cannot_restore: Vec<String>,
+}
+
+impl fmt::Display for KeptRelease {
+    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(out, "stored as release {}", self.number)?;
+        if !self.cannot_restore.is_empty() {
+            write!(out, ", which cannot restore {} (not seen working)", join_names(&self.cannot_restore, NAMED))?;
+        }
+        Ok(())
+    }
+}
+
 /// What was deleted outside pinnace: the encryption key, or some releases.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum ReleaseLoss {
@@ -125,7 +151,7 @@ impl ReleaseLoss {
             Self::Key => "the key for releases is lost: none can be read or stored".to_owned(),
             Self::Releases(groups) => {
                 let names: Vec<String> = groups.iter().map(ToString::to_string).collect();
-                clean(&format!("releases of {} were deleted outside pinnace", join_names(&names, 3)))
+                clean(&format!("releases of {} were deleted outside pinnace", join_names(&names, NAMED)))
             }
         }
     }
@@ -180,14 +206,14 @@ impl GroupReleases {
     /// first.
     pub(crate) fn worked(&self, name: &str) -> impl Iterator<Item = (&Release, &SpecOutline)> {
         self.passed(name)
-            .filter(|(_, service)| !service.crashed_later)
+            .filter(|(release, service)| !service.crashed_later && !release.predates_group)
             .map(|(release, service)| (release, &service.spec))
     }
 
     /// Iterates over the released specs that the named service can be rolled back to. These are the specs that worked,
     /// and the specs of a periodic service that was waiting for its next run.
     pub(crate) fn targets(&self, name: &str) -> impl Iterator<Item = (&Release, &SpecOutline)> {
-        self.kept.iter().filter_map(move |release| {
+        self.kept.iter().filter(|release| !release.predates_group).filter_map(move |release| {
             let service = release.service(name)?;
             let is_target = match service.standing {
                 SpecStanding::Worked => !service.crashed_later,
@@ -209,6 +235,13 @@ impl GroupReleases {
     /// True if a stored release contains the named service's current spec as one that worked and has not crashed since.
     pub fn proves(&self, name: &str) -> bool {
         self.present(name).is_some_and(|present| self.worked(name).any(|(_, kept)| kept.state == present.state))
+    }
+
+    /// Lists the group's current services that release `number` cannot restore, because it has no working spec for them.
+    pub fn not_restored_by(&self, number: u64) -> Vec<String> {
+        let Some(release) = self.find(number) else { return Vec::new() };
+        let has_spec = |name: &str| release.service(name).is_some_and(|own| own.standing != SpecStanding::Unproven);
+        self.present.iter().map(|spec| spec.name.clone()).filter(|name| !has_spec(name)).collect()
     }
 
     /// True if the group currently has exactly the specs of this release.

@@ -365,6 +365,11 @@ impl TicketContent {
         self.extra.get(LABEL).into_iter().flat_map(|text| text.split('|')).filter_map(read).collect()
     }
 
+    /// True if the last order was to stop the change, for example because of a signal.
+    pub(super) fn was_stopped(&self) -> bool {
+        self.orders().last().is_some_and(|last| last.order == crate::change::OperatorCommand::Stop.code())
+    }
+
     /// Appends an operator's command to the ticket's list, and drops the oldest command if the list is full.
     pub fn add_order(&mut self, order: OperatorCommandEntry) {
         let mut all = self.orders();

@@ -1,6 +1,6 @@
 //! One-line summaries and titles for deploys and hotfixes.
 
-use crate::plan::{PartChange, Plan, Stage, Step};
+use crate::plan::{DeploySource, PartChange, Plan, Stage, Step};
 use crate::text::{clean, join_names};
 
 impl Plan {
@@ -15,6 +15,22 @@ impl Plan {
     /// True if the plan deploys a stack file or restores a release, rather than applying a hotfix.
     pub fn deploys_file(&self) -> bool {
         self.deploy.is_some() && !self.is_hotfix()
+    }
+
+    /// Returns what is stored about the plan's stack files. `None` for a hotfix, a restore and any other change.
+    pub(crate) fn stack_files(&self) -> Option<&DeploySource> {
+        self.deploy.as_ref().filter(|source| !source.files.is_empty() && source.release.is_none())
+    }
+
+    /// True if the plan deploys a stack file to a stack that already exists.
+    pub(crate) fn replaces_version(&self) -> bool {
+        self.deploys_file() && !self.goes_back() && self.deploy.as_ref().is_some_and(|source| !source.is_first)
+    }
+
+    /// True if the step adds a service that is stopped when the deploy is rolled back. A job is left alone, and so are
+    /// the services of a stack's first deploy, so that the operator can find out what is wrong with them.
+    pub fn stops_in_rollback(&self, step: &Step) -> bool {
+        self.replaces_version() && step.creates_service() && !step.is_job()
     }
 
     /// True if the swarm differs from what is being deployed, such as a stack file. Registry credentials do not count,

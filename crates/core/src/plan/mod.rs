@@ -43,7 +43,7 @@ pub(crate) use format::{
 };
 pub use goal::{DriftResolution, Goal, RedeployImage, ReplicaTarget, RollbackChoice};
 pub use hotfix::{Hotfix, HotfixTargets};
-pub use model::{Acceptance, PlacedImageStep, Plan, PlanKind, ServicesBefore, identity};
+pub use model::{Acceptance, PlacedImageStep, Plan, PlanKind, ServicesBefore, WaitingUpdates, identity};
 pub use options::{
     CareOptions, CredentialPolicy, PartChoice, PlanOptions, RollbackOptions, UpdateOrderOption, Via,
     forbids_start_first, needs_stop_first,

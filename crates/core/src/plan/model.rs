@@ -110,6 +110,9 @@ pub struct Plan {
     /// which is not part of the plan's id.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub refresh_began: Option<Time>,
+    /// The updates of the same refresh that follow this plan. Only the change's ticket stores them.
+    #[serde(skip)]
+    pub refresh_waiting: WaitingUpdates,
     /// Which services were failing, and which were staying up, when the plan was made. Not part of the plan's id.
     #[serde(default, skip_serializing_if = "ServicesBefore::is_empty")]
     pub before: ServicesBefore,
@@ -117,6 +120,14 @@ pub struct Plan {
     /// Unknown JSON keys that a newer pinnace wrote. These keys are preserved when the plan is written again.
     #[serde(flatten)]
     pub extra: UnknownKeys,
+}
+
+/// How many updates of a refresh are still to come.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct WaitingUpdates {
+    pub all: usize,
+    /// How many of them have the same image as the current update, and are therefore skipped if that update fails.
+    pub with_same_image: usize,
 }
 
 /// The health of services before a change. After the last step, pinnace compares with this baseline to see whether any
@@ -182,6 +193,7 @@ impl Plan {
             deploy: None,
             refresh: false,
             refresh_began: None,
+            refresh_waiting: WaitingUpdates::default(),
             before: ServicesBefore::default(),
             findings: Vec::new(),
             extra: UnknownKeys::new(),
@@ -304,6 +316,11 @@ impl Plan {
     /// a deploy, so `is_rollback` does not cover it.
     pub fn goes_back(&self) -> bool {
         self.is_rollback() || self.restored_release().is_some()
+    }
+
+    /// Returns the finding that announces that the plan turns releases on, if it does.
+    pub fn starts_releases(&self) -> Option<&Finding> {
+        self.findings.iter().find(|finding| finding.is(Code::ReleasesOn))
     }
 
     /// Returns the name under which `service` is shown next to this plan, whether or not the service has a step.

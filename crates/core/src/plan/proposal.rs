@@ -201,6 +201,9 @@ pub struct DeploySource {
     /// that resumes the change computes the same specs.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub without: Vec<String>,
+    /// True if the stack had no service before, so that there is no version to roll back to.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_first: bool,
     /// The services in the stack files whose specs do not change.
     pub unchanged: Vec<String>,
     /// The unchanged services whose spec has never worked. Filled only if the deploy changes nothing, so that repeating

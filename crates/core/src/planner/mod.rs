@@ -98,6 +98,7 @@ fn plan_as_asked(goal: &Goal, options: &PlanOptions, world: &World, facts: &Fact
     }
     draft.findings = findings;
     conclusion::conclude(input, &mut draft);
+    goal::releases::announce_start(input, &mut draft);
 
     let mut plan = Plan {
         before: before::services_before(input, &draft),

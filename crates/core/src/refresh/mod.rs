@@ -22,7 +22,7 @@ mod vetting;
 use std::collections::{BTreeMap, BTreeSet};
 
 pub use self::remark::{Remark, RemarkFrequency, RemarkKind};
-pub use self::undo::{RefreshUndo, began, last_refresh};
+pub use self::undo::{RefreshUndo, began, last_refresh, next_began};
 pub use self::units::goals;
 use self::units::units;
 pub use self::vetting::{objection, risks_data};

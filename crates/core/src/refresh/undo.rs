@@ -1,12 +1,13 @@
 //! Finds all updates of one refresh in the journal, and builds the goals that roll them back.
 
 use std::cmp::Reverse;
+use std::collections::BTreeSet;
 
 use super::{Remark, RemarkKind};
 use crate::journal::{ChangeEntry, GroupHistory};
 use crate::plan::{Goal, Plan, RollbackChoice, Scope, StepState};
 use crate::reference::short;
-use crate::swarm::Service;
+use crate::swarm::{GroupKey, Service};
 use crate::text::command::Command;
 use crate::text::grouped_as_met;
 use crate::time::Time;
@@ -26,6 +27,12 @@ pub fn began(plan: &Plan) -> Time {
     plan.refresh_began.unwrap_or(plan.created)
 }
 
+/// Returns the time that identifies a refresh that starts `now`. If the last refresh is unfinished, the new one
+/// continues it, so that both are undone together.
+pub fn next_began(world: &World, now: Time) -> Time {
+    world.unfinished_refresh(now).map_or(now, |refresh| refresh.began)
+}
+
 /// Lists the changes that `pinnace refresh` made, newest first. Changes whose plan has not been read from the journal
 /// are left out.
 fn updates(world: &World) -> Vec<(&ChangeEntry, &Plan)> {
@@ -36,10 +43,12 @@ fn updates(world: &World) -> Vec<(&ChangeEntry, &Plan)> {
     all
 }
 
-/// Returns the start time of the most recent refresh that updated a service for which `is_chosen` is true.
+/// Returns the start time of the most recent refresh that updated, or began to update, a service for which
+/// `is_chosen` is true.
 pub fn last_refresh(world: &World, is_chosen: impl Fn(&Service) -> bool) -> Option<Time> {
     let has_updated = |(entry, plan): &(&ChangeEntry, &Plan)| {
-        let kept = plan.image_updates().filter(|placed| may_have_stayed(entry, placed.at));
+        let is_open = !entry.ticket.labels.state.is_terminal();
+        let kept = plan.image_updates().filter(|placed| is_open || may_have_stayed(entry, placed.at));
         kept.filter_map(|placed| world.services.get(&placed.image.service)).any(&is_chosen)
     };
     updates(world).into_iter().find(has_updated).map(|(_, plan)| began(plan))
@@ -50,6 +59,16 @@ fn may_have_stayed(entry: &ChangeEntry, step: usize) -> bool {
 }
 
 impl RefreshUndo {
+    /// Lists the groups in which the refresh has left a change unfinished, if that change updates only chosen services.
+    /// Such a change has to be rolled back first, because it blocks all other changes of its group.
+    pub fn unfinished_groups(world: &World, refresh: Time, is_chosen: impl Fn(&Service) -> bool) -> BTreeSet<GroupKey> {
+        let is_meant = |(entry, plan): &(&ChangeEntry, &Plan)| {
+            let mut services = plan.image_updates().filter_map(|placed| world.services.get(&placed.image.service));
+            began(plan) == refresh && !entry.ticket.labels.state.is_terminal() && services.all(&is_chosen)
+        };
+        updates(world).into_iter().filter(is_meant).map(|(_, plan)| plan.group.clone()).collect()
+    }
+
     pub fn of(world: &World, refresh: Time, is_chosen: impl Fn(&Service) -> bool) -> Self {
         let (mut undone, mut remarks) = (Vec::new(), Vec::new());
         for (entry, plan) in updates(world).into_iter().filter(|(_, plan)| began(plan) == refresh) {

@@ -34,14 +34,14 @@ pub(super) fn units<'a>(world: &World, services: &[&'a Service]) -> Vec<Vec<&'a 
 }
 
 /// Returns one goal for each set of services that is updated together. Databases come first, and each service comes
-/// before its clients.
-pub fn goals(world: &World, images: &BTreeMap<ServiceId, String>, now: Time) -> Vec<Goal> {
+/// before its clients. `began` identifies the refresh, and comes from [`super::next_began`].
+pub fn goals(world: &World, images: &BTreeMap<ServiceId, String>, began: Time) -> Vec<Goal> {
     let all = world.groups().flat_map(|(group, _)| world.members(group));
     let services: Vec<&Service> = all.filter(|service| images.contains_key(&service.id)).collect();
     let goal = |unit: Vec<&Service>| Goal::Refresh {
         group: GroupKey::of(unit[0]),
         images: unit.iter().map(|service| (service.name.clone(), images[&service.id].clone())).collect(),
-        began: Some(now),
+        began: Some(began),
     };
     let (mut units, mut depths) = (units(world, &services), BTreeMap::new());
     units.sort_by_cached_key(|unit| {

@@ -5,6 +5,7 @@
 //!
 //! Start at [`summary::Summary`], which decides what the row of one service shows.
 //!
+//! - `tally` counts the services that need attention, which decides exit codes.
 //! - `incidents` groups the reports of failing services (`diagnosis::service_report`) by their cause.
 //! - `handover` builds the report that `pinnace report` prints.
 //! - `chart` builds the activity chart of a stack.
@@ -24,5 +25,6 @@ pub mod node_report;
 pub mod old_images;
 pub mod outcome;
 pub mod summary;
+pub mod tally;
 pub mod updates;
 pub mod usage;

@@ -48,7 +48,7 @@ impl Condition {
     }
 }
 
-/// The state of a service as shown to people. Exit codes and the JSON field `state` use [`HealthState`] instead.
+/// The state of a service as shown to people. The JSON field `state` uses [`HealthState`] instead.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Status {
     pub condition: Condition,
@@ -77,11 +77,19 @@ impl Status {
 
     pub fn of(world: &World, service: &Service) -> Self {
         let Some(health) = world.health(&service.id) else { return HealthState::Unknown.into() };
-        if let Some(concern) = concerns::despite_running(world, service) {
-            return Self { condition: Condition::AtRisk, word: concern.kind.label() };
+        let concerns = concerns::all_despite_running(world, service);
+        if let Some(first) = concerns.first() {
+            let is_failing = concerns.iter().any(|concern| concern.needs_attention);
+            let condition = if is_failing { Condition::Failing } else { Condition::AtRisk };
+            return Self { condition, word: first.kind.label() };
         }
         let condition = if health.is_up_again() { Condition::AtRisk } else { Self::from(health.state).condition };
         Self { condition, word: health.label() }
+    }
+
+    /// True if the service is failing, or is up again after a crash but has not yet outlived the crashed task.
+    pub fn needs_attention(world: &World, service: &Service) -> bool {
+        world.state(&service.id).is_trouble() || Self::of(world, service).condition == Condition::Failing
     }
 }
 

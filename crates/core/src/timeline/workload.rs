@@ -110,8 +110,17 @@ fn ran_too_long(service: &Service, ended: &Task, life: Duration, setting: Timeli
         RestartCondition::Any => life >= LONGEST_JOB,
         // Stack files commonly give `on-failure` to every service.
         RestartCondition::OnFailure if !setting.was_job && !has_job_name => life >= DEFAULT_WAIT,
-        _ => life >= UNATTENDED && !ended.is_end_doubtful,
+        _ if life < UNATTENDED => false,
+        _ if setting.was_job || has_job_name => !ended.is_end_doubtful,
+        _ => !(ended.is_end_doubtful && has_ended_at_return(ended, setting)),
     }
+}
+
+/// True if the task's node was last updated when the task ended, as happens when the node returns from a restart. Any
+/// later update, such as a new label, is no evidence of a restart.
+fn has_ended_at_return(ended: &Task, setting: TimelineContext<'_>) -> bool {
+    let written = setting.node(ended).and_then(|node| node.written);
+    written.zip(ended.since).is_some_and(|(written, end)| written.apart(end) <= USUAL_START)
 }
 
 /// Returns the reason why an ended task should have kept running. `None` if the task looks like the run of a job.
@@ -220,14 +229,17 @@ mod tests {
 
     #[test]
     fn a_restart_of_its_node_turns_no_likely_job_into_a_server() {
-        for (name, restart, state) in [
-            ("shop_import", RestartCondition::None, "finished"),
-            ("shop_migrate", RestartCondition::OnFailure, "finished"),
-            ("shop_worker", RestartCondition::OnFailure, "failing"),
+        for (name, restart, edited_after, state) in [
+            ("shop_import", RestartCondition::None, 0, "finished"),
+            ("shop_consumer", RestartCondition::None, 3600, "failing"),
+            ("shop_migrate", RestartCondition::OnFailure, 3600, "finished"),
+            ("shop_worker", RestartCondition::OnFailure, 0, "failing"),
         ] {
             let service = Service { restart, ..sample::service(name, "r/web:1") };
             let task = Task { is_end_doubtful: true, ..sample::story(&service, "exited:900000").remove(0) };
-            let health = sample::health(&service, &[task], &BTreeMap::new());
+            let written = task.since.map(|end| end.after(Duration::from_secs(edited_after)));
+            let nodes = crate::swarm::nodes_by_id(vec![crate::swarm::Node { written, ..sample::node("a") }]);
+            let health = sample::health(&service, &[task], &nodes);
             assert_eq!(health.state.label(), state, "{name}");
         }
     }

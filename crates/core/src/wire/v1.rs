@@ -83,6 +83,9 @@ pub struct StatusOutput {
     /// True if the swarm has stored releases but their encryption key is missing. Absent otherwise.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub release_key_lost: bool,
+    /// The last refresh, if it was cut short before all updates had started. Absent otherwise.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub unfinished_refresh: Option<crate::journal::UnfinishedRefresh>,
     /// The running services whose logs were not read.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub unread_logs: Vec<String>,
@@ -293,6 +296,9 @@ pub struct StatusCrashes {
 pub struct HistoryOutput {
     /// The changes in the swarm's journal, newest first.
     pub changes: Vec<HistoryChange>,
+    /// The last refresh, if it was cut short before all updates had started. Absent otherwise.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub unfinished_refresh: Option<crate::journal::UnfinishedRefresh>,
     /// The events that this machine observed and that pinnace did not cause, newest first.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub events: Vec<HistoryExternalEvent>,

@@ -3,7 +3,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::journal::GroupHistory;
+use crate::journal::{ChangeEntry, GroupHistory};
+use crate::time::Time;
 
 /// The change history of each group, by the group's hash.
 #[derive(Clone, Debug, Default)]
@@ -12,6 +13,8 @@ pub(super) struct Histories {
     /// The hashes of the groups that have an unfinished change, or a change whose plan has not been read from the
     /// journal yet.
     open: BTreeSet<String>,
+    /// When the newest change of any refresh began, and the hash of its group.
+    last_refresh: Option<(Time, String)>,
 }
 
 impl Histories {
@@ -27,10 +30,19 @@ impl Histories {
         self.open.iter().filter_map(|hash| self.all.get(hash))
     }
 
+    /// Returns the newest change of any refresh, unless its group has been changed again since.
+    pub(super) fn last_refresh(&self) -> Option<&ChangeEntry> {
+        let (_, hash) = self.last_refresh.as_ref()?;
+        self.get(hash)?.newest().filter(|entry| entry.ticket.labels.is_of_refresh())
+    }
+
     /// Edits a group's history, creating it if needed, and keeps the index of open histories up to date.
     pub(super) fn edit(&mut self, hash: String, edit: impl FnOnce(&mut GroupHistory)) {
         let history = self.all.entry(hash.clone()).or_default();
         edit(history);
+        let of_refresh = history.newest_first().find(|entry| entry.ticket.labels.is_of_refresh());
+        let began = of_refresh.and_then(|entry| entry.ticket.created);
+        self.last_refresh = self.last_refresh.take().max(began.map(|began| (began, hash.clone())));
         if history.unfinished().is_some() || history.unread_record().is_some() {
             self.open.insert(hash);
         } else {

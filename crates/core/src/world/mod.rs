@@ -164,6 +164,7 @@ impl World {
                 self.releases.outdate_all();
             }
             Observation::KeepsReleases(is_enabled) => self.releases.switch(is_enabled),
+            Observation::ReleasesUnused(is_unused) => self.releases.is_unused = is_unused,
             Observation::ReleaseLoss(loss) => self.releases.loss = loss,
             Observation::ReleasesChanged(hash) => {
                 self.releases.config_events += 1;
@@ -422,6 +423,16 @@ impl World {
     pub fn unfinished(&self) -> impl Iterator<Item = &ChangeEntry> {
         let open = self.histories.open().filter_map(GroupHistory::unfinished);
         open.filter(|entry| !entry.ticket.group().is_some_and(|group| self.has_vanished(&group)))
+    }
+
+    /// Returns the last refresh if it is still running, or was cut short.
+    pub fn unfinished_refresh(&self, now: Time) -> Option<crate::journal::UnfinishedRefresh> {
+        crate::journal::UnfinishedRefresh::after(self.histories.last_refresh()?, now)
+    }
+
+    /// Returns the last refresh if nobody is going to start its remaining updates.
+    pub fn abandoned_refresh(&self, now: Time) -> Option<crate::journal::UnfinishedRefresh> {
+        self.unfinished_refresh(now).filter(|refresh| refresh.is_cut_short && refresh.not_started > 0)
     }
 
     /// Iterates over the changes whose plans still have to be read from the journal in order to display an existing

@@ -77,6 +77,8 @@ pub enum Observation {
     /// True if the swarm has the key for encrypting releases (snapshots of working specs). Without that key, no
     /// releases are stored.
     KeepsReleases(bool),
+    /// True if the swarm has no releases, and nobody has disabled them.
+    ReleasesUnused(bool),
     /// The releases of the group with this hash may have changed.
     ReleasesChanged(String),
     ReleaseLoss(Option<crate::journal::ReleaseLoss>),
@@ -153,6 +155,7 @@ impl World {
             Observation::Link(link) => self.link == *link,
             Observation::ReleaseLoss(loss) => self.release_loss() == loss.as_ref(),
             Observation::KeepsReleases(is_enabled) => self.keeps_releases() == *is_enabled,
+            Observation::ReleasesUnused(is_unused) => self.releases.is_unused == *is_unused,
             Observation::Engine(engine) => self.engine == *engine,
             _ => false,
         }

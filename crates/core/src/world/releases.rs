@@ -12,6 +12,8 @@ use crate::swarm::GroupKey;
 #[derive(Clone, Debug, Default)]
 pub(super) struct ReleaseTable {
     pub is_enabled: bool,
+    /// True if releases are off only because pinnace has not changed this swarm yet.
+    pub is_unused: bool,
     pub loss: Option<ReleaseLoss>,
     /// How many times a release was seen to be written or removed.
     pub config_events: u64,
@@ -28,6 +30,7 @@ impl ReleaseTable {
             self.outdate_all();
             self.read.clear();
             self.loss = None;
+            self.is_unused = false;
         }
     }
 
@@ -55,6 +58,11 @@ impl ReleaseTable {
 impl World {
     pub fn keeps_releases(&self) -> bool {
         self.releases.is_enabled
+    }
+
+    /// True if the next change turns releases on.
+    pub fn starts_releases(&self) -> bool {
+        self.releases.is_unused && !self.releases.is_enabled
     }
 
     pub fn release_loss(&self) -> Option<&ReleaseLoss> {

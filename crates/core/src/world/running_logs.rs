@@ -57,6 +57,10 @@ pub(crate) struct RunningLog {
     /// The errors in the log, the most important first.
     pub errors: Vec<LoggedError>,
     pub stopped_work: Option<StoppedWork>,
+    /// True if most requests have failed since the ongoing error began.
+    pub fails_most_requests: bool,
+    /// True if no request has been served since the service began to refuse requests.
+    pub refuses_all_requests: bool,
     /// The requests that the service logged within the last `SPAN`, and the part of that time window for which the log
     /// was read.
     pub visits: (Requests, Duration),
@@ -170,6 +174,12 @@ impl RunningLog {
         self.visits = (sum.visits(Period::ending(now, SPAN)), sum.covered(Period::ending(now, SPAN)));
         self.is_of_proxy = sum.is_of_proxy;
         self.stopped_work = sum.stopped_work(self.baseline.as_deref(), now);
+        let since_error = self.ongoing().map(|error| sum.visits(Period::since(error.first.before(SLACK))));
+        self.fails_most_requests = since_error.is_some_and(|requests| 2 * requests.failed > requests.all);
+        self.refuses_all_requests = matches!(
+            self.stopped_work,
+            Some(StoppedWork::Refused { since, .. }) if !sum.has_served(Period::since(since.after(SLACK)))
+        );
     }
 
     /// Marks as ended the errors that have not occurred since `quiet_at`, a time at which the service was known to be

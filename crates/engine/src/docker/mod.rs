@@ -103,7 +103,7 @@ pub use proposed::{NotRestorable, Rotate, StackCommand, StackError, StackInput, 
 pub(crate) use read::ApiListing;
 pub use read::TaskFilter;
 pub(crate) use releases::released_group;
-pub use releases::{KEY_SERVICE, KeptRelease, NotKept, ReleaseContent, ReleaseKey, ReleasePlace};
+pub use releases::{KEY_SERVICE, NotEnabled, NotKept, ReleaseContent, ReleaseKey, ReleasePlace};
 pub use restore::{PartValues, SourceSpec};
 pub use rollback_pace::PacedUpdate;
 pub(crate) use service_lists::{KnownServices, ServiceList};

@@ -4,12 +4,13 @@
 //! change. Core's `diagnosis::change_watch` gives each service a `ServiceEffect`. This module marks the harmful steps
 //! as failed, so that the usual failure policy rolls them back.
 //!
-//! The watch finishes before the ticket is closed, so whoever takes over an interrupted change repeats the watch.
+//! The watch finishes before the ticket is closed, so whoever takes over an interrupted change repeats the watch. A
+//! watch that a signal cuts short proves nothing, and leaves the change unfinished.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use pinnace_core::change::{
-    ChangeEventKind, ChangeState, Decision, Harm, OperatorCommand, Progress, ServiceEffect, StepMark,
+    ChangeEventKind, ChangeState, Decision, Harm, OnErrors, OperatorCommand, Progress, ServiceEffect, StepMark,
 };
 use pinnace_core::diagnosis::change_watch::{Patience, WatchedChange};
 use pinnace_core::plan::{Inverse, StepState};
@@ -40,13 +41,13 @@ impl ChangeRun {
         self.watch.ahead.spawn(ChangeWatcher::read_ahead(self.cluster.clone(), self.watched_change(&finished)));
     }
 
-    /// Checks whether any service is worse off (the change watch) before `decision` ends the change. With
-    /// `--on-errors`, also checks before an irreversible step of a deploy that could still be rolled back. Returns true
-    /// if the check ran, in which case the caller must decide again.
+    /// Checks whether any service is worse off (the change watch) before `decision` ends the change. If errors
+    /// could roll a deploy back, also checks before its first irreversible step. Returns true if the check ran, in
+    /// which case the caller must decide again.
     pub(super) async fn watch_before(&mut self, decision: &Decision) -> Result<bool, LeaseLost> {
         let patience = match decision {
             _ if self.doubt.is_some() || !self.policies.is_empty() => return Ok(false),
-            Decision::Forward(_) if self.options.fails_on_errors && self.relies_on_servers(decision) => {
+            Decision::Forward(_) if self.may_roll_back_for_errors() && self.relies_on_servers(decision) => {
                 Patience::ForRequests
             }
             Decision::End(ChangeState::Done) => Patience::ForRequests,
@@ -58,10 +59,26 @@ impl ChangeRun {
             return Ok(false);
         }
         self.watch_services(patience).await;
-        if patience == Patience::ForRequests && self.progress.order != Some(OperatorCommand::KeepAsIs) {
+        let is_decided = self.progress.going_back || self.progress.order == Some(OperatorCommand::KeepAsIs);
+        if patience == Patience::ForRequests && !is_decided {
             self.fail_harmful_steps().await?;
         }
         Ok(true)
+    }
+
+    fn may_roll_back_for_errors(&self) -> bool {
+        match self.options.chosen.on_errors {
+            Some(chosen) => chosen == OnErrors::RollBack,
+            None => self.progress.undoes_outage(&self.record.plan),
+        }
+    }
+
+    /// True if the operator has ended the change watch, or if this process has been told to exit. A request to stop
+    /// after the current step does not end the watch, because the watch belongs to the last step.
+    fn has_to_end_watch(&self) -> bool {
+        self.is_signalled
+            || self.obeyed.contains(&OperatorCommand::EndWatch)
+            || matches!(self.progress.order, Some(OperatorCommand::Detach | OperatorCommand::KeepAsIs))
     }
 
     /// Watches the affected services to see whether the change harmed or fixed them, and reports the effect on each.
@@ -74,14 +91,17 @@ impl ChangeRun {
             let harmed = self.progress.effects.iter().filter(|(_, effect)| effect.harm.is_some());
             change = change.undone_for(harmed.map(|(name, _)| name.clone()), since);
         }
-        let is_ended = self.obeyed.contains(&OperatorCommand::EndWatch) || self.progress.order.is_some();
-        change.patience = if is_ended { Patience::None } else { change.patience.min(patience) };
+        change.patience = change.patience.min(patience);
         if self.options.settle.is_zero() {
             change = change.without_neighbours();
             change.patience = Patience::None;
         }
         if change.is_empty() {
             return;
+        }
+        if self.has_to_end_watch() {
+            self.watch.is_cut_short |= change.patience != Patience::None;
+            change.patience = Patience::None;
         }
 
         let earlier = self.watch.ahead.join_next().await.and_then(Result::ok).flatten();
@@ -118,7 +138,11 @@ impl ChangeRun {
                 self.emit(ChangeEventKind::Awaits { text });
             }
             tokio::time::sleep(ChangeWatcher::PAUSE).await;
-            if !self.orders.is_empty() || self.keeper.lost().is_some() {
+            let was_ordered_back = self.progress.ordered_back;
+            self.take_orders();
+            if self.has_to_end_watch() || self.progress.ordered_back != was_ordered_back || self.keeper.lost().is_some()
+            {
+                self.watch.is_cut_short = true;
                 break;
             }
         }
@@ -130,24 +154,28 @@ impl ChangeRun {
 
     /// Fails the finished steps that are blamed for making a service worse off.
     ///
-    /// In `pinnace refresh`, any harm counts. Other updates fail only for crashes, unless the operator opted in with
-    /// `--on-errors`.
+    /// In `pinnace refresh`, any harm counts. Other updates fail for crashes, and a deploy also for an outage.
+    /// `--on-errors` overrides which errors fail a deploy.
     async fn fail_harmful_steps(&mut self) -> Result<(), LeaseLost> {
         let record = self.record.clone();
         let plan = &record.plan;
         let mut failed = BTreeSet::new();
         for (service, effect) in self.progress.effects.clone() {
             let Some(harm) = &effect.harm else { continue };
-            let is_asked_for = self.options.fails_on_errors && effect.is_broken();
-            if !(plan.refresh
-                || is_asked_for
-                || (effect.crashes() && plan.is_update() && !self.has_started_irreversible_step()))
-            {
+            let fails_for_errors = match self.options.chosen.on_errors {
+                Some(OnErrors::RollBack) => effect.is_broken(),
+                Some(OnErrors::Keep) => false,
+                None => effect.is_outage() && self.progress.undoes_outage(plan),
+            };
+            let fails_for_crashes =
+                effect.crashes() && plan.is_update() && !self.progress.has_started_irreversible_step(plan);
+            if !(plan.refresh || fails_for_errors || fails_for_crashes) {
                 continue;
             }
             for &at in &effect.culprits {
                 let step = &plan.steps[at];
-                let can_go_back = step.inverse() == Inverse::Restore && (plan.refresh || !step.is_member());
+                let can_go_back = plan.stops_in_rollback(step)
+                    || (step.inverse() == Inverse::Restore && (plan.refresh || !step.is_member()));
                 if self.state_of(at) != StepState::Done || !can_go_back || !failed.insert(at) {
                     continue;
                 }

@@ -32,13 +32,14 @@ pub(super) fn log_event(record: &ChangeRecord, event: &ChangeEventKind) {
         | ChangeEventKind::Repairs { .. }
         | ChangeEventKind::Halted { .. }
         | ChangeEventKind::Quoted { .. }
+        | ChangeEventKind::Diagnosed { .. }
         | ChangeEventKind::Awaits { .. }
         | ChangeEventKind::Watched { .. }
         | ChangeEventKind::Marked { .. }
         | ChangeEventKind::Repeats { .. }
         | ChangeEventKind::Announced { .. }
         | ChangeEventKind::Compared { .. } => {}
-        ChangeEventKind::Kept { release } => tracing::info!("change {change} is kept as release {release}"),
+        ChangeEventKind::Kept { release, .. } => tracing::info!("change {change} is kept as release {release}"),
         ChangeEventKind::Withdrawn => tracing::info!("change {change} asks no more"),
         ChangeEventKind::Ordered { order } => tracing::info!("change {change}: order: {}", order.code()),
         ChangeEventKind::Lost { why } => tracing::warn!("change {change}: lost the claim: {why}"),

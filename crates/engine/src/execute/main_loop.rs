@@ -70,6 +70,9 @@ impl ChangeRun {
                 Decision::RollBack(at) => self.take_step(at, Direction::Back).await?,
                 Decision::Return(at) => self.return_to_new_version(at).await?,
                 Decision::Ask(question) => self.ask(question).await?,
+                Decision::End(ChangeState::Done) if self.watch.is_cut_short && self.is_signalled => {
+                    return self.detach().await;
+                }
                 Decision::End(state) => return self.end(state, &[]).await,
                 Decision::EndKeeping(kept) => return self.end(ChangeState::Partial, &kept).await,
                 Decision::Detach => return self.detach().await,
@@ -164,8 +167,8 @@ impl ChangeRun {
             labels.set_execution(None);
         })
         .await?;
-        if let Some(release) = Box::pin(self.keep_release()).await {
-            self.emit(ChangeEventKind::Kept { release });
+        if let Some(kept) = Box::pin(self.keep_release()).await {
+            self.emit(ChangeEventKind::Kept { release: kept.number, cannot_restore: kept.cannot_restore });
         }
         self.emit(ChangeEventKind::Ended { state, text: parts.join("; ") });
         self.log_locally(LoggedEventKind::End { state }).await;

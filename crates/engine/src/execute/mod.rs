@@ -78,8 +78,6 @@ pub struct ExecuteOptions {
     /// The boot-clock time at which unfinished steps time out. While a deadline is set, stuck steps keep waiting until
     /// then. Rollbacks ignore the deadline.
     pub deadline: Option<Duration>,
-    /// True if a deploy step should fail when its new version is blamed for errors in the logs.
-    pub fails_on_errors: bool,
 }
 
 impl ExecuteOptions {
@@ -94,7 +92,6 @@ impl ExecuteOptions {
             chosen: PolicyChoice::default(),
             is_rerun: false,
             deadline: None,
-            fails_on_errors: false,
         }
     }
 
@@ -240,11 +237,7 @@ pub async fn execute(
         (run, begun)
     } else {
         resume::make_way(&cluster, admitted.plan(), &options, &control).await?;
-        let not_kept = Box::pin(releases::keep_before(&cluster, admitted.plan(), options.settle)).await;
         let mut run = start::begin(cluster, &admitted, change, options, control).await?;
-        if let Some(why) = not_kept {
-            run.note_not_kept(why);
-        }
         let begun = run.record_is_there().await;
         (run, begun)
     };

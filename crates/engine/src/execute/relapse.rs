@@ -20,13 +20,7 @@ impl ChangeRun {
             Decision::End(state) => *state == ChangeState::Done,
             _ => false,
         };
-        plan.deploys_file() && is_due && !self.has_started_irreversible_step() && self.doubt.is_none()
-    }
-
-    /// True once a deploy has started a step that cannot be rolled back, such as removing a service.
-    pub(super) fn has_started_irreversible_step(&self) -> bool {
-        let mut steps = self.record.plan.active();
-        steps.any(|(at, step)| step.runs_after_services_work() && self.state_of(at) != StepState::Untouched)
+        plan.deploys_file() && is_due && !self.progress.has_started_irreversible_step(plan) && self.doubt.is_none()
     }
 
     /// Puts each finished step back in progress if one of its tasks has failed since the step ended. Returns true if

@@ -1,20 +1,36 @@
-//! Stores a release (an encrypted copy of a group's working specs) before and after a change. A failure to store a
-//! release never stops the change.
+//! Stores a release (an encrypted copy of a group's working specs) before and after a change, and turns releases on
+//! for the first change of a swarm. A failure to do either never stops the change.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use futures_util::FutureExt as _;
 use pinnace_core::change::OperatorCommand;
 use pinnace_core::history::releases::Capture;
+use pinnace_core::journal::KeptRelease;
 use pinnace_core::plan::{DeploySource, Plan, PlanKind, ReleaseChoice, StepState};
 use pinnace_core::timeline::limits::SETTLED;
+use pinnace_core::world::Observation;
 
 use super::run::ChangeRun;
 use crate::cluster::Cluster;
-use crate::docker::{DockerError, KeptRelease, NotKept};
+use crate::docker::{DockerError, NotKept};
 
 /// The longest that a change waits for a release to be stored.
 const STORE_TIMEOUT: Duration = Duration::from_secs(10);
+
+impl Cluster {
+    /// True if releases are on, and may be stored. With the journal on disk, pinnace adds no configs to the swarm.
+    pub fn stores_releases(&self) -> bool {
+        self.docker.keeps_releases() && !self.journal.is_local()
+    }
+
+    /// Finds out whether the next change turns releases on. If that cannot be read, the change leaves them off.
+    pub(crate) async fn observe_release_use(&self) -> Observation {
+        let may_start = !self.docker.keeps_releases() && !self.journal.is_local();
+        Observation::ReleasesUnused(may_start && self.docker.are_releases_unused().boxed().await == Ok(true))
+    }
+}
 
 async fn capture(
     cluster: &Cluster,
@@ -22,7 +38,7 @@ async fn capture(
     settle: Duration,
     watched: &BTreeSet<String>,
 ) -> Result<Option<Capture>, DockerError> {
-    if !cluster.docker.keeps_releases() || plan.kind == PlanKind::Nodes {
+    if !cluster.stores_releases() || plan.kind == PlanKind::Nodes {
         return Ok(None);
     }
     let mut world = cluster.world().await?;
@@ -35,6 +51,13 @@ async fn capture(
 ///
 /// No old release is removed, because the change may be restoring the oldest one.
 pub(super) async fn keep_before(cluster: &Cluster, plan: &Plan, settle: Duration) -> Option<String> {
+    if plan.starts_releases().is_some() && !cluster.journal.is_local() {
+        match tokio::time::timeout(STORE_TIMEOUT, cluster.docker.start_releases().boxed()).await {
+            Ok(Ok(())) => {}
+            Ok(Err(error)) => return Some(format!("releases were not turned on: {error}")),
+            Err(_) => return Some("the swarm took too long to turn releases on".to_owned()),
+        }
+    }
     let keep = async {
         let Some(capture) = capture(cluster, plan, settle, &BTreeSet::new()).await? else { return Ok(None) };
         cluster.docker.store_release(&capture).await
@@ -63,10 +86,12 @@ pub(super) async fn recall_values(cluster: &Cluster, plan: &Plan) {
 
 impl ChangeRun {
     /// Stores the result of a finished change as a release, unless the services are broken or unverified. Returns the
-    /// release number if a new release was created.
-    pub(super) async fn keep_release(&mut self) -> Option<u64> {
-        let was_cut_short =
-            self.keeper.stored().orders().iter().any(|entry| entry.order == OperatorCommand::EndWatch.code());
+    /// release if it is new.
+    pub(super) async fn keep_release(&mut self) -> Option<KeptRelease> {
+        let was_cut_short = self.watch.is_cut_short
+            || self.is_signalled
+            || self.obeyed.contains(&OperatorCommand::KeepAsIs)
+            || self.keeper.stored().orders().iter().any(|entry| entry.order == OperatorCommand::EndWatch.code());
         if was_cut_short
             || self.progress.is_too_early()
             || self.progress.steps.iter().any(|step| step.state == StepState::Updating)
@@ -90,7 +115,7 @@ impl ChangeRun {
             cluster.docker.keep_release(&capture).await
         };
         match in_time(keep).await {
-            Ok(kept) => kept.filter(|kept| kept.is_new).map(|kept| kept.number),
+            Ok(kept) => kept.filter(|kept| kept.is_new),
             Err(why) => {
                 self.note_not_kept(why);
                 None

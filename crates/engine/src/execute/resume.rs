@@ -129,7 +129,7 @@ pub(super) async fn begin(
     if order == OperatorCommand::Continue {
         policy = options.chosen.or(earlier);
         // The console keeps the times from its settings, because it displays those and offers no way to choose others.
-        let without_times = PolicyChoice { on_failure: policy.on_failure, ..PolicyChoice::default() };
+        let without_times = PolicyChoice { settle_seconds: None, stuck_seconds: None, ..policy };
         let inherited = if options.mode.asks { without_times } else { policy };
         options = options.with(inherited);
     }
@@ -289,7 +289,7 @@ impl ChangeRun {
                 }
             }
             self.obey(order.into());
-        } else if self.options.is_rerun {
+        } else if self.options.is_rerun && order == OperatorCommand::Continue {
             // If the reason for the halt still applies, the change halts again.
             self.progress.halt = None;
             for (at, _) in self.steps_in(|state| state != StepState::Updating) {

@@ -66,6 +66,8 @@ pub(super) struct WatchMemory {
     pub watched_states: Vec<StepState>,
     /// When steps were marked as failed because the change had harmed a service. `None` if that has not happened.
     pub harm_found: Option<Time>,
+    /// True if a check for harm was ended before it had judged every service.
+    pub is_cut_short: bool,
 }
 
 pub(crate) struct ChangeRun {
@@ -95,6 +97,8 @@ pub(crate) struct ChangeRun {
     pub(super) sparing_since: Option<Duration>,
     /// True once no more operator commands can arrive, so that a question would never be answered.
     pub(super) is_unattended: bool,
+    /// True once a signal or a closed terminal has told this process to exit.
+    pub(super) is_signalled: bool,
     /// The operator's commands that have not been stored in the change's ticket yet.
     pressed: Vec<OperatorCommandEntry>,
     /// The observations about steps, each with the step's index, that have not been stored in the change's ticket yet.
@@ -129,6 +133,7 @@ impl ChangeRun {
             crashed: CrashedSteps::new(),
             sparing_since: None,
             is_unattended: false,
+            is_signalled: false,
             pressed: Vec::new(),
             marks: Vec::new(),
             events,
@@ -141,6 +146,7 @@ impl ChangeRun {
     pub(super) fn obey(&mut self, order: SentCommand) {
         let by = order.signal.map_or_else(|| clean(&self.options.by), str::to_owned);
         self.is_unattended |= order.is_last;
+        self.is_signalled |= order.signal.is_some();
         self.obeyed.insert(order.command);
         let (at, order) = (self.cluster.docker.clock().now(), order.command);
         self.pressed.push(OperatorCommandEntry { at, order: order.code().to_owned(), by });

@@ -18,7 +18,7 @@ use super::concurrent_checks::{absent_nodes, concurrent_changes};
 use super::drivers::driver;
 use super::lease::{LeaseLost, TicketWriter};
 use super::run::{ChangeRun, append_to_local_log};
-use super::{ChangeChannels, ExecuteOptions, StartRefusal};
+use super::{ChangeChannels, ExecuteOptions, StartRefusal, releases};
 use crate::cluster::Cluster;
 use crate::docker::DockerError;
 use crate::journal::{ClaimResult, Liveness};
@@ -56,7 +56,15 @@ pub(super) async fn begin(
         });
     }
     note(&cluster, &record, LoggedEventKind::Prepare { record: Box::new(record.clone()) }).await?;
-    let claimed = claim(&cluster, &record, &options.by, admitted.reason()).await;
+    let mut not_kept = None;
+    let claimed = async {
+        cluster.journal.put_record(&record).await.map_err(StartRefusal::JournalRefused)?;
+        not_in_the_swarm(&cluster, &record.plan).await?;
+        // Only now is it known that the swarm accepts writes, and that the change is likely to begin.
+        not_kept = Box::pin(releases::keep_before(&cluster, &record.plan, options.settle)).await;
+        claim(&cluster, &record, &options.by, admitted.reason()).await
+    };
+    let claimed = claimed.await;
     let (ticket, sent) = match claimed {
         Ok(claimed) => claimed,
         Err(refusal) => {
@@ -82,6 +90,9 @@ pub(super) async fn begin(
     let mut run = ChangeRun::new(cluster, record, options, keeper, control, Progress::new(units));
     run.progress.answered.extend(absent_nodes(&run.record.plan, &nodes));
     run.emit(begun);
+    if let Some(why) = not_kept {
+        run.note_not_kept(why);
+    }
     if let Err(refusal) = noted {
         run.warn_of_disk(&refusal.to_string());
     }
@@ -124,8 +135,6 @@ async fn claim(
     reason: &str,
 ) -> Result<(ChangeTicket, Duration), StartRefusal> {
     let plan = &record.plan;
-    cluster.journal.put_record(record).await.map_err(StartRefusal::JournalRefused)?;
-    not_in_the_swarm(cluster, plan).await?;
     let mut labels = TicketContent {
         group: plan.group.to_string(),
         owner: cluster.docker.process().new_owner(),
@@ -141,6 +150,7 @@ async fn claim(
         extra: std::collections::BTreeMap::new(),
     };
     labels.set_kind(plan);
+    labels.set_refresh(plan);
     let began = cluster.docker.clock().boottime();
     loop {
         match cluster.journal.claim(&plan.group, plan.parent + 1, &record.change, &labels, record.v).await {

@@ -332,9 +332,11 @@ impl<'a> Watch<'a> {
         if run.options.mode.asks {
             return None;
         }
-        // Nobody can be asked. A stuck update is left as it is, unless it belongs to a refresh or the service was
-        // already failing. A stuck rollback fails so that the other steps can proceed.
-        if is_forward && !was_failing && !run.record.plan.refresh {
+        // Nobody can be asked. A stuck update is left as it is, unless it belongs to a refresh, it causes an outage or
+        // the service was already failing. A stuck rollback fails so that the other steps can proceed.
+        let plan = &run.record.plan;
+        let ends_outage = run.progress.undoes_outage(plan) && run.progress.has_service_without_task(plan);
+        if is_forward && !was_failing && !plan.refresh && !ends_outage {
             run.emit(ChangeEventKind::Ordered { order: OperatorCommand::KeepAsIs });
         }
         self.given_up()

@@ -180,6 +180,7 @@ impl ClusterWatch {
                     Ok(times) => tell(ClusterNews::Observed(vec![Observation::Unwatched(times)])),
                     Err(error) => tracing::warn!(%error, "cannot record that the swarm is watched"),
                 },
+                Recording::Releases(_) if !cluster.stores_releases() => {}
                 Recording::Releases(captures) => {
                     for capture in captures {
                         let Err(error) = Box::pin(cluster.docker.keep_release(&capture)).await else { continue };
@@ -190,10 +191,12 @@ impl ClusterWatch {
                         }
                     }
                 }
-                Recording::LossCheck => match Box::pin(cluster.docker.release_loss(None)).await {
-                    Ok(loss) => tell(ClusterNews::Observed(vec![Observation::ReleaseLoss(loss)])),
-                    Err(error) => tracing::warn!(%error, "cannot check the releases"),
-                },
+                Recording::LossCheck => {
+                    match tokio::join!(Box::pin(cluster.docker.release_loss(None)), cluster.observe_release_use()) {
+                        (Ok(loss), usage) => tell(ClusterNews::Observed(vec![Observation::ReleaseLoss(loss), usage])),
+                        (Err(error), _) => tracing::warn!(%error, "cannot check the releases"),
+                    }
+                }
                 Recording::Deploys(records) => {
                     if let Err(error) = log_deploys(&cluster, records).await {
                         tracing::warn!(%error, "cannot record external deploys");

@@ -105,6 +105,7 @@ impl GroupQueue {
             Freshness::UpToDate if again.plan.refresh => screen.shown = again,
             _ => {}
         }
+        screen.shown.plan.refresh_waiting = self.queue.waiting_after(at);
         Some(admitted(model, screen))
     }
 
@@ -194,12 +195,7 @@ impl GroupQueue {
 pub(super) fn begin(state: &mut State, screen: PlanState, effects: &mut Vec<Effect>) {
     let batch =
         screen.each().filter(|_| screen.has_others()).map(|plan| (plan.cluster, plan.shown.plan.clone())).collect();
-    let screens = screen.into_applied();
-    let Some(first) = screens.first() else { return };
-    let admitted = match admitted(&state.model, first) {
-        Ok(admitted) => admitted,
-        Err(why) => return state.model.say(Severity::Warning, format!("not applied: {why}"), ""),
-    };
+    let mut screens = screen.into_applied();
     let mut queue = Queue::default();
     for screen in &screens {
         queue.push(
@@ -208,6 +204,12 @@ pub(super) fn begin(state: &mut State, screen: PlanState, effects: &mut Vec<Effe
             screen.shown.plan.clone(),
         );
     }
+    let Some(first) = screens.first_mut() else { return };
+    first.shown.plan.refresh_waiting = queue.waiting_after(0);
+    let admitted = match admitted(&state.model, first) {
+        Ok(admitted) => admitted,
+        Err(why) => return state.model.say(Severity::Warning, format!("not applied: {why}"), ""),
+    };
     let mut queue = GroupQueue { queue, screens, current: 0, batch, is_stopped: false };
     let screen = queue.apply(0, state, admitted, effects);
     // Close the screens that led here, so that going back skips the plan and any ended change.

@@ -8,6 +8,7 @@ use pinnace_core::diagnosis::cause::causes;
 use pinnace_core::diagnosis::{concerns, running_logs};
 use pinnace_core::finding::Severity;
 use pinnace_core::image::registry::{FactQuery, FactUpdate};
+use pinnace_core::report::summary::Status;
 use pinnace_core::swarm::GroupKey;
 use pinnace_core::swarm::databases::patroni::SurveySource;
 use pinnace_core::swarm::databases::{DatabaseQuery, Effort};
@@ -46,8 +47,10 @@ pub(super) fn see(state: &mut State, cluster: ClusterId, seen: Vec<Observation>)
     let known = cluster_state.ailing.iter().filter_map(|id| world.services.get(id));
     let members: Vec<_> = touched.iter().flat_map(|group| world.members(group)).collect();
     let candidates = known.chain(members.iter().copied());
-    let ailing = candidates.filter(|service| concerns::despite_running(world, service).is_some());
-    cluster_state.ailing = ailing.map(|service| service.id.clone()).collect();
+    let ailing: Vec<_> = candidates.filter(|service| concerns::despite_running(world, service).is_some()).collect();
+    let outages = ailing.iter().filter(|service| Status::needs_attention(world, service));
+    cluster_state.outages = outages.map(|service| service.id.clone()).collect();
+    cluster_state.ailing = ailing.iter().map(|service| service.id.clone()).collect();
     for service in members {
         if running_logs::is_unchecked(world, service) {
             cluster_state.unchecked.insert(service.id.clone());

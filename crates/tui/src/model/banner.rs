@@ -1,10 +1,10 @@
 //! The banner: one line under the header for a problem that concerns everything on the screen.
 
-use pinnace_core::journal::ReleaseLoss;
+use pinnace_core::journal::{ReleaseLoss, UnfinishedRefresh};
 use pinnace_core::swarm::NodeState;
 use pinnace_core::text::command::Command;
 use pinnace_core::text::sanitize::clean;
-use pinnace_core::time::age;
+use pinnace_core::time::{Time, age};
 use pinnace_core::world::{ConnectionState, World};
 
 use crate::model::Model;
@@ -44,7 +44,8 @@ pub fn banner(model: &Model) -> Option<Banner> {
 }
 
 /// Returns a cluster's most important problem. In order of importance: a lost connection, managers that accept no
-/// changes, an unreadable journal or list, an unreachable registry, slow responses, and lost releases.
+/// changes, an unreadable journal or list, an unreachable registry, slow responses, lost releases, and a refresh that was
+/// cut short.
 pub(crate) fn problem(model: &Model, cluster: ClusterId) -> Option<Banner> {
     let banner = worst_problem(model, cluster)?;
     Some(Banner { hint: model.invocation(cluster).sentence(&banner.hint), ..banner })
@@ -83,7 +84,9 @@ fn worst_problem(model: &Model, cluster: ClusterId) -> Option<Banner> {
         return Some(Banner { cause: text.clone(), text, hint: hint.to_owned() });
     }
     let Some((host, outage)) = cluster.recorder.registries.outage() else {
-        return limit.or_else(|| lost_releases(&cluster.world));
+        return limit
+            .or_else(|| lost_releases(&cluster.world))
+            .or_else(|| abandoned_refresh(&cluster.world, model.now));
     };
     let earlier = if outage.or_earlier { " or earlier" } else { "" };
     let since = outage.since.clock(model.offset);
@@ -93,6 +96,11 @@ fn worst_problem(model: &Model, cluster: ClusterId) -> Option<Banner> {
             .to_owned(),
         cause: clean(&outage.why),
     })
+}
+
+fn abandoned_refresh(world: &World, now: Time) -> Option<Banner> {
+    let text = world.abandoned_refresh(now)?.describe(now);
+    Some(Banner { cause: text.clone(), text, hint: UnfinishedRefresh::hint().into() })
 }
 
 fn lost_releases(world: &World) -> Option<Banner> {

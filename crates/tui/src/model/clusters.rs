@@ -146,6 +146,8 @@ pub struct ClusterState {
     pub failed_logs: FailedTaskLogs,
     /// The services that are running but have a concern, such as logged errors or a full disk.
     pub ailing: std::collections::BTreeSet<pinnace_core::swarm::id::ServiceId>,
+    /// The subset of `ailing` that counts as failing, for example because most requests fail.
+    pub outages: std::collections::BTreeSet<ServiceId>,
     /// The running services whose logs have not been read yet.
     pub unchecked: std::collections::BTreeSet<ServiceId>,
     /// The root causes as of the last row update, used to detect changes.
@@ -202,6 +204,7 @@ impl ClusterState {
             local_changes: Vec::new(),
             failed_logs: FailedTaskLogs::default(),
             ailing: std::collections::BTreeSet::new(),
+            outages: std::collections::BTreeSet::new(),
             unchecked: std::collections::BTreeSet::new(),
             widest: WidestTexts::default(),
             causes: std::sync::Arc::default(),
@@ -212,10 +215,11 @@ impl ClusterState {
         }
     }
 
-    /// Counts the services that are in a problem state, or to which a rolled-back version was deployed again.
+    /// Counts the services that are failing, or to which a rolled-back version was deployed again.
     pub(crate) fn needing_attention(&self) -> usize {
-        self.world.count_needing_attention()
-            + self.returned.ids().filter(|id| !self.world.state(id).is_trouble()).count()
+        let is_counted = |id: &ServiceId| self.world.state(id).is_trouble() || self.outages.contains(id);
+        let returned = self.returned.ids().filter(|id| !is_counted(id)).count();
+        self.world.count_needing_attention() + self.outages.len() + returned
     }
 
     /// Marks the cluster as not connected. The cluster is listed, and connects when the operator opens it.

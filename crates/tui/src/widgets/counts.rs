@@ -67,7 +67,7 @@ pub(crate) fn counts(model: &Model, cluster: ClusterId) -> ClusterCounts {
             parts.push(format!("{count} {word}"));
         }
     };
-    let ailing = model.clusters[cluster].ailing.len();
+    let ailing = model.clusters[cluster].ailing.len() - model.clusters[cluster].outages.len();
     note(ailing, "with problems");
     note(of(HealthState::Held), "held");
     note(of(HealthState::Updating), "updating");

@@ -389,6 +389,7 @@ pub fn change(
         deploy: None,
         refresh: false,
         refresh_began: None,
+        refresh_waiting: pinnace_core::plan::WaitingUpdates::default(),
         before: pinnace_core::plan::ServicesBefore::default(),
         concurrent: Vec::new(),
         steps: units.iter().map(|one| Step { action, ..unit(one) }).collect(),

@@ -128,7 +128,7 @@ pub async fn restore(
             match error {
                 NotRestorable::Fault(fault) => fault.into(),
                 NotRestorable::Unknown if !world.keeps_releases() => {
-                    usage("releases are not enabled in this swarm", releases::enable_hint())
+                    usage("releases are off in this swarm", releases::enable_hint())
                 }
                 NotRestorable::Unknown => usage(message, releases::list_hint(&group)),
                 NotRestorable::Unreadable(_) => trouble(message, releases::list_hint(&group)),
@@ -282,7 +282,7 @@ where
 /// Fails if a recently deployed service is blamed for new errors. Running the same deploy again must not turn a failure
 /// into a success.
 async fn look_for_errors(session: &Session, world: &World, group: &GroupKey) -> Result<Exit, Failure> {
-    if session.on_errors == OnErrors::Report {
+    if session.on_errors == Some(OnErrors::Report) {
         return Ok(Exit::Done);
     }
     let deployed = lately_deployed(world, world.members(group));

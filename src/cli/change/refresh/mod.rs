@@ -11,6 +11,7 @@ pub mod undo;
 use std::collections::BTreeSet;
 use std::sync::{Mutex, PoisonError};
 
+use pinnace_core::change::OperatorCommand;
 use pinnace_core::history::RolledBack;
 use pinnace_core::image::registry::Facts;
 use pinnace_core::image::registry::tags::DateReach;
@@ -20,6 +21,7 @@ use pinnace_core::report::updates::{Level, UpdateFinder};
 use pinnace_core::swarm::id::ServiceId;
 use pinnace_core::swarm::service_filter::ServiceFilter;
 use pinnace_core::swarm::{GroupKey, Service};
+use pinnace_core::time::Time;
 use pinnace_core::world::{World, selector};
 
 use self::run::RefreshRun;
@@ -118,10 +120,11 @@ pub async fn run(cli: &CliContext, asked: &RefreshOptions) -> Result<Exit, Failu
     let options = planning::options(&world, groups.first().unwrap_or(&GroupKey::nodes()), &asked.ways)?;
 
     let mut run = RefreshRun::new(session, asked, options);
-    Box::pin(run.finish_interrupted(&mut world, &groups)).await?;
+    let began = refresh::next_began(&world, session.cluster.docker.clock().now());
+    Box::pin(run.end_interrupted(&mut world, &groups, OperatorCommand::Continue)).await?;
     let records = groups.iter().flat_map(|group| RolledBack::queries(&world, group)).collect();
     session.cluster.learn(&records, &mut world, &mut run.facts).await?;
-    let plan = Box::pin(plan(session, asked, &services, &run.options, &mut world, &mut run.facts)).await?;
+    let plan = Box::pin(plan(session, asked, &services, began, &run.options, &mut world, &mut run.facts)).await?;
     if asked.output == Output::Text {
         text::print_plan(session, asked, &plan);
     }
@@ -177,6 +180,7 @@ async fn plan(
     session: &Session,
     asked: &RefreshOptions,
     services: &BTreeSet<ServiceId>,
+    began: Time,
     options: &PlanOptions,
     world: &mut World,
     facts: &mut Facts,
@@ -194,7 +198,7 @@ async fn plan(
     session.cluster.learn_rounds(world, facts, wants).await?;
     let Refresh { rows, chosen, mut remarks, .. } = choose(world, facts);
 
-    let goals = refresh::goals(world, &chosen, session.cluster.docker.clock().now());
+    let goals = refresh::goals(world, &chosen, began);
     let drafts = session.cluster.drafts(&goals, options, world, facts).await?;
     let mut updates = Vec::new();
     for (goal, draft) in goals.into_iter().zip(drafts) {

@@ -2,19 +2,18 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use futures_util::FutureExt as _;
 use pinnace_core::admission::{Admitted, Freshness, Request};
 use pinnace_core::change::{OperatorCommand, Progress};
 use pinnace_core::image::registry::Facts;
 use pinnace_core::plan::{Goal, Plan, PlanOptions};
-use pinnace_core::queue::{Fate, Queue, QueueEntry};
+use pinnace_core::queue::{EntryOutcome, Fate, Queue, QueueEntry};
 use pinnace_core::refresh::Remark;
-use pinnace_core::report::outcome::Verdict;
 use pinnace_core::swarm::GroupKey;
 use pinnace_core::text::command::Command;
 use pinnace_core::wire::v1::RefreshOutput;
 use pinnace_core::world::World;
 use pinnace_engine::execute::RunOutcome;
+use pinnace_engine::process::EndSignals;
 
 use super::{Output, RefreshOptions, text};
 use crate::cli::change::apply::{self, Rerun};
@@ -23,7 +22,6 @@ use crate::cli::change::progress_text::is_logged;
 use crate::cli::change::result::ChangeResult;
 use crate::cli::connect::cluster_guard::admit_change;
 use crate::cli::connect::session::Session;
-use crate::cli::end_signals::EndSignals;
 use crate::cli::failure::StartFailure;
 use crate::cli::{Exit, Failure};
 use crate::out::Document;
@@ -62,9 +60,14 @@ impl<'a> RefreshRun<'a> {
     }
 
     /// Deals with the unfinished updates of another run of `pinnace refresh`. Waits for those that are still being
-    /// applied, and finishes those that were abandoned, unless they need an operator's decision. A dry run only lists
-    /// these updates.
-    pub async fn finish_interrupted(&mut self, world: &mut World, groups: &BTreeSet<GroupKey>) -> Result<(), Failure> {
+    /// applied, and gives `order` to those that were abandoned, unless they need an operator's decision. A dry run only
+    /// lists these updates.
+    pub async fn end_interrupted(
+        &mut self,
+        world: &mut World,
+        groups: &BTreeSet<GroupKey>,
+        order: OperatorCommand,
+    ) -> Result<(), Failure> {
         let session = self.session;
         for group in groups {
             let Some(ticket) = world.history(group).unfinished().map(|entry| entry.ticket.clone()) else { continue };
@@ -81,18 +84,14 @@ impl<'a> RefreshRun<'a> {
             let rested = wait_until_idle(session, world, group).await?.unwrap_or(ticket);
             let progress = &Progress::of_ticket(&rested, plan.steps.len());
             if !rested.labels.state.is_terminal() && !needs_decision(&rested, &plan, progress) {
-                session.out.remark(&format!(
-                    "change {} from an earlier refresh is unfinished; finishing it now",
-                    rested.name()
-                ));
-                let request = Request::TakeOver {
-                    change: &rested.change,
-                    plan: &plan,
-                    progress,
-                    order: OperatorCommand::Continue,
-                };
+                let goes_on = order == OperatorCommand::Continue;
+                let what = if goes_on { "finishing it" } else { "rolling it back" };
+                session
+                    .out
+                    .remark(&format!("change {} from an earlier refresh is unfinished; {what} now", rested.name()));
+                let request = Request::TakeOver { change: &rested.change, plan: &plan, progress, order };
                 let admitted = admit_change(session, request, &self.asked.how).await?;
-                self.queue.push(group.name.clone(), None, plan);
+                self.queue.push_takeover(group.name.clone(), plan, order);
                 self.carry_out(self.queue.entries().len() - 1, admitted, Some(Rerun::after(Some(&rested)))).await?;
             }
             *world = session.world().await?;
@@ -106,7 +105,7 @@ impl<'a> RefreshRun<'a> {
     /// If the cluster refuses changes or stops answering. The remaining updates are then abandoned.
     pub async fn apply_all(&mut self) -> Result<(), Failure> {
         while let Some(at) = self.queue.next_turn() {
-            if let Some(signal) = self.signals.as_mut().and_then(|signals| signals.next().now_or_never()) {
+            if let Some(signal) = self.signals.as_ref().and_then(EndSignals::first) {
                 self.queue.stop(format!("the refresh was stopped by {signal}"));
             } else if let Err(StartFailure { failure, cause }) = Box::pin(self.take_turn(at)).await {
                 self.queue.stop(cause);
@@ -121,8 +120,10 @@ impl<'a> RefreshRun<'a> {
         let mut world = session.world().await?;
         self.facts.forget_databases(goal.group());
         self.facts.expire_for_next_plan();
-        let draft =
-            &session.cluster.draft(goal, &self.options, &mut world, &mut self.facts).await.map_err(Failure::from)?;
+        let mut draft =
+            session.cluster.draft(goal, &self.options, &mut world, &mut self.facts).await.map_err(Failure::from)?;
+        draft.plan.refresh_waiting = self.queue.waiting_after(at);
+        let draft = &draft;
         let freshness = &self.queue.freshness(at, draft, &world);
         match freshness {
             Freshness::UpToDate => {
@@ -143,7 +144,7 @@ impl<'a> RefreshRun<'a> {
         if !is_silent && self.signals.is_none() {
             session.out.gap();
         }
-        self.signals = self.signals.take().or_else(|| EndSignals::listen().ok());
+        self.signals = Some(session.cluster.docker.process().end_signals());
         self.queue.begin(at, plan.clone());
         let (progress, run) =
             match Box::pin(apply::carry_out(session, admitted, &self.asked.how, rerun, is_silent)).await {
@@ -219,7 +220,7 @@ impl<'a> RefreshRun<'a> {
     }
 
     fn offer_undo(&self) {
-        let is_update = |entry: &QueueEntry| entry.plan.refresh && matches!(entry.fate, Fate::Ended(Verdict::Done, _));
+        let is_update = |entry: &QueueEntry| entry.outcome() == EntryOutcome::Updated;
         if self.queue.entries().iter().any(is_update) {
             self.session.out.hint(&(Command::UndoRefresh + " rolls these updates back"));
         }

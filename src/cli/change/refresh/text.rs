@@ -9,7 +9,7 @@ use pinnace_core::history::RolledBack;
 use pinnace_core::image::registry::Facts;
 use pinnace_core::plan::{Detail, Plan, Rank, Step};
 use pinnace_core::planner::PlanDraft;
-use pinnace_core::queue::{Fate, Queue, QueueEntry};
+use pinnace_core::queue::{EntryOutcome, Fate, Queue, QueueEntry};
 use pinnace_core::reference::ImageRef;
 use pinnace_core::refresh::{self, Remark, RemarkKind};
 use pinnace_core::report::outcome::{Verdict, effect_lines};
@@ -154,6 +154,9 @@ fn add_notes(session: &Session, plans: &[&Plan], document: &mut Document) {
         subjects.dedup();
         add_note(document, is_risk, &format!("{}: {text}", names(session, &subjects)));
     }
+    if let Some(finding) = plans.iter().find_map(|plan| plan.starts_releases()) {
+        add_note(document, false, &finding.message);
+    }
 }
 
 fn add_remarks(session: &Session, remarks: &[Remark], document: &mut Document) {
@@ -184,7 +187,10 @@ pub(super) fn describe_result(entry: &QueueEntry, mut details: Vec<(&'static str
     let (name, trouble) = (Tone::Strong.of(entry.name()), entry.describe());
     let mut document = Document::default();
     if trouble.is_empty() {
-        for (text, services) in updates_of(&entry.plan, update) {
+        for (mut text, services) in updates_of(&entry.plan, update) {
+            if entry.plan.refresh && entry.outcome() == EntryOutcome::Undone {
+                text += ", rolled back";
+            }
             document.paragraph(
                 sign.clone(),
                 Tone::Strong.of(join_names(&services, usize::MAX)) + "  " + Tone::Plain.prose(text),

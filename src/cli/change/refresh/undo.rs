@@ -1,10 +1,12 @@
 //! `pinnace refresh --undo`: rolls back the updates of the last refresh, with one change for each group.
 
 use pinnace_core::admission::{Freshness, Request};
+use pinnace_core::change::OperatorCommand;
 use pinnace_core::history::RolledBack;
 use pinnace_core::planner::PlanDraft;
 use pinnace_core::refresh::{RefreshUndo, last_refresh};
 use pinnace_core::swarm::{GroupKey, Service};
+use pinnace_core::world::World;
 
 use super::run::RefreshRun;
 use super::{Output, RefreshOptions, chosen_services, text};
@@ -19,18 +21,22 @@ pub async fn run(cli: &CliContext, asked: &RefreshOptions) -> Result<Exit, Failu
     session.need_journal(&mut world).await?;
     let services = chosen_services(&world, asked)?;
     let mut run = RefreshRun::new(session, asked, planning::options(&world, &GroupKey::nodes(), &asked.ways)?);
-    let records = world.groups().flat_map(|(group, _)| RolledBack::queries(&world, group)).collect();
-    session.cluster.learn(&records, &mut world, &mut run.facts).await?;
+    read_records(session, &mut world, &mut run).await?;
 
     let is_chosen = |service: &Service| services.contains(&service.id);
     // Ignore `--skip` when looking for the last refresh. Otherwise, skipping its services would select an earlier
     // refresh.
     let targets = chosen_services(&world, &RefreshOptions { skip: Vec::new(), ..asked.clone() })?;
     let began = last_refresh(&world, |service| targets.contains(&service.id));
+    let unfinished = began.map_or_default(|began| RefreshUndo::unfinished_groups(&world, began, is_chosen));
+    if !unfinished.is_empty() {
+        Box::pin(run.end_interrupted(&mut world, &unfinished, OperatorCommand::RollBack)).await?;
+        read_records(session, &mut world, &mut run).await?;
+    }
     let undo = began.map(|began| RefreshUndo::of(&world, began, is_chosen));
     let (goals, remarks) = undo.map_or_default(|undo| (undo.goals, undo.remarks));
     let drafts = session.cluster.drafts(&goals, &run.options, &mut world, &mut run.facts).await?;
-    if asked.output == Output::Text {
+    if asked.output == Output::Text && !(run.has_begun() && drafts.is_empty() && remarks.is_empty()) {
         text::print_undo(session, asked, began, &drafts, &remarks);
     }
     run.add(goals.into_iter().zip(drafts.iter().map(|draft| draft.plan.clone())).collect());
@@ -47,6 +53,11 @@ pub async fn run(cli: &CliContext, asked: &RefreshOptions) -> Result<Exit, Failu
         None if asked.dry_run => Ok(Exit::Done),
         None => Ok(run.queue.verdict().into()),
     }
+}
+
+async fn read_records(session: &Session, world: &mut World, run: &mut RefreshRun<'_>) -> Result<(), Failure> {
+    let records = world.groups().flat_map(|(group, _)| RolledBack::queries(world, group)).collect();
+    Ok(session.cluster.learn(&records, world, &mut run.facts).await?)
 }
 
 /// Applies the rollbacks. All of them are checked first, for example for unacknowledged warnings, and none starts if

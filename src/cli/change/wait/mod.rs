@@ -1,8 +1,10 @@
 //! `pinnace wait`: waits until another tool's deploy has succeeded or failed.
 //!
 //! Start at [`run`], which waits for the services, verifies the sites, checks the logs, and then records or rolls back
-//! the deploy. `rows.rs` tracks the state of each service, and `verify.rs` implements `--verify`.
+//! the deploy. `rows.rs` tracks the state of each service, `verify.rs` implements `--verify`, and `outages.rs`
+//! looks for outages that the deploy did not cause.
 
+mod outages;
 mod rows;
 mod verify;
 
@@ -14,6 +16,7 @@ use pinnace_core::diagnosis::change_watch::{Patience, WatchedChange};
 use pinnace_core::history::CHANGES;
 use pinnace_core::history::external_deploy_detection::workload_queries;
 use pinnace_core::image::registry::{FactQuery, Facts};
+use pinnace_core::journal::KeptRelease;
 use pinnace_core::plan::{Goal, PartChoice, PlanOptions, RollbackOptions, Scope};
 use pinnace_core::rollout::awaited::{AwaitedDeploy, AwaitedStatus};
 use pinnace_core::swarm::id::ServiceId;
@@ -73,6 +76,15 @@ pub async fn run(cli: &CliContext, args: &WaitArgs) -> Result<Exit, Failure> {
         effects = Box::pin(check_logs(&session, &names, has_failed(&verified), args.json)).await;
         blame_errors(&mut waiting.rows, &effects, args.on_errors);
     }
+    if waiting.outcome() == WaitEnd::Done && !has_failed(&verified) {
+        let ids: Vec<ServiceId> = waiting.rows.keys().cloned().collect();
+        let found = outages::find(&session, &ids, args.on_errors);
+        for (id, text) in progress_text::awaiting(&session, "a failing service to recover", found).await? {
+            if let Some(row) = waiting.rows.get_mut(&id) {
+                (row.outcome, row.status) = (WaitEnd::Outage, RowStatus::Described(text));
+            }
+        }
+    }
     if !args.json {
         session.out.redraw(&Text::default());
     }
@@ -94,7 +106,7 @@ pub async fn run(cli: &CliContext, args: &WaitArgs) -> Result<Exit, Failure> {
         release = waiting.keep(&mut report).await;
     } else {
         let logs_errors = effects.values().any(ServiceEffect::is_broken);
-        let rolls_back = args.rollback || (logs_errors && args.on_errors == OnErrors::RollBack);
+        let rolls_back = args.rollback || (logs_errors && args.on_errors == Some(OnErrors::RollBack));
         let document = Box::pin(waiting.explain(outcome, rolls_back, &mut report)).await;
         // A failing site cannot be attributed to one service, so every service that the deploy changed is rolled back.
         let failed = waiting.failed(if has_failed(&verified) { &changed } else { &[] });
@@ -221,8 +233,8 @@ impl<'a> Waiting<'a> {
     }
 
     /// Records a successful deploy in the history and, if releases are enabled, stores a snapshot of the specs as a
-    /// release. Returns the release number if a new release was stored.
-    async fn keep(&mut self, report: &mut WaitOutput) -> Option<u64> {
+    /// release. Returns the release if it is new.
+    async fn keep(&mut self, report: &mut WaitOutput) -> Option<KeptRelease> {
         let session = self.session;
         let watched = self.rows.values().map(|row| row.name.clone()).collect();
         let mut kept = None;
@@ -238,7 +250,7 @@ impl<'a> Waiting<'a> {
                 .out
                 .warn(&format!("the deploy was not recorded in the history: {}", failure.message), &failure.hint),
         }
-        kept.filter(|kept| kept.is_new).map(|kept| kept.number)
+        kept.filter(|kept| kept.is_new)
     }
 
     /// Describes what is wrong with each service that determined the outcome, and adds those failures to `report`.
@@ -335,6 +347,7 @@ fn conclude(
         WaitEnd::Done => Outcome::done(),
         WaitEnd::TooEarly => Outcome::too_early(target),
         WaitEnd::Repeats => Outcome::repeats("deploy", first, first),
+        WaitEnd::Outage => Outcome::leaves_outage("deploy", first),
         WaitEnd::LogsErrors => {
             let undo = Command::Rollback(target.to_owned(), vec![Flag::LastDeploy]) + " undoes the deploy";
             let effect = effects.get(first).cloned().unwrap_or_default();

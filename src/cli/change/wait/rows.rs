@@ -64,6 +64,8 @@ pub(super) enum WaitEnd {
     TooEarly,
     /// Docker keeps restarting a job.
     Repeats,
+    /// The service needs attention, but the deploy is not blamed.
+    Outage,
     /// The service logs errors that are attributed to its new revision.
     LogsErrors,
     #[default]
@@ -76,7 +78,7 @@ impl WaitEnd {
         match self {
             Self::Done => "done",
             Self::TooEarly => "too-early",
-            Self::Repeats | Self::LogsErrors => "needs-attention",
+            Self::Repeats | Self::Outage | Self::LogsErrors => "needs-attention",
             Self::Open => "timed-out",
             Self::Failed => "failed",
         }
@@ -101,12 +103,12 @@ pub(super) enum Probed {
 pub(super) fn blame_errors(
     rows: &mut BTreeMap<ServiceId, WaitRow>,
     effects: &BTreeMap<String, ServiceEffect>,
-    chosen: OnErrors,
+    chosen: Option<OnErrors>,
 ) {
     let outcome = match chosen {
-        OnErrors::Fail => WaitEnd::LogsErrors,
-        OnErrors::RollBack => WaitEnd::Failed,
-        OnErrors::Report => return,
+        None | Some(OnErrors::Fail) => WaitEnd::LogsErrors,
+        Some(OnErrors::RollBack) => WaitEnd::Failed,
+        Some(OnErrors::Report) => return,
     };
     for row in rows.values_mut() {
         if let Some(harm) =

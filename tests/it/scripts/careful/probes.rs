@@ -40,7 +40,7 @@ async fn without_a_canary_the_probe_is_asked_after_the_update() {
     says(&apply(&operator, "500", &PROBE).await.exit(1), "status 500");
     assert_eq!(running(&swarm, "1").await.len(), 1);
     apply(&operator, "2", &PROBE).await.exit(0);
-    assert!(operator.writes().iter().all(|call| !call.path.ends_with("/services/create")), "a port needs no job");
+    assert!(operator.writes().iter().all(|call| !call.creates_service()), "a port needs no job");
 }
 
 #[tokio::test(start_paused = true)]

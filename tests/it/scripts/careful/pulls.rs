@@ -5,10 +5,6 @@ use super::*;
 const DATABASE: &str =
     "spec.TaskTemplate.ContainerSpec.Env = ['PGDATA=/data']\nlabels = { 'pinnace.data' = 'disposable' }\n";
 
-fn is_job(call: &Call) -> bool {
-    call.path.ends_with("/services/create")
-}
-
 #[tokio::test(start_paused = true)]
 async fn each_node_pulls_before_the_first_update() {
     let swarm = shop("");
@@ -21,8 +17,12 @@ async fn each_node_pulls_before_the_first_update() {
     ] {
         says(&said, text);
     }
-    let order: Vec<bool> =
-        operator.writes().iter().filter(|call| is_job(call) || call.service().is_some()).map(is_job).collect();
+    let order: Vec<bool> = operator
+        .writes()
+        .iter()
+        .filter(|call| call.creates_service() || call.service().is_some())
+        .map(Call::creates_service)
+        .collect();
     assert_eq!((order, jobs(&swarm).await), (vec![true, true, true, false, false], 0));
 }
 
@@ -41,7 +41,7 @@ async fn an_image_that_cannot_be_pulled_stops_no_task() {
 #[tokio::test(start_paused = true)]
 async fn a_database_goes_on_where_no_job_can_be_made_and_a_rollback_never_pulls() {
     let swarm = shop(DATABASE);
-    let filtered = swarm.filtered("node-1", |call| is_job(call).then_some((403, "forbidden")));
+    let filtered = swarm.filtered("node-1", |call| call.creates_service().then_some((403, "forbidden")));
     says(&apply(&filtered, "2", &["--pull-first"]).await.exit(1), "cannot start a helper service to pull the image");
     says(&apply(&filtered, "2", &[]).await.exit(0), "the image was not pulled in advance");
     let operator = swarm.at("node-1");
@@ -50,5 +50,5 @@ async fn a_database_goes_on_where_no_job_can_be_made_and_a_rollback_never_pulls(
         "a rollback does not wait for a pull",
     );
     apply(&operator, "2", &["--no-pull-first"]).await.exit(0);
-    assert!(!operator.writes().iter().any(is_job));
+    assert!(!operator.writes().iter().any(Call::creates_service));
 }

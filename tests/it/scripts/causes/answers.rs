@@ -124,7 +124,7 @@ async fn the_service_whose_errors_are_its_own_is_listed_first() {
     let mut desk = Desk::open(&incident.swarm.at("node-1"), (120, 40));
     desk.wait("the blame", 30, |text| text.contains("because of shop_docs")).await;
     let text = desk.text();
-    assert!(text.find("! docs").zip(text.find("! api")).is_some_and(|(docs, api)| docs < api), "{text}");
+    assert!(text.find("✖ docs").zip(text.find("✖ api")).is_some_and(|(docs, api)| docs < api), "{text}");
 }
 
 #[tokio::test(start_paused = true)]

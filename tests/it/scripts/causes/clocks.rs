@@ -26,7 +26,7 @@ impl Incident {
 
     /// Returns three values from `status`: the service's state, the suggested command, and node-3's clock offset.
     async fn verdict(&self, manager: &str) -> [Value; 3] {
-        let status = self.swarm.at(manager).run(&["status", "--json"]).await.exit(0).json();
+        let status = ask(&self.swarm.at(manager), &["status", "--json"]).await.json();
         let row = status["services"].as_array().unwrap().iter().find(|row| row["name"] == FILES).unwrap();
         [&row["summary"]["state"], &row["next"]["command"], &status["nodes"][2]["clock_ahead_seconds"]]
             .map(Value::clone)
@@ -98,7 +98,7 @@ async fn status_mentions_a_large_difference_until_the_clock_is_corrected() {
         [(-600, "node-3: its clock was 10 min behind the leader's"), (45, "45 s ahead of the leader's")]
     {
         let incident = Incident::with_clock(ahead, "1000 POST /orders 500", 30).await;
-        let said = incident.swarm.at("node-1").run(&["status"]).await.exit(0);
+        let said = ask(&incident.swarm.at("node-1"), &["status"]).await;
         assert!(said.has(words), "{said:?}");
 
         incident.set_clock(0);

@@ -35,7 +35,7 @@ impl Incident {
     }
 
     async fn word(&self) -> String {
-        let view = self.swarm.at("node-1").run(&["status", DOCS, "--json"]).await.exit(0).json();
+        let view = ask(&self.swarm.at("node-1"), &["status", DOCS, "--json"]).await.json();
         assert_eq!(view["unread_logs"], Value::Null);
         view["services"][0]["summary"]["state"].as_str().unwrap().to_owned()
     }
@@ -60,7 +60,7 @@ async fn traffic_changes_no_verdict() {
 async fn why_says_how_many_requests_it_has_seen() {
     let incident = Incident::of_releases(&[ORDERS], &[ORDERS], 10).await;
     pass(300).await;
-    let said = incident.swarm.at("node-1").run(&["why", DOCS]).await.exit(0);
+    let said = ask(&incident.swarm.at("node-1"), &["why", DOCS]).await;
     assert!(said.has("288 requests answered by 8 of 10 tasks in the last 3 min, none with a 5xx"), "{said:?}");
 }
 
@@ -84,7 +84,7 @@ async fn an_old_and_small_share_of_errors_is_a_fact_and_no_state() {
     for seconds in [120, 1200] {
         pass(seconds).await;
         assert_eq!(incident.word().await, "ok");
-        let said = incident.swarm.at("node-1").run(&["why", DOCS]).await.exit(0);
+        let said = ask(&incident.swarm.at("node-1"), &["why", DOCS]).await;
         assert!(said.has("a long-standing error at a low, steady rate: POST /orders 500"), "{said:?}");
     }
 }
@@ -106,7 +106,7 @@ async fn a_log_that_cannot_be_read_is_unknown() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn work_that_has_stopped_unfolds_its_stack_and_fails_nothing() {
+async fn work_that_has_stopped_unfolds_its_stack_and_only_refusals_are_an_outage() {
     let jobs = "SIM_LOGS=INFO job 17 done";
     for (before, after, word, fact) in [
         (&[ORDERS][..], &["SIM_LOGS_EVERY_ORDER=5000 POST /orders 403"][..], "refusing", "POST /orders 403"),
@@ -115,7 +115,7 @@ async fn work_that_has_stopped_unfolds_its_stack_and_fails_nothing() {
         let incident = Incident::of_releases(before, after, 1).await;
         pass(240).await;
         assert_eq!(incident.word().await, word);
-        let said = incident.swarm.at("node-1").run(&["why", "shop"]).await.exit(0);
+        let said = incident.swarm.at("node-1").run(&["why", "shop"]).await.exit((word == "refusing").into());
         assert!(said.has(fact), "{said:?}");
         let mut desk = Desk::open(&incident.swarm.at("node-1"), (80, 24));
         desk.wait("the row", 10, |text| text.lines().any(|line| line.contains("docs") && line.contains(word))).await;
@@ -136,7 +136,7 @@ async fn the_failed_requests_of_a_proxy_lead_to_the_release_behind_it() {
     pass(240).await;
     incident.release_with(ALSO_GOOD, &[FAILED_ORDERS]);
     pass(60).await;
-    let said = incident.swarm.at("node-1").run(&["why", API]).await.exit(0);
+    let said = incident.swarm.at("node-1").run(&["why", API]).await.exit(1);
     assert!(said.has("likely: shop_docs") && said.has("pinnace rollback shop_docs"), "{said:?}");
 }
 
@@ -218,7 +218,7 @@ async fn a_restart_or_a_hotfix_does_not_make_a_silent_worker_well() {
     for command in [&["redeploy", DOCS][..], &["set", DOCS, "--env-add", "LOG_LEVEL=debug"]] {
         operator.run(command).await.exit(0);
         pass(60).await;
-        let said = operator.run(&["why", DOCS]).await.exit(0);
+        let said = ask(&operator, &["why", DOCS]).await;
         assert!(said.has("silent") && said.has("nothing but health checks since it started"), "{said:?}");
     }
 }

@@ -33,7 +33,7 @@ impl Incident {
 
     /// Returns the cause that `why` names, and the command that it advises.
     pub(super) async fn advice(&self) -> [String; 2] {
-        let view = self.swarm.at("node-1").run(&["why", DOCS, "--json"]).await.exit(0).json();
+        let view = ask(&self.swarm.at("node-1"), &["why", DOCS, "--json"]).await.json();
         let service = &view["services"][0];
         [&service["circumstances"]["error_cause"], &service["next"]["command"]]
             .map(|text| text.as_str().unwrap_or_default().to_owned())
@@ -223,7 +223,7 @@ async fn a_worker_that_is_silent_since_its_deploy_is_a_fact() {
     let mut incident = Incident::after_release(JOB, 600).await;
     incident.edit_container(DOCS, &json!({ "Env": [] }));
     pass(120).await;
-    let said = incident.swarm.at("node-1").run(&["why", DOCS]).await.exit(0);
+    let said = ask(&incident.swarm.at("node-1"), &["why", DOCS]).await;
     assert!(said.has("logged nothing since it started") && !said.has("rollback"), "{said:?}");
 }
 

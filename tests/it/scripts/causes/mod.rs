@@ -18,6 +18,7 @@ mod running;
 mod thresholds;
 mod usage;
 mod verbs;
+mod verdicts;
 mod ways_out;
 
 use std::fmt::Write as _;
@@ -114,6 +115,16 @@ impl Incident {
 
 async fn pass(seconds: u64) {
     tokio::time::sleep(Duration::from_secs(seconds)).await;
+}
+
+/// Runs `status` or `why` for services whose tasks run. Checks that the command fails exactly if one of their concerns
+/// needs attention.
+async fn ask(operator: &Operator, args: &[&str]) -> Said {
+    let said = operator.run(args).await;
+    let json =
+        if args.contains(&"--json") { said.json() } else { operator.run(&[args, &["--json"]].concat()).await.json() };
+    let concerns = json["services"].as_array().unwrap().iter().filter_map(|service| service["concerns"].as_array());
+    said.exit(concerns.flatten().any(|concern| concern["needs_attention"] == true).into())
 }
 
 /// Returns the diagnosis of a service in the JSON of `why` or `status`.

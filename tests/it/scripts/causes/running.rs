@@ -131,7 +131,7 @@ async fn any_single_replica_that_has_left_its_volume_is_marked() {
             operator.run(&["top", "shop_docs", "--json"]).await.json()["services"][0]["tasks"][0]["node"].clone();
         incident.swarm.fault(Fault::Node { name: home.as_str().unwrap().into(), to: "drain".into() });
         pass(60).await;
-        let status = operator.run(&["status", "shop_docs", "--json"]).await.exit(0).json();
+        let status = operator.run(&["status", "shop_docs", "--json"]).await.exit((state == "moved").into()).json();
         assert_eq!(status["services"][0]["summary"]["state"], state);
     }
 }

@@ -42,11 +42,11 @@ impl Incident {
     }
 
     async fn row(&self) -> Value {
-        self.swarm.at("node-1").run(&["status", DOCS, "--json"]).await.exit(0).json()["services"][0].clone()
+        ask(&self.swarm.at("node-1"), &["status", DOCS, "--json"]).await.json()["services"][0].clone()
     }
 
     async fn why(&self) -> Said {
-        self.swarm.at("node-1").run(&["why", DOCS]).await.exit(0)
+        ask(&self.swarm.at("node-1"), &["why", DOCS]).await
     }
 }
 
@@ -160,7 +160,7 @@ async fn a_log_is_not_checked_if_its_three_minutes_have_over_100_000_lines() {
     // The two cases produce 90,000 and 108,000 lines.
     for (lines, expected) in [(&["2 ."][..], Value::Null), (&["2 .", "10 ."], json!([DOCS]))] {
         let incident = Incident::of_revisions(&[(lines, 190)]).await;
-        let status = incident.swarm.at("node-1").run(&["status", DOCS, "--json"]).await.exit(0).json();
+        let status = ask(&incident.swarm.at("node-1"), &["status", DOCS, "--json"]).await.json();
         assert_eq!(status["unread_logs"], expected, "{lines:?}");
     }
 }

@@ -35,7 +35,7 @@ async fn killed_at_every_write() {
 async fn a_job_that_a_kill_left_is_removed_by_any_way_on() {
     for way in ["--roll-back", "--keep", "repair", "ask"] {
         let swarm = stack(Reach::Job).led_by(1);
-        let is_job = |call: &Call, when| call.path.ends_with("/services/create") && when == When::After;
+        let is_job = |call: &Call, when| call.creates_service() && when == When::After;
         let first = swarm.behind("node-1", move |call, when| if is_job(call, when) { Act::Kill } else { Act::Pass });
         if way == "ask" {
             first.run(&["status", "--ask"]).await

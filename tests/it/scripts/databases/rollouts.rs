@@ -316,7 +316,7 @@ async fn a_job_has_no_volume_and_shows_nowhere() {
     let made: Vec<Value> = operator
         .writes()
         .iter()
-        .filter(|call| call.path.ends_with("/services/create"))
+        .filter(|call| call.creates_service())
         .map(|call| serde_json::from_str(&call.body).unwrap())
         .collect();
     assert!(made.len() > 3);

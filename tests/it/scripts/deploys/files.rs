@@ -75,9 +75,9 @@ async fn a_failure_takes_the_rest_back_and_removes_nothing() {
         file.as_object_mut().unwrap().remove("web");
         file[name][key] = value;
         let said = deploy(&operator, &file, &["--prune", "--ack"]).await.exit(1);
-        says(&said, &[&format!("✖ shop_{name}: "), "created by this deploy and not removed: shop_mailer"]);
+        says(&said, &[&format!("✖ shop_{name}: "), "shop_mailer: stopping"]);
         let mut after = specs(&swarm).await;
-        after.remove("shop_mailer").unwrap();
+        assert_eq!(after.remove("shop_mailer").unwrap()["Mode"]["Replicated"]["Replicas"], 0);
         assert_eq!(after, before);
     }
 }

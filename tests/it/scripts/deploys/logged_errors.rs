@@ -8,7 +8,7 @@ const FAILED_ORDER: &str = "POST /orders 500";
 #[tokio::test(start_paused = true)]
 #[ignore = "needs docker"]
 async fn a_deploy_waits_for_the_requests_that_the_old_tasks_got() {
-    for (line, exit, words) in [(FAILED_ORDER, 5, "`--on-errors report`"), (ORDER, 0, "requests, none with a 5xx")] {
+    for (line, exit, words) in [(FAILED_ORDER, 1, "was rolled back"), (ORDER, 0, "requests, none with a 5xx")] {
         let (_swarm, operator) = deployed(&json!({ "web": server("1", &[&format!("SIM_LOGS={ORDER}")]) })).await;
         let file = json!({ "web": server("2", &[&format!("SIM_LOGS_LATER=18 {line}")]) });
         let said = deploy(&operator, &file, &[]).await.exit(exit);

@@ -10,6 +10,7 @@ mod logged_errors;
 mod migrations;
 mod order;
 mod ordinary;
+mod outages;
 mod pace;
 mod periodic;
 mod refusals;
@@ -174,13 +175,11 @@ async fn deployed(services: &Value) -> (Swarm, Operator) {
     (swarm.clone(), swarm.at("node-1"))
 }
 
-/// Returns the specs of all services, without the labels that pinnace uses to track releases.
+/// Returns the specs of all services, except the one that holds the key for releases.
 async fn specs(swarm: &Swarm) -> BTreeMap<String, Value> {
     let mut services: Vec<Value> =
         serde_json::from_str(&swarm.ask("node-2", http::Method::GET, "/services", &[]).await.1).unwrap();
-    for labels in services.iter_mut().filter_map(|service| service.pointer_mut("/Spec/Labels")?.as_object_mut()) {
-        labels.retain(|label, _| !label.starts_with("pinnace.releases.group."));
-    }
+    services.retain(|service| service["Spec"]["Name"] != "pinnace-releases");
     services.into_iter().map(|mut one| (one["Spec"]["Name"].as_str().unwrap().to_owned(), one["Spec"].take())).collect()
 }
 

@@ -45,3 +45,17 @@ async fn a_restore_keeps_to_depends_on() {
     let restore = run(&operator, &["rollback", "shop", "--release=1", "--dry-run", "--json"]).await.exit(0);
     assert_eq!(order(&restore), ["orders", "front"]);
 }
+
+#[tokio::test(start_paused = true)]
+#[ignore = "needs docker"]
+async fn depends_on_outlasts_any_number_of_other_changes() {
+    let mut file = json!({ "front": server("1", &[]), "orders": server("1", &[]) });
+    file["front"]["depends_on"] = json!(["orders"]);
+    let (_swarm, operator) = deployed(&file).await;
+    for round in 0..55 {
+        let [front, orders] = ["front", "orders"].map(|name| format!("shop_{name}={}", 2 - round % 2));
+        run(&operator, &["scale", &front, &orders, "--settle", "0"]).await.exit(0);
+    }
+    let restart = run(&operator, &["restart", "shop", "--dry-run", "--json"]).await.exit(0);
+    assert_eq!(order(&restart), ["orders", "front"]);
+}

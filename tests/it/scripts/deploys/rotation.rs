@@ -82,9 +82,8 @@ async fn only_configs_that_nothing_can_go_back_to_are_removed() {
         ),
     ] {
         let (swarm, operator) = deployed(&file(kind, 1, "1")).await;
-        if has_releases {
-            run(&operator, &["releases", "enable", "--keep=3"]).await.exit(0);
-        }
+        let switch = if has_releases { ["releases", "enable", "--keep=3"] } else { ["releases", "disable", "--ack"] };
+        run(&operator, &switch).await.exit(0);
         for content in 2..5 {
             deploy(&operator, &file(kind, content, "1"), &["--rotate"]).await.exit(0);
         }

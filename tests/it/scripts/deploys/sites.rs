@@ -176,7 +176,8 @@ async fn the_summary_has_an_error_that_only_the_new_tasks_log() {
 async fn a_deploy_is_not_green_over_errors_that_came_with_it() {
     let (good, bad) = ("SIM_LOGS=GET / 200", "SIM_LOGS=GET / 500");
     for (variables, flags, exit, kept) in [
-        (&[bad][..], &[][..], 5, "2"),
+        (&[bad][..], &[][..], 1, "1"),
+        (&[bad], &["--on-errors=fail"], 5, "2"),
         (&[bad], &["--on-errors=report"], 0, "2"),
         (&[bad], &["--on-errors=roll-back"], 1, "1"),
         (&[bad, "SIM_LOGS_LATER=4 GET / 200"], &[], 0, "2"),

@@ -6,6 +6,7 @@ mod fallback;
 mod logs;
 mod outcomes;
 mod property;
+mod signals;
 
 use serde_json::json;
 use swarm_sim::merge_spec;
@@ -64,6 +65,16 @@ fn set_variables(swarm: &Swarm, service: &str, variables: &[&str]) {
 fn deploy_store(swarm: &Swarm, tag: &str) {
     let over = json!({ "TaskTemplate": { "ContainerSpec": { "Image": swarm.image(&format!("store:{tag}")).1 } } });
     swarm.sim.with(|world| merge_spec(world, STORE, &over)).unwrap();
+}
+
+fn stack_file(operator: &Operator, tag: &str) -> String {
+    let services = json!({ "services": {
+        "store": { "image": format!("{HUB}/store:{tag}") },
+        "worker": { "image": format!("{HUB}/app:1.0.0"), "environment": { "STORE_URL": "http://store:8080/" } },
+    } });
+    let path = operator.home().join("stack.yml");
+    std::fs::write(&path, services.to_string()).unwrap();
+    path.to_str().unwrap().to_owned()
 }
 
 fn store_node(swarm: &Swarm) -> String {

@@ -26,16 +26,6 @@ enum Client {
 
 const ERROR: &str = "FATAL the store denied access";
 
-fn stack_file(operator: &Operator, tag: &str) -> String {
-    let services = json!({ "services": {
-        "store": { "image": format!("{HUB}/store:{tag}") },
-        "worker": { "image": format!("{HUB}/app:1.0.0"), "environment": { "STORE_URL": "http://store:8080/" } },
-    } });
-    let path = operator.home().join("stack.yml");
-    std::fs::write(&path, services.to_string()).unwrap();
-    path.to_str().unwrap().to_owned()
-}
-
 async fn store_tasks(swarm: &Swarm) -> Vec<(String, String, String)> {
     swarm.tasks(&[STORE]).await
 }

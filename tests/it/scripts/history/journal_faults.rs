@@ -225,6 +225,7 @@ async fn the_entries_of_a_vanished_group_go_only_with_consent() {
     operator.run(&["apply", "shop", "--pin", &format!("a={HUB}/app:2"), "--settle", "0"]).await.exit(0);
     let mut kept = swarm.configs("pinnace.").await;
     operator.run(&["apply", "whole", "--pin", &format!("{HUB}/app:2"), "--settle", "0", "--ack"]).await.exit(0);
+    kept.extend(swarm.configs("pinnace.release.").await);
     swarm.sim.with(|world| world.remove_service("whole")).unwrap();
     operator.run(&["journal", "check"]).await.exit(0);
 
@@ -232,6 +233,7 @@ async fn the_entries_of_a_vanished_group_go_only_with_consent() {
     kept.push(store_ticket(&swarm, "swarm/nodes", &[]));
     kept.push(store_ticket(&swarm, "stack/newer", &[("pinnace.v", "99")]));
     kept.sort();
+    kept.dedup();
     let status = operator.run(&["status"]).await;
     assert!(!status.err.contains("a change to"), "{status:?}");
 

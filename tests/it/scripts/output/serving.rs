@@ -30,8 +30,8 @@ async fn throttled() -> Terminal {
 #[tokio::test(start_paused = true)]
 async fn errors_at_a_limit() {
     let mut terminal = throttled().await;
-    terminal.run("status", 0).await;
-    terminal.run("why commerce-prod", 0).await;
+    terminal.run("status", 1).await;
+    terminal.run("why commerce-prod", 1).await;
     terminal.pipe("report --logs", 0).await;
     insta::assert_snapshot!(terminal.shown);
 }
@@ -72,7 +72,7 @@ async fn a_database_that_left_its_data() {
     for step in ["activate prod-swarm-worker-02", "drain prod-swarm-worker-01", "activate prod-swarm-worker-01"] {
         terminal.prepare(&format!("node {step} --ack=data-stays:commerce-prod_postgres")).await;
     }
-    terminal.run("status postgres", 0).await;
+    terminal.run("status postgres", 1).await;
     terminal.pipe("report postgres", 0).await;
     terminal.run("set postgres --constraint-add node.hostname==prod-swarm-worker-01", 3).await;
     terminal

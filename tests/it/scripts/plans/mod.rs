@@ -3,6 +3,7 @@
 mod brevity;
 mod builds;
 mod custom_images;
+mod cut_refresh;
 mod databases;
 mod fleet;
 mod gate;

@@ -117,6 +117,7 @@ async fn the_history_lists_revisions_by_ids_that_a_rollback_takes() {
 #[tokio::test(start_paused = true)]
 async fn an_image_without_a_copy_is_listed_as_such_and_can_be_restored() {
     let (swarm, operator) = site();
+    operator.run(&["releases", "disable", "--ack"]).await.exit(0);
     operator.run(&["apply", "site", "--pin", &format!("web={HUB}/app:1.1.0"), "--ack", "--settle", "0"]).await.exit(0);
     for round in 0..6 {
         deploy(&swarm, "site_web", "1.1.0", &[&format!("MODE={round}")], 60).await;

@@ -151,7 +151,6 @@ impl Someone {
         let options = ExecuteOptions {
             is_rerun: false,
             deadline: None,
-            fails_on_errors: false,
             chosen: PolicyChoice::default(),
             probe_image: String::new(),
             mode: ExecutionPolicy { on_failure: OnFailure::Stop, step: false, asks: false },

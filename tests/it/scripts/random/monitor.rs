@@ -169,7 +169,8 @@ impl Judge {
 
     /// Compares the whole swarm with the last observed state and attributes the differences to `cause`.
     pub(super) fn observe(&mut self, world: &World, cause: Cause) {
-        for service in world.services() {
+        // The service with the key for releases belongs to no change.
+        for service in world.services().filter(|service| service.spec.name != "pinnace-releases") {
             let is_known = self.objects.get(&service.spec.name).is_some_and(|track| track.index == service.index);
             if !is_known {
                 self.service(world, service, cause);

@@ -91,6 +91,7 @@ async fn the_handover_has_each_deploy_once_also_after_its_rollback() {
 async fn an_image_that_worked_only_before_a_bad_variable_is_not_restored_unasked() {
     let swarm = swarm_of(&["web"], 1, "");
     let operator = swarm.at("node-1");
+    operator.run(&["releases", "disable", "--ack"]).await.exit(0);
     operator.run(&["apply", "web", "--pin", "1.1.0"]).await.exit(0);
     meddle(&swarm, "web", crash);
     pass(120).await;

@@ -220,7 +220,6 @@ pub(crate) async fn carried_out(operator: &Operator, plan: Plan) -> Result<RunOu
     let options = ExecuteOptions {
         is_rerun: false,
         deadline: None,
-        fails_on_errors: false,
         chosen: PolicyChoice::default(),
         probe_image: String::new(),
         mode,

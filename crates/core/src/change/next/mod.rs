@@ -194,6 +194,7 @@ pub fn taken_with(
     let step = &plan.steps[at];
     let mut all = match direction {
         _ if progress.steps[at].has_returned() => return vec![at],
+        Direction::Back if step.creates_service() => return vec![at],
         Direction::Forward if step.goes_together() && !mode.step => {
             plan.active().map(|(at, _)| at).filter(|at| progress.state(*at).is_open()).collect()
         }
@@ -265,6 +266,13 @@ fn going_back(plan: &Plan, steps: &[usize], progress: &Progress, mode: Execution
     }
     if !kept.is_empty() {
         return Decision::EndKeeping(kept);
+    }
+    // The added services stop last, because the new version may need them for as long as it runs.
+    let added = steps.iter().rev().find(|at| plan.stops_in_rollback(&plan.steps[**at]) && progress.carries(**at));
+    match added {
+        Some(at) if progress.not_back.contains(at) => return question(Question::RollbackFailed, steps, progress, mode),
+        Some(at) => return Decision::RollBack(*at),
+        None => {}
     }
     let ordered = if progress.ordered_back { ChangeState::RolledBackByUser } else { ChangeState::Failed };
     Decision::End(ordered)

@@ -24,7 +24,7 @@ pub(super) fn judge(look: &Look<'_>, sighted: &mut Option<LoggedError>) -> Watch
     let new_errors = || errors.iter().filter(is_new);
     let ruling =
         new_errors().filter(|error| look.is_current(error)).find_map(|error| new_trouble(look, error, sighted));
-    if let Some(ruling) = ruling.or_else(|| refusals(look, &sum)) {
+    if let Some(ruling) = ruling.or_else(|| refusals(look)) {
         return ruling;
     }
     if let Some(former) = &look.former {
@@ -64,8 +64,8 @@ fn new_trouble(look: &Look<'_>, error: &LoggedError, sighted: &mut Option<Logged
 
 /// Decides whether the change harmed a service that has answered requests with a 4xx status since then. For example, a
 /// proxy answers 404 while it has no route to a backend.
-fn refusals(look: &Look<'_>, sum: &Activity) -> Option<WatchVerdict> {
-    let harm = look.refusals(sum).filter(|_| has_proxy_image(look.service) || look.is_close())?;
+fn refusals(look: &Look<'_>) -> Option<WatchVerdict> {
+    let harm = look.refusals().filter(|_| has_proxy_image(look.service) || look.is_close())?;
     if look.now < look.end_of_repair() {
         return look.may_wait.then(|| look.wait_for_recovery(look.end_of_repair()));
     }

@@ -13,7 +13,7 @@ use crate::text::clean;
 use crate::text::name_list::counted;
 use crate::time::{Time, span};
 use crate::timeline::activity::{Activity, LoggedError, Period, StoppedWork, Weight};
-use crate::timeline::limits::{LONGEST_CONFIRMATION, SETTLED, SLACK, USUAL_START};
+use crate::timeline::limits::{LONGEST_CONFIRMATION, SETTLED, USUAL_START};
 use crate::world::{RunningLog, UnknownHost, World};
 
 pub(super) const WAITS_FOR_END: &str = "waiting to see whether the errors have stopped";
@@ -205,17 +205,17 @@ impl<'a> Look<'a> {
             is_compared: error.past.is_some_and(|past| past.before.read().is_some_and(|log| log.errors == 0)),
             is_of_new_tasks: self.has_new_tasks,
             requests: error.requests.map(|requests| requests.all),
+            fails_most_requests: self.log().is_some_and(|log| log.fails_most_requests),
             job: attribution.blamed_job().map(|job| job.name.clone()),
         }
     }
 
     /// Detects that the service has refused requests ever since the change, although it served such requests before.
-    /// `sum` holds the request counts from the service's logs.
-    pub fn refusals(&self, sum: &Activity) -> Option<Harm> {
+    pub fn refusals(&self) -> Option<Harm> {
         let stopped = stopped_work(self.world, self.service)?;
         let StoppedWork::Refused { since, is_since_deploy, .. } = *stopped else { return None };
         let is_new = if self.has_new_tasks { is_since_deploy } else { Some(since) >= self.change.began };
-        let serves_others = sum.has_served(Period::since(since.after(SLACK)));
+        let serves_others = !self.log()?.refuses_all_requests;
         is_new.then(|| Harm::Refusals { text: format!("the service {}", describe_stopped(stopped)), serves_others })
     }
 

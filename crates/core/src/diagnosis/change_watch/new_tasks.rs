@@ -190,7 +190,7 @@ impl NewTasks<'_> {
     fn add_harm(&self, effect: &mut ServiceEffect) {
         let look = self.look;
         let Some(error) = self.attribution.error.filter(|error| self.is_new(error)) else {
-            effect.harm = look.refusals(&self.sum).filter(|_| look.now >= look.end_of_repair());
+            effect.harm = look.refusals().filter(|_| look.now >= look.end_of_repair());
             effect.culprits.extend(self.own_step());
             return;
         };

@@ -5,8 +5,9 @@ use std::mem::discriminant;
 
 use super::last_nodes::{LastNodes, demanded_id};
 use super::{JudgedNode, NodeVerdict, PlacementInput, is_global};
+use crate::diagnosis::NextStep;
 use crate::diagnosis::cause::{default_rollback_target, is_suspect_node};
-use crate::diagnosis::remedy::{NextStep, advice, step};
+use crate::diagnosis::remedy::{advice, step};
 use crate::history::{TargetSearch, node_conditions};
 use crate::image::registry::Facts;
 use crate::reference::short;

@@ -1,9 +1,14 @@
 //! Decides whether a capture becomes a new release, and which old releases can be removed.
 
 use std::collections::BTreeSet;
+use std::time::Duration;
 
 use super::Capture;
 use crate::journal::{CrashMark, GroupReleases, Release, ReleaseFault, SpecStanding};
+use crate::time::Time;
+
+/// How long a release is kept if nobody asked for releases. They contain passwords, which may have been replaced since.
+const LIFETIME: Duration = Duration::from_secs(90 * 24 * 3600);
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Keeping {
@@ -37,7 +42,7 @@ impl Keeping {
             release.services.iter().all(|service| capture.services.contains_key(&service.spec.name))
                 && present.all(|(spec, now)| release.standing_of(spec).unwrap_or(SpecStanding::Unproven) >= *now)
         };
-        if let Some(last) = releases.kept.first().filter(|last| covers(last)) {
+        if let Some(last) = releases.kept.first().filter(|last| covers(last) && !last.predates_group) {
             return Self::Unchanged(last.number);
         }
         // Require exactly the current specs. Otherwise an earlier release with another spec of a failing service would
@@ -96,11 +101,9 @@ pub fn surplus(releases: &GroupReleases, count: usize) -> Vec<u64> {
             states.push(release);
         }
     }
-    let last_good = releases.present.iter().filter_map(|spec| releases.worked(&spec.name).next());
     // The highest release stays, because the next number is derived from it.
     let highest = releases.kept.iter().max_by_key(|release| release.number);
-    let needed: BTreeSet<u64> = last_good
-        .map(|(release, _)| release)
+    let needed: BTreeSet<u64> = last_good(releases)
         .chain(highest)
         .chain(repeated)
         .chain(states.iter().copied())
@@ -116,6 +119,19 @@ pub fn surplus(releases: &GroupReleases, count: usize) -> Vec<u64> {
         .filter(|skipped| skipped.fault != ReleaseFault::Newer && Some(&skipped.number) < oldest);
     let kept = releases.kept.iter().map(|release| release.number).filter(|number| !needed.contains(number));
     kept.chain(skipped.map(|skipped| skipped.number)).collect()
+}
+
+/// Returns the numbers of the releases that have outlived [`LIFETIME`]. A release with the last good spec of an existing
+/// service does not expire.
+pub fn expired(releases: &GroupReleases, now: Time) -> Vec<u64> {
+    let needed: BTreeSet<u64> = last_good(releases).map(|release| release.number).collect();
+    let old = releases.kept.iter().filter(|release| release.reached.is_some_and(|at| now.since(at) >= LIFETIME));
+    old.map(|release| release.number).filter(|number| !needed.contains(number)).collect()
+}
+
+/// Iterates over the releases that a rollback of each existing service would try first.
+fn last_good(releases: &GroupReleases) -> impl Iterator<Item = &Release> {
+    releases.present.iter().filter_map(|spec| Some(releases.targets(&spec.name).next()?.0))
 }
 
 #[cfg(test)]
@@ -193,6 +209,30 @@ mod tests {
         ] {
             assert_eq!(surplus(&releases(kept, present), 2), expected, "{kept}");
         }
+    }
+
+    #[test]
+    fn old_releases_expire_unless_a_service_would_be_rolled_back_to_them() {
+        for (kept, present, days, expected) in [
+            ("a1, a2", "a2", 89, &[][..]),
+            ("a1, a2", "a2", 90, &[1]),
+            ("a1 b1, a2 b2!", "a2 b2", 90, &[]),
+            ("a1 b1, a2", "a2", 90, &[1]),
+            ("a1, a2x", "a2", 90, &[2]),
+            ("a1, a2", "", 90, &[2, 1]),
+        ] {
+            let mut all = releases(kept, present);
+            all.kept.iter_mut().for_each(|release| release.reached = Some(Time(0)));
+            assert_eq!(expired(&all, Time(days * 86_400_000)), expected, "{kept} | {present}");
+        }
+    }
+
+    #[test]
+    fn a_release_from_before_a_removal_counts_again_once_the_same_specs_work() {
+        let mut all = releases("a1", "a1");
+        all.kept[0].predates_group = true;
+        assert_eq!(Keeping::decide(&capture("a1!"), &all), Keeping::Nothing);
+        assert_eq!(Keeping::decide(&capture("a1"), &all), Keeping::Returned(1));
     }
 
     #[test]

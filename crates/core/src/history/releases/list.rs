@@ -53,9 +53,10 @@ impl<'a> ReleaseRow<'a> {
             }
         }
         let oldest = self.before.is_none().then(|| format!("the oldest, with {}", counted(services.len(), "service")));
+        let former = self.release.predates_group.then(|| "from before the services were removed".to_owned());
         let changes =
             grouped_as_met(found).into_iter().map(|(what, names)| format!("{} {what}", join_names(&names, NAMED)));
-        oldest.into_iter().chain(changes).map(|text| clean(&text)).collect()
+        former.into_iter().chain(oldest).chain(changes).map(|text| clean(&text)).collect()
     }
 }
 

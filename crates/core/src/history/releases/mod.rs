@@ -15,7 +15,7 @@ mod keeping;
 mod list;
 
 pub use capture::{Capture, CapturedService};
-pub use keeping::{Keeping, crash_marks, next_number, surplus};
+pub use keeping::{Keeping, crash_marks, expired, next_number, surplus};
 pub use list::ReleaseRow;
 
 #[cfg(test)]
@@ -59,7 +59,7 @@ mod sample {
     pub fn releases(kept: &str, present: &str) -> GroupReleases {
         let release = |(text, number): (&str, u64)| {
             let services = text.split_whitespace().map(service).collect();
-            Release { number, stored: None, reached: None, by: String::new(), services }
+            Release { number, stored: None, reached: None, by: String::new(), predates_group: false, services }
         };
         let mut kept: Vec<_> = kept.split_terminator(',').zip(1..).map(release).collect();
         kept.reverse();

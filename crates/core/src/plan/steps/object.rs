@@ -1,7 +1,7 @@
 //! The steps of a deploy that edit no spec. They create a resource or service, remove a service, send registry
 //! credentials, or only watch a service or a site.
 //!
-//! None of these steps is ever rolled back.
+//! None of these steps is rolled back. However, the rollback of a deploy ends by stopping the services that were added.
 
 use serde::{Deserialize, Serialize};
 
@@ -197,6 +197,8 @@ impl Step {
     pub fn state_word(&self, state: StepState, is_refused: bool) -> &'static str {
         match (self.object(), state) {
             (Some(ObjectStep::Create { .. } | ObjectStep::CreateService { .. }), StepState::Updating) => "creating",
+            (Some(ObjectStep::CreateService { .. }), StepState::RollingBack) => "stopping",
+            (Some(ObjectStep::CreateService { .. }), StepState::RolledBack) if !is_refused => "stopped",
             (Some(ObjectStep::RemoveService { .. }), StepState::Updating) => "removing",
             (Some(ObjectStep::Watch { .. }), StepState::Updating) => "checking",
             (Some(ObjectStep::Verify), StepState::Updating) => "verifying",

@@ -2,7 +2,7 @@
 
 use crate::finding::{Code, Finding, Severity};
 use crate::history::{hotfixes_in_effect, returned};
-use crate::plan::{PartChange, ProposedService, Replicas, Rewrite, ServiceFate};
+use crate::plan::{PartChange, ProposedService, Replicas, Rewrite, ServiceFate, StepState};
 use crate::planner::check::CheckResult;
 use crate::planner::{Draft, Inputs, about};
 use crate::swarm::{GroupKind, Service};
@@ -19,6 +19,15 @@ pub(super) fn check(input: &Inputs<'_>, draft: &Draft<'_>) -> CheckResult {
         }
     }
     checked
+}
+
+/// True if the deploy that added the service was rolled back, which stopped the service, and no change has lasted since.
+fn is_left_by_failed_deploy(input: &Inputs<'_>, service: &Service) -> bool {
+    let mut steps =
+        input.history.steps().filter(|own| own.step.name == service.name && own.state != StepState::Untouched);
+    steps
+        .find(|own| own.state != StepState::RolledBack || own.step.creates_service())
+        .is_some_and(|own| own.state == StepState::RolledBack)
 }
 
 fn undone(input: &Inputs<'_>, service: &Service, proposed: &ProposedService, rewrite: &Rewrite) -> Vec<Finding> {
@@ -43,7 +52,9 @@ fn undone(input: &Inputs<'_>, service: &Service, proposed: &ProposedService, rew
     }
     let mut found = Vec::new();
     let mut warn = |code, message, hint| found.push(about(service, Severity::Warning, code, message).hint(hint));
-    if let Some(Replicas { from, .. }) = rewrite.replicas().filter(|_| !proposed.names_replicas) {
+    if let Some(Replicas { from, .. }) = rewrite.replicas().filter(|_| !proposed.names_replicas)
+        && !(from == 0 && is_left_by_failed_deploy(input, service))
+    {
         let what = if from == 0 {
             "the stopped service starts again".to_owned()
         } else {

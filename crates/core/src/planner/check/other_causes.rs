@@ -22,10 +22,10 @@ pub(crate) fn copy_is_gone(world: &World, service: &str) -> Hint {
 }
 
 /// Returns a hint suffix that suggests enabling releases, which are snapshots of working specs. The suffix is empty if
-/// releases are already enabled, or if the stored releases were lost.
+/// releases are already enabled or about to be, or if the stored releases were lost.
 pub(crate) fn enable_releases_hint(world: &World) -> Hint {
     // If releases were lost, enabling them again would create a new key that gets in the way of restoring a saved key.
-    if world.keeps_releases() || world.release_loss().is_some() {
+    if world.keeps_releases() || world.starts_releases() || world.release_loss().is_some() {
         Hint::default()
     } else {
         "; " + Command::EnableReleases + " saves working revisions from now on"

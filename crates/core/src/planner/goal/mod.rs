@@ -15,7 +15,7 @@ pub(super) mod left_out;
 pub(crate) mod node;
 mod pins;
 mod redeploy;
-mod releases;
+pub(super) mod releases;
 mod rollback;
 pub(crate) mod scale;
 
@@ -36,6 +36,7 @@ pub(super) fn draft_steps<'a>(input: &Inputs<'a>) -> Draft<'a> {
     releases::require_releases(input, &mut draft);
     add_steps(input, &mut draft);
     releases::require_service(input, &mut draft);
+    releases::mention_former_release(input, &mut draft);
     if let Err(problem) = control_plane::ask_control_plane(input, &mut draft) {
         draft.findings.push(input.finding(Severity::Error, Code::ControlPlaneRefuses, problem.why).hint(problem.hint));
     }

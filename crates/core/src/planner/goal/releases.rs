@@ -1,4 +1,5 @@
-//! Requests the stored releases that a plan needs, and reports releases that cannot be read.
+//! Requests the stored releases that a plan needs, reports the releases that it cannot use, and announces that the plan
+//! turns releases on.
 
 use crate::finding::{Code, Severity};
 use crate::plan::{Goal, Note, PlanKind, Scope, Step};
@@ -44,6 +45,26 @@ pub(super) fn require_service(input: &Inputs<'_>, draft: &mut Draft<'_>) {
     draft.findings.retain(|finding| !finding.is(Code::NoWayBack) && !finding.is(Code::NothingToDo));
     let message = clean(&format!("{name} was removed, so there is nothing to roll back"));
     draft.findings.push(input.finding(Severity::Error, Code::NoWayBack, message).hint(hint).on([name]));
+}
+
+/// Names the newest release from before the group was removed, if a rollback has found nothing else to restore.
+pub(super) fn mention_former_release(input: &Inputs<'_>, draft: &mut Draft<'_>) {
+    let Goal::Back { scope, .. } = input.goal else { return };
+    let former = input.world.releases(input.group).last_with(scope).filter(|release| release.predates_group);
+    if let Some(release) = former.filter(|_| draft.steps.iter().all(|step| !step.action.is_active())) {
+        let message =
+            format!("release {} is not used, because it is from before the services were removed", release.number);
+        let hint = Command::restore(&input.group.to_string(), release.number) + " restores it anyway";
+        draft.findings.push(input.finding(Severity::Info, Code::ReleaseSkipped, message).hint(hint));
+    }
+}
+
+/// Announces that applying the plan turns releases on. The executor does that only for a plan with this finding.
+pub(in crate::planner) fn announce_start(input: &Inputs<'_>, draft: &mut Draft<'_>) {
+    if input.world.starts_releases() && draft.steps.iter().any(|step| step.action.is_active()) {
+        let message = "turns on releases: encrypted copies of working specs, for rollbacks";
+        draft.findings.push(input.finding(Severity::Info, Code::ReleasesOn, message));
+    }
 }
 
 pub(super) fn release_age(input: &Inputs<'_>, number: u64) -> Option<Note> {

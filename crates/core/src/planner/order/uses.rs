@@ -4,7 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::handover;
-use crate::history::{CHANGES, unread};
+use crate::history::unread;
 use crate::image::registry::FactQuery;
 use crate::plan::{DeploySource, Stage, Step, StepAction};
 use crate::planner::{Draft, Inputs};
@@ -29,7 +29,12 @@ impl ServiceWithDependencies<'_> {
     }
 
     pub(super) fn is_new(&self) -> bool {
-        self.step.is_some_and(Step::creates_service) && !self.is_successor
+        // A service that a rolled-back deploy added is still there, with 0 replicas.
+        let starts = |step: &Step| {
+            let replicas = step.replicas().or_else(|| step.rewrite()?.replicas());
+            step.creates_service() || replicas.is_some_and(|replicas| replicas.from == 0)
+        };
+        self.step.is_some_and(starts) && !self.is_successor
     }
 
     pub(super) fn is_database(&self) -> bool {
@@ -48,15 +53,13 @@ impl ServiceWithDependencies<'_> {
 /// Returns what the journal stores about the group's last deploy from a stack file. Docker does not store `depends_on`,
 /// so later plans read the dependencies from there.
 fn last_file<'a>(input: &Inputs<'a>) -> Option<&'a DeploySource> {
-    let mut sources =
-        input.history.newest_first().take(CHANGES).filter_map(|entry| entry.record.as_ref()?.plan.deploy.as_ref());
-    sources.find(|source| !source.files.is_empty() && source.release.is_none())
+    input.history.newest_first().find_map(|entry| entry.record.as_ref()?.plan.stack_files())
 }
 
 /// Returns queries for the unread journal records that [`last_file`] searches.
 pub(super) fn unread_dependencies(input: &Inputs<'_>) -> BTreeSet<FactQuery> {
     if input.group.kind == GroupKind::Stack {
-        unread(input.history, input.history.newest_first().take(CHANGES)).into_iter().collect()
+        unread(input.history, input.history.newest_first()).into_iter().collect()
     } else {
         BTreeSet::new()
     }

@@ -94,6 +94,12 @@ impl Outcome {
         Self::new(Verdict::NeedsAttention, format!("the {noun} is applied, but {service} {harm} since"), None)
     }
 
+    /// The outcome when `service` needs attention for a reason that is not attributed to the change.
+    pub fn leaves_outage(noun: &str, service: &str) -> Self {
+        let headline = format!("the {noun} is applied, but {service} needs attention");
+        Self::new(Verdict::NeedsAttention, headline, Some(Hint::cause(service)))
+    }
+
     /// The outcome when nothing is failing, but the rest of the update waits for an operator.
     pub fn halted(noun: &str) -> Self {
         Self::new(Verdict::Failed, format!("the {noun} stopped before it finished"), None)
@@ -231,12 +237,12 @@ impl EndedChange<'_> {
         failed.peek().is_some() && failed.all(|(_, step)| step.verifies() && step.expects.was_failing)
     }
 
-    /// Iterates over the steps whose edits remain, or may remain, in effect. Jobs and objects that a deploy created are
-    /// excluded, because they always remain.
+    /// Iterates over the steps whose edits remain, or may remain, in effect. Jobs and other objects that no rollback
+    /// would stop are excluded, because they always remain.
     fn edits_left(&self) -> impl Iterator<Item = (usize, &Step)> {
         self.plan.active().filter(|(at, step)| {
             let is_edit = !step.is_job() && matches!(step.object(), None | Some(ObjectStep::RemoveService { .. }));
-            is_edit && self.progress.carries(*at)
+            (is_edit || self.plan.stops_in_rollback(step)) && self.progress.carries(*at)
         })
     }
 
@@ -298,7 +304,8 @@ impl EndedChange<'_> {
         let mut updated = Vec::new();
         let mut unsure = Vec::new();
         let mut others = Vec::new();
-        for (at, step) in self.plan.active().filter(|(at, step)| !self.edited.contains(at) && step.object().is_none()) {
+        let gets_spec = |step: &Step| step.object().is_none() || self.plan.stops_in_rollback(step);
+        for (at, step) in self.plan.active().filter(|(at, step)| !self.edited.contains(at) && gets_spec(step)) {
             match self.progress.state(at) {
                 StepState::Done => updated.push(step.named(naming)),
                 StepState::Updating | StepState::Failed | StepState::RollingBack => unsure.push(step.named(naming)),

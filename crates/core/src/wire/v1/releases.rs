@@ -74,6 +74,15 @@ impl ReleasesOutput {
 pub struct KeptReleaseEntry {
     pub group: String,
     pub number: u64,
+    /// The services that were not seen working, and that the release therefore cannot restore.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub cannot_restore: Vec<String>,
+}
+
+impl KeptReleaseEntry {
+    pub fn new(group: &GroupKey, kept: &crate::journal::KeptRelease) -> Self {
+        Self { group: group.to_string(), number: kept.number, cannot_restore: kept.cannot_restore.clone() }
+    }
 }
 
 /// The output of `pinnace releases enable --json`.

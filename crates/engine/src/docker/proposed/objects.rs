@@ -117,6 +117,19 @@ impl Docker {
         Ok(spec.to_string())
     }
 
+    /// Scales a service to 0. A global service cannot be scaled, and is removed instead.
+    pub(crate) async fn stop_service(&self, now: &ServiceRevision) -> Result<(), DockerError> {
+        let name = &now.service.name;
+        if now.service.mode == ServiceMode::Global {
+            let removal = ObjectStep::RemoveService { service: now.service.id.clone(), makes_way_for: None };
+            return self.write_object(name, &removal, None).await;
+        }
+        let mut spec = now.spec.clone();
+        set(&mut spec, REPLICAS, Some(0.into()));
+        let what = format!("stopping {}", clean(name));
+        self.post_body(&what, now, spec.to_string(), &UpdateCredentials::Stored, "").await.map(drop)
+    }
+
     /// Sends the write for a step that creates, relabels or removes a Docker object, or posts a service's spec again.
     /// The plan does not contain the specs to write, so this client must already have them in memory. `stay` is the node on which a
     /// posted spec has to keep its service.

@@ -14,10 +14,11 @@
 //! - `switch` manages the key service, whose existence enables releases.
 //! - `seal` compresses and encrypts a release.
 //! - `content` defines what a release holds, and `networks` what it records about networks.
-//! - `store` writes new releases, and removes old ones.
+//! - `store` writes new releases, and removes surplus ones. `expiry` removes those that are too old.
 //! - `ledger` tracks each group's last release number and crash marks.
 
 mod content;
+mod expiry;
 mod ledger;
 pub(super) mod networks;
 mod seal;
@@ -33,9 +34,9 @@ use pinnace_core::swarm::{GroupKey, Service};
 use pinnace_core::text::sanitize::clean;
 pub use seal::{ReleaseKey, ReleasePlace};
 use serde_json::Value;
-pub use store::{KeptRelease, NotKept};
-pub use switch::KEY_SERVICE;
-use switch::KeyService;
+pub use store::NotKept;
+use switch::{DISABLED, KeyService};
+pub use switch::{KEY_SERVICE, NotEnabled};
 pub(super) use switch::{holds_key, is_key_service};
 
 use super::{ConfigObject, Docker, DockerError, ServiceRevision};
@@ -51,8 +52,12 @@ fn prefix_of(group: &GroupKey) -> String {
     format!("{PREFIX}{}.", group.hash())
 }
 
-/// Extracts the group's hash from the name of a release's config. Returns `None` for other configs.
+/// Extracts the group's hash from the name of a release's config. The hash is empty for the config that disables
+/// releases. Returns `None` for other configs.
 pub(crate) fn released_group(config: &str) -> Option<&str> {
+    if config == DISABLED {
+        return Some("");
+    }
     Some(config.strip_prefix(PREFIX)?.split_once('.')?.0)
 }
 
@@ -87,6 +92,7 @@ impl StoredReleases {
     fn outline(&self, present: &[ServiceRevision]) -> GroupReleases {
         let mut releases = GroupReleases::default();
         releases.present.extend(present.iter().map(|now| content::outline(&now.spec)));
+        let founded = present.iter().filter_map(|now| now.service.created).min();
         let mut before = None;
         for (&number, StoredRelease { config, content, .. }) in &self.0 {
             match content {
@@ -96,6 +102,7 @@ impl StoredReleases {
                     stored: config.created,
                     reached: config.updated,
                     by: clean(&content.by),
+                    predates_group: config.updated.zip(founded).is_some_and(|(reached, founded)| reached < founded),
                     services: content.outline(before.replace(content)),
                 }),
             }
@@ -129,11 +136,12 @@ impl ReleaseAccess {
 
 impl Docker {
     async fn release_access(&self) -> Result<ReleaseAccess, DockerError> {
-        let swarm = self.info().await?.engine.swarm;
+        let (info, switch) = tokio::try_join!(self.info(), self.release_switch())?;
+        let swarm = info.engine.swarm;
         if swarm.is_empty() {
             return Err(DockerError::bad("reading the releases", "Docker did not report the swarm's id"));
         }
-        Ok(ReleaseAccess { swarm, switch: self.release_switch().await? })
+        Ok(ReleaseAccess { swarm, switch })
     }
 
     async fn read_releases(&self, access: &ReleaseAccess, group: &GroupKey) -> Result<StoredReleases, DockerError> {

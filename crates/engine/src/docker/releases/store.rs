@@ -5,8 +5,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use futures_util::future::join_all;
 use pinnace_core::history::releases::{Capture, Keeping, crash_marks, next_number, surplus};
-use pinnace_core::journal::{ReleaseFault, SpecStanding};
+use pinnace_core::journal::{KeptRelease, ReleaseFault, SpecStanding};
 use pinnace_core::swarm::{GroupKey, GroupKind, STACK};
 use serde_json::{Value, json};
 
@@ -17,14 +18,6 @@ use crate::docker::client::encoded;
 use crate::docker::spec_parts::NETWORKS;
 use crate::docker::{Docker, DockerError, ServiceRevision};
 
-/// The release (an encrypted snapshot) that holds a working group's specs. It is either newly stored, or an existing
-/// release with the same specs.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct KeptRelease {
-    pub number: u64,
-    pub is_new: bool,
-}
-
 #[derive(Debug, thiserror::Error)]
 pub enum NotKept {
     #[error("the release was not stored: {0}")]
@@ -34,15 +27,14 @@ pub enum NotKept {
 }
 
 impl Docker {
-    /// Stores the specs of a working group as a release (an encrypted snapshot), and then removes surplus releases.
+    /// Stores the specs of a working group as a release (an encrypted snapshot), and then removes surplus and
+    /// expired releases.
     ///
     /// Returns `None` if releases are disabled, if nothing is known to work, or if the group has changed since
     /// `capture` was made.
     pub async fn keep_release(&self, capture: &Capture) -> Result<Option<KeptRelease>, NotKept> {
         let kept = self.store_release(capture).await?;
-        if kept.is_some()
-            && let Err(fault) = self.prune_releases(&capture.group).await
-        {
+        if let Err(fault) = self.prune_releases(kept.as_ref().map(|_| &capture.group)).await {
             tracing::warn!(%fault, "old releases stay until the next one");
         }
         Ok(kept)
@@ -74,27 +66,32 @@ impl Docker {
         let mut ledger = switch.ledger(group);
         ledger.crashed = crash_marks(capture, &releases);
         releases.mark(&ledger.crashed);
+        let existing = |number| KeptRelease { number, is_new: false, cannot_restore: releases.not_restored_by(number) };
         let kept = match Keeping::decide(capture, &releases) {
             Keeping::Nothing => None,
-            Keeping::Unchanged(number) => Some(KeptRelease { number, is_new: false }),
+            Keeping::Unchanged(number) => Some(existing(number)),
             Keeping::Returned(number) => {
                 let config = &stored.0[&number].config;
                 self.update_config_labels(&config.id, config.index, &config.name, &config.labels).await?;
-                Some(KeptRelease { number, is_new: false })
+                Some(existing(number))
             }
             Keeping::New(standings) => {
                 let number = next_number(&releases, switch.dropped(group).max(ledger.last));
+                let specs = releases.present.iter().zip(&standings);
+                let unproven = specs.filter(|(_, standing)| **standing == SpecStanding::Unproven);
+                let cannot_restore = unproven.map(|(spec, _)| spec.name.clone()).collect();
                 let content = json!(self.release_content(capture, present, standings).await?).to_string();
                 let place = ReleasePlace { swarm: &access.swarm, group, number };
                 let sealed = switch.key.seal(place, content.as_bytes()).map_err(NotKept::Unfit)?;
                 let labels = [(GROUP.to_owned(), group.to_string())].into();
                 self.create_config(&format!("{}{number}", prefix_of(group)), &labels, &sealed).await?;
-                Some(KeptRelease { number, is_new: true })
+                Some(KeptRelease { number, is_new: true, cannot_restore })
             }
         };
 
         if !switch.misses_last(&ledger, &stored.0.keys().copied().collect::<Vec<_>>()) {
-            let numbers = releases.kept.iter().map(|release| release.number).chain(kept.map(|kept| kept.number));
+            let numbers =
+                releases.kept.iter().map(|release| release.number).chain(kept.as_ref().map(|kept| kept.number));
             ledger.last = numbers.max().unwrap_or(ledger.last);
         }
         // The release is valid without the ledger, and the next capture writes the ledger again.
@@ -123,10 +120,12 @@ impl Docker {
         }
         let mut networks = BTreeMap::new();
         let mut own_networks = BTreeMap::new();
-        for id in ids {
+        let paths: Vec<String> = ids.iter().map(|id| format!("/networks/{}", encoded(id))).collect();
+        let answers = join_all(paths.iter().map(|path| self.get("reading a network", path))).await;
+        for (id, answer) in ids.into_iter().zip(answers) {
             // A network's details matter only after the network is removed, so a refused read must not prevent the
             // release.
-            let network: Value = match self.get("reading a network", &format!("/networks/{}", encoded(&id))).await {
+            let network: Value = match answer {
                 Ok(network) => network,
                 Err(fault) if fault.is_final() => continue,
                 Err(fault) => return Err(fault),
@@ -139,14 +138,17 @@ impl Docker {
         Ok(ReleaseContent { by: self.process().operator(), services, networks, own_networks })
     }
 
-    async fn prune_releases(&self, group: &GroupKey) -> Result<(), DockerError> {
+    /// Removes the surplus releases of `group`, if one is given, and the expired releases of all groups.
+    async fn prune_releases(&self, group: Option<&GroupKey>) -> Result<(), DockerError> {
         let access = self.release_access().await?;
         let Some(switch) = &access.switch else { return Ok(()) };
-        let stored = self.read_releases(&access, group).await?;
         let mut result = Ok(());
-        for number in surplus(&stored.outline(&self.specs_of(group).await?), switch.keep) {
-            result = result.and(self.remove_config(&stored.0[&number].config.id).await);
+        if let Some(group) = group {
+            let (stored, present) = tokio::try_join!(self.read_releases(&access, group), self.specs_of(group))?;
+            for number in surplus(&stored.outline(&present), switch.keep) {
+                result = result.and(self.remove_config(&stored.0[&number].config.id).await);
+            }
         }
-        result
+        result.and(Box::pin(self.expire_releases(switch)).await)
     }
 }

@@ -1,9 +1,11 @@
 //! The *key service*: a service without tasks, whose label holds the encryption key for all releases.
 //!
 //! Releases are enabled exactly when this service exists, so the setting applies to every manager and every CI
-//! pipeline.
+//! pipeline. The first change of a swarm creates the service, unless a config records that an operator has disabled
+//! releases.
 
 use std::collections::BTreeMap;
+use std::time::Duration;
 
 use bytes::Bytes;
 use http::Method;
@@ -11,7 +13,8 @@ use pinnace_core::plan::ObjectStep;
 use pinnace_core::swarm::{GroupKey, Service};
 use serde_json::json;
 
-use super::{PREFIX, ReleaseKey};
+use super::{PREFIX, ReleaseKey, number_of};
+use crate::docker::spec_parts::set;
 use crate::docker::{Docker, DockerError, ServiceRevision, UpdateCredentials};
 
 pub const KEY_SERVICE: &str = "pinnace-releases";
@@ -19,7 +22,27 @@ const KEY: &str = "pinnace.releases.key";
 const KEEP: &str = "pinnace.releases.keep";
 /// The prefix of the label that holds a group's highest dropped release number. The group's hash follows.
 const DROPPED: &str = "pinnace.releases.dropped.";
+/// The label with the time of the next check for expired releases. Releases expire only while this label exists.
+pub(super) const NEXT_EXPIRY: &str = "pinnace.releases.next-expiry";
+pub(super) const EXPIRY_INTERVAL: Duration = Duration::from_secs(24 * 3600);
+/// The name of the config that records that an operator has disabled releases.
+pub(super) const DISABLED: &str = "pinnace.releases.disabled";
 const KEPT_BY_DEFAULT: usize = 10;
+
+#[derive(Debug, thiserror::Error)]
+pub enum NotEnabled {
+    #[error("a service named {KEY_SERVICE} already exists, but contains no release key")]
+    NameTaken,
+    /// A new key would get in the way of restoring the lost one.
+    #[error("the stored releases need their lost key, so no new key was created")]
+    KeyLost,
+    #[error("{}", .0.why())]
+    Fault(#[from] DockerError),
+}
+
+pub(super) fn dropped_label(group: &GroupKey) -> String {
+    format!("{DROPPED}{}", group.hash())
+}
 
 pub(super) struct KeyService {
     pub key: ReleaseKey,
@@ -42,7 +65,7 @@ impl KeyService {
 
     /// Returns the highest release number that an operator has dropped from the group, or 0 if there is none.
     pub fn dropped(&self, group: &GroupKey) -> u64 {
-        self.labels().get(&format!("{DROPPED}{}", group.hash())).and_then(|text| text.parse().ok()).unwrap_or(0)
+        self.labels().get(&dropped_label(group)).and_then(|text| text.parse().ok()).unwrap_or(0)
     }
 }
 
@@ -72,42 +95,84 @@ impl Docker {
         label: &str,
         value: String,
     ) -> Result<(), DockerError> {
+        self.set_key_labels(switch, vec![(label.to_owned(), Some(value))]).await
+    }
+
+    /// Edits several labels of the key service in one write. `None` removes a label.
+    pub(super) async fn set_key_labels(
+        &self,
+        switch: &KeyService,
+        labels: Vec<(String, Option<String>)>,
+    ) -> Result<(), DockerError> {
         let mut spec = switch.revision.spec.clone();
-        spec["Labels"][label] = value.into();
+        for (label, value) in labels {
+            set(&mut spec, &format!("/Labels/{label}"), value.map(Into::into));
+        }
         let what = format!("updating service {KEY_SERVICE}");
         self.post_body(&what, &switch.revision, spec.to_string(), &UpdateCredentials::Stored, "").await.map(drop)
     }
 
-    /// Enables releases (encrypted snapshots of a group's specs) by creating the service that holds their encryption
-    /// key, unless it exists. Returns how many releases each group keeps, or `None` if a service without a valid key
-    /// already has that name.
+    /// True if the swarm has no releases, and nobody has disabled them. Call this only if the key is missing, because the
+    /// engine would send all releases.
+    pub(crate) async fn are_releases_unused(&self) -> Result<bool, DockerError> {
+        let is_sign = |name: &str| name == DISABLED || number_of(name).is_some();
+        Ok(self.configs_named(&[PREFIX, DISABLED], |config| is_sign(&config.name).then_some(())).await?.is_empty())
+    }
+
+    /// Turns releases on for the first change of a swarm, unless they have been used or disabled since it was planned.
+    /// Nobody has asked for these releases, so they expire.
+    pub(crate) async fn start_releases(&self) -> Result<(), NotEnabled> {
+        if self.release_switch().await?.is_none() {
+            if !self.are_releases_unused().await? {
+                return Ok(());
+            }
+            self.create_key(&[(NEXT_EXPIRY, self.clock().now().after(EXPIRY_INTERVAL).to_string())]).await?;
+        }
+        self.note_release_key(true);
+        Ok(())
+    }
+
+    /// Enables releases for good, so that they no longer expire. Returns how many releases each group keeps.
+    pub async fn enable_releases(&self, keep: Option<usize>) -> Result<usize, NotEnabled> {
+        let switch = match self.release_switch().await? {
+            Some(switch) => switch,
+            None if self.release_configs().await?.is_empty() => self.create_key(&[]).await?,
+            None => return Err(NotEnabled::KeyLost),
+        };
+        let keep = keep.unwrap_or(switch.keep);
+        if keep != switch.keep || switch.labels().contains_key(NEXT_EXPIRY) {
+            let labels = vec![(KEEP.to_owned(), Some(keep.to_string())), (NEXT_EXPIRY.to_owned(), None)];
+            self.set_key_labels(&switch, labels).await?;
+        }
+        for id in self.configs_named(&[DISABLED], |config| Some(config.id)).await? {
+            self.remove_config(&id).await?;
+        }
+        Ok(keep)
+    }
+
+    /// Creates the key service, with further `labels`.
     ///
     /// Service names are unique, so if two operators do this at once, one creates the key and both use it.
-    pub async fn enable_releases(&self, keep: Option<usize>) -> Result<Option<usize>, DockerError> {
+    async fn create_key(&self, labels: &[(&str, String)]) -> Result<KeyService, NotEnabled> {
         let what = "enabling releases";
-        if self.key_service().await?.is_none() {
-            let key = ReleaseKey::generate()
-                .ok_or_else(|| DockerError::bad(what, "this machine cannot generate random numbers"))?;
-            let spec = json!({
-                "Name": KEY_SERVICE,
-                "Labels": { KEY: key.label(), KEEP: keep.unwrap_or(KEPT_BY_DEFAULT).to_string() },
-                "Mode": { "Replicated": { "Replicas": 0 } },
-                "TaskTemplate": {
-                    // Use an image id, because no tool looks up an id in a registry.
-                    "ContainerSpec": { "Image": format!("sha256:{:064}", 0) },
-                    "Placement": { "Constraints": ["node.role==manager", "node.role!=manager"] },
-                },
-            });
-            match self.write(what, Method::POST, "/services/create", Bytes::from(spec.to_string()), &[]).await {
-                Err(fault) if !fault.is_name_conflict() => return Err(fault),
-                _ => {}
-            }
+        let key = ReleaseKey::generate()
+            .ok_or_else(|| DockerError::bad(what, "this machine cannot generate random numbers"))?;
+        let mut all = BTreeMap::from([(KEY, key.label()), (KEEP, KEPT_BY_DEFAULT.to_string())]);
+        all.extend(labels.iter().cloned());
+        let spec = json!({
+            "Name": KEY_SERVICE,
+            "Labels": all,
+            "Mode": { "Replicated": { "Replicas": 0 } },
+            "TaskTemplate": {
+                // Use an image id, because no tool looks up an id in a registry.
+                "ContainerSpec": { "Image": format!("sha256:{:064}", 0) },
+                "Placement": { "Constraints": ["node.role==manager", "node.role!=manager"] },
+            },
+        });
+        match self.write(what, Method::POST, "/services/create", Bytes::from(spec.to_string()), &[]).await {
+            Err(fault) if !fault.is_name_conflict() => Err(fault.into()),
+            _ => self.release_switch().await?.ok_or(NotEnabled::NameTaken),
         }
-        let Some(switch) = self.release_switch().await? else { return Ok(None) };
-        if let Some(keep) = keep.filter(|keep| *keep != switch.keep) {
-            self.set_key_label(&switch, KEEP, keep.to_string()).await?;
-        }
-        Ok(Some(keep.unwrap_or(switch.keep)))
     }
 
     /// Ensures that the group's future releases get numbers above `number`. Someone may have noted that number, so it
@@ -116,14 +181,19 @@ impl Docker {
         if let Some(switch) = self.release_switch().await?
             && switch.dropped(group) < number
         {
-            self.set_key_label(&switch, &format!("{DROPPED}{}", group.hash()), number.to_string()).await?;
+            self.set_key_label(&switch, &dropped_label(group), number.to_string()).await?;
         }
         Ok(())
     }
 
-    /// Removes the key and all releases, and returns the number of releases. The key is removed first, so that nobody
-    /// can store a new release meanwhile.
+    /// Removes the key and all releases, and returns the number of releases. The decision is recorded first, and the key
+    /// is removed next, so that nobody can turn releases on or store one meanwhile.
     pub async fn disable_releases(&self) -> Result<usize, DockerError> {
+        let by = self.process().operator();
+        match self.create_config(DISABLED, &BTreeMap::new(), format!("disabled by {by}\n").as_bytes()).await {
+            Err(fault) if !fault.is_name_conflict() => return Err(fault),
+            _ => {}
+        }
         if let Some(found) = self.key_service().await? {
             self.write_object(
                 KEY_SERVICE,
@@ -143,6 +213,6 @@ impl Docker {
 
     /// Returns the config ids of all releases. This can be slow, because the engine also sends their data.
     pub async fn release_configs(&self) -> Result<Vec<String>, DockerError> {
-        self.configs_named(&[PREFIX], |config| super::number_of(&config.name).map(|_| config.id)).await
+        self.configs_named(&[PREFIX], |config| number_of(&config.name).map(|_| config.id)).await
     }
 }

@@ -7,11 +7,13 @@
 //!
 //! - `spec_edit/` is the protocol shared by all steps that edit a spec: `image.rs`, `scale.rs` and `node.rs`.
 //! - `object.rs` handles the deploy steps that edit no spec, such as creating or removing a service.
+//!   `added_service.rs` stops a created service when the deploy is rolled back.
 //! - `site.rs` checks that a site answers.
 //! - `control_plane/` delegates updates to pgEdge's control plane.
 //! - `service.rs` has the shared code for watching a service's tasks.
 //! - `policies.rs` restores update policies that were replaced temporarily.
 
+mod added_service;
 mod control_plane;
 mod image;
 mod node;

@@ -7,7 +7,7 @@
 
 use async_trait::async_trait;
 use pinnace_core::change::{ChangeEventKind, StepPhase};
-use pinnace_core::plan::{ObjectStep, StepState};
+use pinnace_core::plan::{Direction, ObjectStep, StepState};
 use pinnace_core::rollout::{assess_image, assess_recovery, assess_unchanged};
 use pinnace_core::swarm::{HealthCheck, Service};
 use pinnace_core::text::hint::Hint;
@@ -16,7 +16,7 @@ use pinnace_core::timeline::limits::USUAL_START;
 
 use super::service::{self, Aim, ServiceMemory, ServiceReading};
 use super::spec_edit::{PORT_TRIES, not_posted};
-use super::{Begun, Driver, image};
+use super::{Begun, Driver, added_service, image};
 use crate::docker::ServiceRevision;
 use crate::execute::edited_object::RETRY;
 use crate::execute::edited_object::TRIES;
@@ -29,6 +29,9 @@ use crate::execute::watch::{Observer, Posted, Watch, WatchEnd};
 #[async_trait]
 impl Driver for ObjectStep {
     async fn begin<'a>(&'a self, run: &mut ChangeRun, turn: Turn<'a>) -> Begun<'a> {
+        if turn.direction == Direction::Back {
+            return added_service::stop(run, turn).await.map(|()| None);
+        }
         if let Some(end) = write(self, run, turn).await? {
             return not_posted(run, turn, end).await.map(|()| None);
         }

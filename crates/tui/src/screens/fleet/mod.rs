@@ -140,7 +140,7 @@ pub(crate) fn first_choice<'a>(rows: &(impl Iterator<Item = &'a FleetRow> + Clon
     };
     let first = || rows.clone().position(failing).or_else(|| rows.clone().position(FleetRow::is_trouble));
     let ailing = || {
-        rows.clone().position(|row| row.service().is_some_and(|row| row.summary.status.condition == Condition::AtRisk))
+        rows.clone().position(|row| row.service().is_some_and(|row| row.summary.status.condition <= Condition::AtRisk))
     };
     // An operator who filters looks for a service, not for its group.
     first()

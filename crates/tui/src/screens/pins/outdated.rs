@@ -195,7 +195,8 @@ impl OutdatedState {
             Some((row.services.first()?.clone(), row.own_pin(&table.drafts.get(&row.group)?.doc)?.to_owned()))
         };
         let images = table.rows.iter().filter(|row| table.is_edited(row)).filter_map(pin).collect();
-        let goals = refresh::goals(&model.clusters[table.cluster].world, &images, model.now);
+        let world = &model.clusters[table.cluster].world;
+        let goals = refresh::goals(world, &images, refresh::next_began(world, model.now));
         Intent::Plan(goals.into_iter().map(|goal| (table.cluster, goal)).collect())
     }
 }

@@ -56,7 +56,7 @@ fn problem(model: &Model, screen: &ReleasesState) -> Option<(StyleRole, String)>
     Some(if let Some(loss @ ReleaseLoss::Key) = world.release_loss() {
         (StyleRole::Warning, loss.describe())
     } else if !world.keeps_releases() {
-        let text = format!("Releases are not enabled in this swarm. To enable them, run {}.", Command::EnableReleases);
+        let text = format!("Releases are off in this swarm. To turn them on, run {}.", Command::EnableReleases);
         (StyleRole::Text, model.invocation(screen.cluster).sentence(&text))
     } else if screen.is_proposing || world.release_query(&screen.group).is_some() {
         (StyleRole::Waiting, "reading the releases …".to_owned())

@@ -1,5 +1,6 @@
 //! Tests of storing and restoring releases, including kills, concurrent operators and forged releases.
 
+mod defaults;
 mod guards;
 mod losses;
 mod networks;

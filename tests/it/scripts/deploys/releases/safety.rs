@@ -14,7 +14,7 @@ fn with_each_kill(least: usize, stride: usize, story: &impl AsyncFn(&dyn Fn(&Swa
         let doomed = |swarm: &Swarm| {
             let moments = AtomicUsize::new(0);
             swarm.behind("node-1", move |call, _| {
-                let is_write = call.nth.is_some() || call.method == "DELETE";
+                let is_write = call.nth.is_some() || call.is_for_releases() || call.method == "DELETE";
                 if is_write && moments.fetch_add(1, Ordering::SeqCst) == moment { Act::Kill } else { Act::Pass }
             })
         };
@@ -142,7 +142,8 @@ async fn a_release_that_the_swarm_refuses_blocks_no_change() {
 #[tokio::test(start_paused = true)]
 async fn the_key_is_in_no_output_and_its_loss_is_reported() {
     let (swarm, operator) = enabled().await;
-    let key = specs(&swarm).await["pinnace-releases"]["Labels"]["pinnace.releases.key"].as_str().unwrap().to_owned();
+    let holder: Value = serde_json::from_str(&swarm.spec("pinnace-releases").await).unwrap();
+    let key = holder["Labels"]["pinnace.releases.key"].as_str().unwrap().to_owned();
     for verb in ["status", "releases", "history", "events", "report", "outdated", "keep", "pins"] {
         let said = format!("{:?}", run(&operator, &[verb]).await);
         assert!(!said.contains(&key) && !said.contains("pinnace-releases"), "{said}");
@@ -156,7 +157,9 @@ async fn the_key_is_in_no_output_and_its_loss_is_reported() {
     says(&run(&operator, &["status"]).await.exit(0), &["the key for releases is lost", "pinnace-releases"]);
     hotfix(&operator, 1).await.exit(0);
     pass(20).await;
-    run(&operator, &["releases", "enable"]).await.exit(0);
-    assert_eq!(numbers(&swarm).await, [2]);
+    says(&run(&operator, &["releases", "enable"]).await.exit(1), &["`pinnace releases disable --ack`"]);
     assert_eq!(listed(&swarm).await["skipped"], json!([{ "group": "stack/shop", "number": 1, "fault": "key-lost" }]));
+    run(&operator, &["releases", "disable", "--ack"]).await.exit(0);
+    run(&operator, &["releases", "enable"]).await.exit(0);
+    assert_eq!(numbers(&swarm).await, [1]);
 }

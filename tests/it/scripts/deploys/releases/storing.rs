@@ -3,10 +3,10 @@
 use super::*;
 
 #[tokio::test(start_paused = true)]
-async fn nothing_is_stored_until_releases_are_enabled_or_after_they_are_disabled() {
+async fn nothing_is_stored_until_releases_are_on_or_after_they_are_disabled() {
     let swarm = swarm(&["api"], "");
     let operator = swarm.at("node-1");
-    hotfix(&operator, 1).await.exit(0);
+    run(&operator, &["record"]).await.exit(0);
     run(&operator, &["releases", "enable", "--read-only"]).await.exit(3);
     assert_eq!(listed(&swarm).await, json!({ "enabled": false, "releases": [], "skipped": [] }));
     says(&run(&operator, &["rollback", "shop", "--release=1"]).await.exit(2), &["pinnace releases enable"]);
@@ -19,7 +19,6 @@ async fn nothing_is_stored_until_releases_are_enabled_or_after_they_are_disabled
     run(&operator, &["releases", "disable", "--ack"]).await.exit(0);
     hotfix(&operator, 2).await.exit(0);
     assert_eq!(listed(&swarm).await, json!({ "enabled": false, "releases": [], "skipped": [] }));
-    assert_eq!(specs(&swarm).await.len(), 1);
 }
 
 #[tokio::test(start_paused = true)]

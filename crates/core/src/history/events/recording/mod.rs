@@ -60,7 +60,7 @@ pub enum Recording {
     /// For each captured group, store a snapshot of its working specs (a release) if it needs a new one.
     Releases(Vec<Capture>),
     /// Check whether releases or their encryption key were deleted. This writes nothing, and the answer is
-    /// [`Observation::ReleaseLoss`].
+    /// [`Observation::ReleaseLoss`] and [`Observation::ReleasesUnused`].
     LossCheck,
 }
 

@@ -208,6 +208,9 @@ pub(crate) enum Note {
     },
     CanaryLosesParts(String),
     CreatedStays,
+    CreatedStops {
+        is_global: bool,
+    },
     LoginOverwritesPrevious,
     SiteIsAsked,
     /// The site already fails before the deploy. The string is its response.
@@ -476,6 +479,7 @@ impl Note {
             | Self::RollsBackTo { .. }
             | Self::NoWayBack(..)
             | Self::CreatedStays
+            | Self::CreatedStops { .. }
             | Self::LoginOverwritesPrevious
             | Self::AddsTasks { .. }
             | Self::Room(..)

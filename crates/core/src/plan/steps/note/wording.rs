@@ -201,6 +201,8 @@ impl Note {
             }
             Self::CanaryLosesParts(parts) => format!("after the canary, a rollback can no longer restore {parts}"),
             Self::CreatedStays => "not removed if the deploy fails".into(),
+            Self::CreatedStops { is_global: false } => "stopped if the deploy is rolled back".into(),
+            Self::CreatedStops { is_global: true } => "removed if the deploy is rolled back".into(),
             Self::LoginOverwritesPrevious => {
                 "this overwrites the previous spec, which Docker's own rollback uses".into()
             }

@@ -54,7 +54,8 @@ use crate::timeline::{RunVerdict, Workload};
 
 pub(crate) fn deploy(input: &Inputs<'_>, draft: &mut Draft<'_>, proposal: &Proposal) {
     resources::add(input, draft, proposal);
-    let mut source = DeploySource { files: proposal.files.clone(), ..DeploySource::default() };
+    let is_first = input.members().next().is_none();
+    let mut source = DeploySource { files: proposal.files.clone(), is_first, ..DeploySource::default() };
     let mut numbers = BTreeMap::new();
     let mut workloads = BTreeMap::new();
     if input.deploys_file() {
@@ -136,8 +137,8 @@ pub(crate) fn deploy(input: &Inputs<'_>, draft: &mut Draft<'_>, proposal: &Propo
         source.skipped.push(name.clone());
     }
     for service in removed(input, proposal) {
-        let way_back =
-            if input.world.keeps_releases() { "only a release can restore it" } else { "no rollback can restore it" };
+        let has_releases = input.world.keeps_releases() || input.world.starts_releases();
+        let way_back = if has_releases { "only a release can restore it" } else { "no rollback can restore it" };
         let message = format!("not in {}, so the service and its logs are removed; {way_back}", input.source());
         let hint = "leave out `--prune` to keep it";
         draft.findings.push(about(service, Severity::Warning, Code::ServiceRemoval, message).hint(hint));
@@ -295,7 +296,11 @@ fn create(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Service, spec: &s
     let probe = probe(input, &step, service, &mut draft.findings);
     step.add_gates(probe.map(PlannedGate::Probe));
     draft.findings.extend(jobs::warn_if_maybe_job(service));
-    step.note(Note::CreatedStays);
+    if input.members().next().is_none() || input.restores_release() || workload == Workload::Job {
+        step.note(Note::CreatedStays);
+    } else {
+        step.note(Note::CreatedStops { is_global: service.mode == ServiceMode::Global });
+    }
     draft.findings.extend(ignored_labels(service, Severity::Warning));
     // Only 0 replicas means that no task is wanted. A global service that fits no node starts no task either, but not
     // on purpose.

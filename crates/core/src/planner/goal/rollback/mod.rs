@@ -438,7 +438,8 @@ fn check_revision(input: &Inputs<'_>, draft: &mut Draft<'_>, service: &Service, 
             return;
         }
         let message = format!("pinnace has no record of whether {} worked", way.name_beside(service));
-        let is_enabled = input.world.keeps_releases() || input.world.release_loss().is_some();
+        let is_enabled =
+            input.world.keeps_releases() || input.world.starts_releases() || input.world.release_loss().is_some();
         let hint = if is_enabled {
             Hint::default()
         } else {

@@ -143,7 +143,9 @@ impl ChangeView<'_> {
                 let recovery = match (repair.map(|repair| repair.end), Status::of(&cluster.world, service).condition) {
                     (Some(RepairEnd::Unknown), _) => RepairState::Unknown,
                     (_, Condition::Stopped) => RepairState::Stopped,
-                    (_, Condition::Failing) | (Some(RepairEnd::Failed), Condition::AtRisk) => RepairState::StillFailing,
+                    // The console may not have read the log again since the change saw the errors stop.
+                    _ if cluster.world.state(id).is_trouble() => RepairState::StillFailing,
+                    (Some(RepairEnd::Failed), Condition::Failing | Condition::AtRisk) => RepairState::StillFailing,
                     (Some(RepairEnd::Helped), _) => RepairState::Works,
                     _ if change.progress.is_too_early() => RepairState::Unknown,
                     (_, Condition::Ok | Condition::Finished) if !is_failing(&cluster.world, id) => RepairState::Works,

@@ -1,7 +1,9 @@
-//! The result of a diagnosis, in the form that `why`, `status` and a failed change print.
+//! The result of a diagnosis, in the form that `why`, `status` and a failed change print. The module
+//! `diagnosis` works it out.
 
-use super::remedy::NextStep;
 use serde::{Deserialize, Serialize};
+
+use crate::text::command::Command;
 
 /// What is wrong with a service or a node, why, and what to do.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -132,6 +134,48 @@ impl Diagnosis {
 }
 
 /// Pairs the first line with `label`, and the remaining lines with an empty label.
-pub(super) fn labelled(label: &'static str, lines: Vec<String>) -> impl Iterator<Item = (&'static str, String)> {
+pub(crate) fn labelled(label: &'static str, lines: Vec<String>) -> impl Iterator<Item = (&'static str, String)> {
     std::iter::once(label).chain(std::iter::repeat("")).zip(lines)
+}
+
+/// An action that is recommended to the user, for example in a [`Diagnosis`].
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct NextStep {
+    /// The instruction, such as `roll back the service`.
+    pub text: String,
+    /// The command that carries out the instruction, or `None` if no single command does.
+    #[serde(with = "as_line")]
+    pub command: Option<Command>,
+}
+
+impl NextStep {
+    /// Returns the command line, or an empty string if the step has no command.
+    pub fn line(&self) -> String {
+        self.command.as_ref().map_or_default(Command::line)
+    }
+}
+
+impl std::fmt::Display for NextStep {
+    fn fmt(&self, out: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        match &self.command {
+            Some(command) => write!(out, "{}: {command}", self.text),
+            None => out.write_str(&self.text),
+        }
+    }
+}
+
+mod as_line {
+    use serde::{Deserialize, Deserializer, Serializer};
+
+    use super::Command;
+
+    #[expect(clippy::ref_option, reason = "serde passes a reference to the field")]
+    pub fn serialize<S: Serializer>(command: &Option<Command>, out: S) -> Result<S::Ok, S::Error> {
+        out.serialize_str(&command.as_ref().map_or_default(Command::line))
+    }
+
+    pub fn deserialize<'a, D: Deserializer<'a>>(input: D) -> Result<Option<Command>, D::Error> {
+        let line = String::deserialize(input)?;
+        Ok((!line.is_empty()).then_some(Command::Line(line)))
+    }
 }
