@@ -27,8 +27,9 @@ pub fn describe_evidence(world: &World, service: &Service) -> Option<String> {
     let before = error.past.filter(|past| is_news(past.deployed)).map(|past| match past.before {
         PreviousLog::Gone => "The log from before the deploy is gone.".to_owned(),
         PreviousLog::Unreadable => "The log from before the deploy could not be read.".to_owned(),
-        PreviousLog::Read(Stretch { requests: Some(then), .. }) if now.is_some() => {
-            format!("Before the deploy, {} of {} failed.", then.failed, then.all)
+        PreviousLog::Read(Stretch { requests: Some(then), errors, .. }) if now.is_some() => {
+            let how = if 2 * errors < then.failed { ", but with a different error" } else { "" };
+            format!("Before the deploy, {} of {} failed{how}.", then.failed, then.all)
         }
         PreviousLog::Read(Stretch { errors: 0, duration, .. }) => {
             format!("Before the deploy, the error did not occur in {}.", span(duration))

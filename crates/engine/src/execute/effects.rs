@@ -156,7 +156,10 @@ impl ChangeRun {
                     Harm::Crashes(_) if step.name != service => format!("{service} began to crash after this update"),
                     _ if step.name != service => format!("{service} began to fail after this update"),
                     Harm::Crashes(_) => "the new tasks ran at first, then began to crash".to_owned(),
-                    Harm::Errors => "the new tasks keep logging an error that the old ones did not".to_owned(),
+                    Harm::Errors if effect.new_error.as_ref().is_some_and(|error| error.is_compared) => {
+                        "the new tasks keep logging an error that the old ones did not".to_owned()
+                    }
+                    Harm::Errors => "the new tasks keep logging an error".to_owned(),
                     Harm::Refusals { .. } => "the new tasks refuse requests that the old ones served".to_owned(),
                 };
                 self.fail(at, Problem::new(why, ""));

@@ -115,3 +115,81 @@ async fn a_drain_compares_the_logs_of_the_tasks_that_it_moves() {
         assert_eq!(said.has("✖ shop_store: the new tasks failed"), exit == 5, "{said:?}");
     }
 }
+
+#[tokio::test(start_paused = true)]
+async fn old_failures_of_a_path_excuse_only_the_same_error() {
+    const SLOW: &str = "TimeoutError: the operation was aborted";
+    const DEFECT: &str = "TypeError: Cannot read properties of undefined";
+    let failing = |seconds: &str, errors: &[&str]| {
+        let lines = errors.iter().chain(&["GET /orders 500"]).map(|line| format!("1000@{seconds} {line}"));
+        let lines = lines.chain(["500 GET /orders 200".to_owned()]).enumerate();
+        lines.map(|(nth, line)| format!("SIM_LOGS_EVERY_{nth}={line}")).collect::<Vec<_>>()
+    };
+    let noise = "SIM_LOGS=ERROR no rates".to_owned();
+    for (case, old, new, exit) in [
+        ("after a short outage", failing("200..215", &[SLOW]), &[DEFECT][..], 5),
+        ("among other noise", [failing("200..215", &[SLOW]), vec![noise]].concat(), &[DEFECT], 5),
+        ("instead of a steady error", failing("0..", &[SLOW]), &[DEFECT], 5),
+        ("the same error", failing("0..", &[DEFECT]), &[DEFECT], 0),
+        ("the error is only now logged", failing("0..", &[]), &[DEFECT], 0),
+        (
+            "the same error among other noise",
+            failing("0..", &[DEFECT, "ERROR no rates"]),
+            &[DEFECT, "ERROR no news"],
+            0,
+        ),
+    ] {
+        let swarm = shop("", "");
+        set_variables(&swarm, STORE, &old.iter().map(String::as_str).collect::<Vec<_>>());
+        pass(280).await;
+        let new = failing("0..", new);
+        let over = json!({ "TaskTemplate": { "ContainerSpec": { "Env": new } } });
+        swarm.sim.with(|world| merge_spec(world, STORE, &over)).unwrap();
+        let said = swarm.at("node-1").run(&["wait", STORE]).await;
+        assert_eq!(said.code, Some(exit), "{case}: {said:?}");
+        let why = swarm.at("node-1").run(&["why", STORE]).await;
+        assert_eq!(why.has("different error"), exit == 5, "{case}: {why:?}");
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn old_failures_of_a_proxy_excuse_only_the_same_error() {
+    let old = ["1000@100.. GET / 502", "1000@100..295 ERROR no live upstreams for the search"];
+    for (line, exit) in [(TIMEOUT, 5), ("ERROR no live upstreams for the search", 0)] {
+        let swarm = with_proxy(&[old[0], old[1], &format!("1000@305.. {line}")]).await;
+        swarm.at("node-1").run(&UPDATE).await.exit(exit);
+    }
+}
+
+/// Returns an operator for whom the first `failures` requests for a log of the store's old task, or of any other task,
+/// end in an error.
+async fn with_failing_logs(swarm: &Swarm, of_old_task: bool, failures: usize) -> Operator {
+    let old = swarm.tasks(&[STORE]).await.remove(0).1;
+    let (seen, failed) = (swarm.clone(), Mutex::new(0));
+    swarm.filtered("node-1", move |call| {
+        let is_meant = call.path.ends_with("/logs") && call.path.contains(&old) == of_old_task;
+        (is_meant && tag(&seen, STORE) == "1.0.1").then_some(())?;
+        let mut failed = failed.lock().unwrap();
+        *failed += 1;
+        (*failed <= failures).then_some((500, "the node is busy"))
+    })
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_log_that_cannot_be_read_excuses_no_error() {
+    const WORKS: &str = "env = ['SIM_LOGS=INFO job done']";
+    const FAILS: &str = "env = ['SIM_LOGS=KeyError: tax']";
+    for (old, new, of_old_task, failures, version, words) in [
+        (WORKS, FAILS, true, 2, "1.0.0", "the old ones did not"),
+        (WORKS, FAILS, false, 12, "1.0.0", "the old ones did not"),
+        (WORKS, FAILS, true, usize::MAX, "1.0.0", "the new tasks logged this error"),
+        ("", FAILS, true, 0, "1.0.0", "the new tasks logged this error"),
+        (FAILS, FAILS, true, 2, "1.0.1", "still failing, as before"),
+        (WORKS, WORKS, true, usize::MAX, "1.0.1", "✓ shop_store"),
+    ] {
+        let swarm = shop(old, new);
+        let said = with_failing_logs(&swarm, of_old_task, failures).await.run(&REFRESH).await;
+        assert_eq!(tag(&swarm, STORE), version, "{old} {of_old_task} {failures}: {said:?}");
+        says(&said.exit(i32::from(version == "1.0.0")), &[words]);
+    }
+}

@@ -39,7 +39,7 @@ mod words;
 
 pub use attribution::Attribution;
 pub use logged_errors::has_own_errors;
-pub(super) use logged_errors::{has_proxy_image, is_passed_on, may_be_behind};
+pub(super) use logged_errors::{has_proxy_image, is_passed_on, may_be_behind, points_to_deploy};
 pub use queries::{queries, watch_queries};
 pub(crate) use ranking::{breaks_others, fails_although_running, fails_for_outside_cause, may_undo_last_deploy};
 pub use ranking::{

@@ -14,12 +14,17 @@ pub(super) fn judge(look: &Look<'_>, sighted: &mut Option<LoggedError>) -> Watch
     let sum = log.sum();
     // Leave out errors from before the change, or a new failure would look like a continuation of an old failure.
     let began = look.change.began.unwrap_or_default();
-    let errors = sum.part(Period::since(began)).errors(look.now);
+    let later = sum.part(Period::since(began));
+    let errors = later.errors(look.now);
+    let is_former = |error: &LoggedError| {
+        look.former.as_ref().is_some_and(|former| former.is_like(error))
+            && (error.explained.is_none() || sum.baseline_of(error, &later, began).errors > 0)
+    };
     let is_compared = !sum.covered(Period::before(began)).is_zero();
     let is_new = |error: &&LoggedError| {
         matches!(error.weight, Weight::Firm | Weight::Seldom)
             && (is_compared || !look.named_steps(&error.words).is_empty())
-            && look.former.as_ref().is_none_or(|former| !former.is_like(error))
+            && !is_former(error)
     };
     let new_errors = || errors.iter().filter(is_new);
     let ruling =

@@ -77,11 +77,13 @@ impl ChangeWatch {
     }
 
     /// Returns the queries for the new log lines of the watched services. The logs of replaced tasks are requested only
-    /// once.
+    /// once, unless the request failed and there is an error to compare.
     pub fn log_queries(&self, world: &World) -> Vec<LogQuery> {
         let query = |(watch, service): (&ServiceWatch, &Service)| {
             let mut query = log_query(world, service)?;
-            let has_baseline = world.running_log(&service.id).is_some_and(|log| log.baseline.is_some());
+            let has_baseline = world
+                .running_log(&service.id)
+                .is_some_and(|log| log.baseline.is_some() && !new_tasks::needs_old_log(log));
             if watch.has_new_tasks && !has_baseline {
                 // If another machine took over the change, the service's update may be dated before the change began.
                 let updated = service.last_update().filter(|_| !self.change.is_restart);

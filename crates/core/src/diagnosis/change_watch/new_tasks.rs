@@ -1,10 +1,14 @@
 //! Judges the log of a service whose tasks the change replaced. A comparison with the log of the old tasks shows which
 //! errors are new.
+//!
+//! A log that cannot be read is no good news. A failed read is repeated, and an error that still cannot be compared
+//! counts as new.
 
 use super::look::{Look, WAITS_FOR_END, WatchVerdict, still_failing, unrepaired};
 use super::scope::Patience;
 use crate::change::{Harm, Repair, RepairEnd, ServiceEffect};
 use crate::diagnosis::Attribution;
+use crate::diagnosis::cause::points_to_deploy;
 use crate::diagnosis::log_facts::{
     describe_lesser, describe_stopped, describe_unread, failed, stopped_work, why_failures_are_ignored,
 };
@@ -15,14 +19,30 @@ use crate::timeline::limits::{ERROR_PATIENCE, FIRST_REQUESTS, JUST_NOW, REGULAR_
 use crate::world::RunningLog;
 
 pub(super) fn judge(look: &Look<'_>, sighted: &mut Option<LoggedError>) -> WatchVerdict {
+    let may_wait = look.may_wait && look.change.patience >= Patience::ForTrouble;
+    if may_wait && awaits_log(look) {
+        return WatchVerdict::wait("waiting for a log that could not be read");
+    }
     let Some(log) = look.log() else {
         return ServiceEffect { warnings: Vec::from_iter(unread(look)), ..ServiceEffect::default() }.into();
     };
     let attribution = Attribution::of_errors(look.world, look.service).unwrap_or_default();
     let logs = NewTasks { look, log, attribution, sum: log.sum(), is_confirmed: look.is_confirmed(sighted) };
-    let may_wait = look.may_wait && look.change.patience >= Patience::ForTrouble;
     let is_decided = logs.is_confirmed && logs.is_recurring_error_decisive();
     logs.wait().filter(|_| may_wait && !is_decided).unwrap_or_else(|| logs.effect().into())
+}
+
+/// True if the new tasks log an error, and the request for the log of the old tasks has failed.
+pub(super) fn needs_old_log(log: &RunningLog) -> bool {
+    let has_failed = log.baseline.as_ref().is_some_and(|baseline| matches!(baseline.log, Some(Err(Unread::Fault(_)))));
+    has_failed && log.errors.iter().any(|error| error.weight <= Weight::Seldom)
+}
+
+/// True if a log that the verdict depends on has not arrived, and another request may still succeed.
+fn awaits_log(look: &Look<'_>) -> bool {
+    let lacks_own = look.world.running_tasks(&look.service.id).next().is_some()
+        && matches!(look.world.why_unread(look.service), Some(Unread::NotYet | Unread::Fault(_)));
+    (lacks_own || look.log().is_some_and(needs_old_log)) && look.now.since(look.watch_began) < ERROR_PATIENCE
 }
 
 /// Returns a warning if the service's log could not be checked. An empty log gets no warning, because many programs log
@@ -51,7 +71,26 @@ impl NewTasks<'_> {
 
     /// True if the new revision, or a job, is blamed for the service's recurring error.
     fn is_revision_blamed(&self) -> bool {
-        self.attribution.blamed_job().is_some() || (self.attribution.came_with_deploy() && !self.look.change.is_restart)
+        self.attribution.blamed_job().is_some()
+            || (self.attribution.came_with_deploy() && !self.look.change.is_restart)
+            || self.is_blamed_in_doubt()
+    }
+
+    /// True if the recurring error could not be compared with the old tasks, and nothing else speaks for the new
+    /// revision.
+    fn is_blamed_in_doubt(&self) -> bool {
+        let Look { world, service, .. } = *self.look;
+        let error = self.attribution.error.filter(|error| self.may_be_new(error));
+        !self.attribution.is_elsewhere() && error.is_some_and(|error| points_to_deploy(world, service, error))
+    }
+
+    /// True if only a missing log could show that `error` is older than the change.
+    fn may_be_new(&self, error: &LoggedError) -> bool {
+        error.is_uncompared() && !self.look.change.is_restart && !self.look.was_failing()
+    }
+
+    fn began_with_tasks(&self, error: &LoggedError) -> bool {
+        ErrorOnset::of(error) == ErrorOnset::WithDeploy || self.may_be_new(error)
     }
 
     /// True if one more occurrence of the recurring error is enough to judge the change. That is the case if the change
@@ -63,8 +102,7 @@ impl NewTasks<'_> {
     /// Returns the indexes of the steps to blame if an error outlasts the grace period. This applies to an error that
     /// began with the new tasks, but is about another service or may stop by itself.
     fn late_culprits(&self) -> Vec<usize> {
-        let is_new =
-            |error: &&LoggedError| ErrorOnset::of(error) == ErrorOnset::WithDeploy && self.look.is_current(error);
+        let is_new = |error: &&LoggedError| self.began_with_tasks(error) && self.look.is_current(error);
         let Some(error) = self.attribution.error.filter(is_new) else { return Vec::new() };
         let mut culprits = self.look.culprits_of_error(error, &self.attribution);
         if self.look.change.is_restart && !self.attribution.is_elsewhere() && !error.words.topic.is_about_peer() {
@@ -118,7 +156,7 @@ impl NewTasks<'_> {
         } else if self.error_to_end().is_some_and(|former| former.is_like(error)) {
             true
         } else if error.recurs() {
-            ErrorOnset::of(error) == ErrorOnset::WithDeploy
+            self.began_with_tasks(error)
         } else {
             let is_worth_waiting = look.change.patience == Patience::ForRequests || error.is_of_visits();
             is_worth_waiting && error.past.is_some() && ErrorOnset::of(error) != ErrorOnset::Older
@@ -203,6 +241,9 @@ impl NewTasks<'_> {
             !effect.culprits.is_empty() && error.last >= look.end_of_grace()
         };
         effect.harm = is_blamed.then_some(Harm::Errors);
+        if is_blamed && self.may_be_new(error) {
+            effect.warnings.push("the error counts as new, because the earlier log is empty or missing".to_owned());
+        }
     }
 
     /// Adds to `effect` how the new tasks have answered requests, or a warning that they log the same error as the old

@@ -280,28 +280,32 @@ impl Activity {
         newest.map(|(_, words)| &**words)
     }
 
-    /// Finds the error line that explains failed requests, because the line occurs in the same seconds as the failures
-    /// and rarely at other times.
-    fn explanation(&self, failures: &[Second]) -> Option<(LogRecordClass, &LastWords)> {
-        let period =
-            Period { from: start_of_second(failures.first()?.at), to: failures.last()?.at.after(SHORTEST_PAUSE) };
+    /// Lists the error lines that occur in the same seconds as `failures`, and rarely in the rest of `period`. Each
+    /// line comes with the seconds that have both, as a percentage of the seconds that have either.
+    pub(super) fn accompanying_lines(&self, failures: &[Second], period: Period) -> Vec<(LogRecordClass, usize)> {
         let failing: BTreeSet<Time> = failures.iter().map(|second| start_of_second(second.at)).collect();
-        // The seconds with both the line and a failure, as a percentage of the seconds with either.
         let in_common = |counts: &Counts| {
             let own = counts.within(period);
             let both = own.iter().filter(|second| failing.contains(&start_of_second(second.at))).count();
-            100 * both / (own.len() + failing.len() - both)
+            100 * both / (own.len() + failing.len() - both).max(1)
         };
         let lines = self
-            .examples
+            .counts
             .iter()
             .filter(|(event, _)| matches!(event, LogRecordClass::Error(_) | LogRecordClass::Warning(_)));
-        let rated = lines.filter_map(|(event, words)| Some((in_common(self.counts.get(event)?), *event, &**words)));
+        lines.map(|(event, counts)| (*event, in_common(counts))).filter(|(_, share)| *share >= 40).collect()
+    }
+
+    /// Finds the error line that best explains failed requests.
+    fn explanation(&self, failures: &[Second]) -> Option<(LogRecordClass, &LastWords)> {
+        let period =
+            Period { from: start_of_second(failures.first()?.at), to: failures.last()?.at.after(SHORTEST_PAUSE) };
+        let lines = self.accompanying_lines(failures, period).into_iter();
+        let rated = lines.filter_map(|(event, share)| Some((share, event, &**self.examples.get(&event)?)));
         // A generic failure message occurs as often as the line with the actual cause, so prefer a line with a specific
         // topic.
-        let best = rated
-            .filter(|(share, ..)| *share >= 40)
-            .max_by_key(|(share, event, words)| (share / 20, words.topic != Topic::OtherError, Reverse(*event)));
+        let best =
+            rated.max_by_key(|(share, event, words)| (share / 20, words.topic != Topic::OtherError, Reverse(*event)));
         best.map(|(_, event, words)| (event, words))
     }
 }

@@ -3,6 +3,7 @@
 
 use std::time::Duration;
 
+use super::stretch::ErrorPast;
 use super::{BaselineQuery, LoggedError, SPAN, Stretch};
 use crate::swarm::Task;
 use crate::time::Time;
@@ -28,13 +29,7 @@ impl ErrorOnset {
             return Self::Older;
         }
 
-        // A silent start proves nothing, because the program may not have been ready.
-        let excused = if past.has_worked { Duration::ZERO } else { USUAL_START };
-        let was_well =
-            error.would_show(Stretch { duration: past.start.duration.saturating_sub(excused), ..past.start });
-        // Even a rare error would have appeared during a long stretch after the start.
-        let is_late = error.requests.is_none() && past.start.duration > RECENT;
-        let is_from_start = past.is_start_whole && !was_well && !is_late;
+        let is_from_start = past.is_start_whole && !began_later(error, past);
         if is_from_start && past.before.read().is_some_and(|before| error.would_show(before)) {
             Self::WithDeploy
         } else {
@@ -43,12 +38,30 @@ impl ErrorOnset {
     }
 }
 
+impl LoggedError {
+    /// True if the error may have begun with the deploy, and a log that would show this could not be read.
+    pub(crate) fn is_uncompared(&self) -> bool {
+        let lacks_log = |past: &ErrorPast| past.before.read().is_none() || !past.is_start_whole;
+        ErrorOnset::of(self) == ErrorOnset::Unknown
+            && self.past.is_some_and(|past| lacks_log(&past) && !began_later(self, &past))
+    }
+}
+
+/// True if the revision's log shows a time without the error, in which the error would have appeared.
+fn began_later(error: &LoggedError, past: &ErrorPast) -> bool {
+    // A silent start proves nothing, because the program may not have been ready.
+    let excused = if past.has_worked { Duration::ZERO } else { USUAL_START };
+    let was_well = error.would_show(Stretch { duration: past.start.duration.saturating_sub(excused), ..past.start });
+    // Even a rare error would have appeared during a long stretch after the start.
+    was_well || (error.requests.is_none() && past.start.duration > RECENT)
+}
+
 fn was_logged(error: &LoggedError, stretch: Stretch) -> bool {
     match (error.requests, stretch.requests) {
         // A path that mostly worked and now always fails has a new fault, regardless of what caused the occasional
         // earlier failures.
         (Some(now), Some(then)) if now.failed == now.all && 2 * then.failed < then.all => false,
-        (Some(now), Some(then)) if then.failed > 0 => then.failed * now.all * GROWTH > now.failed * then.all,
+        (Some(now), Some(then)) => stretch.errors * now.all * GROWTH > now.failed * then.all,
         _ => stretch.errors > 0,
     }
 }

@@ -99,7 +99,7 @@ impl Activity {
         let before = match &baseline.log {
             None => PreviousLog::Gone,
             Some(Ok(log)) if !log.covered(Period::before(baseline.first_write)).is_zero() => {
-                PreviousLog::Read(log.baseline_of(error, baseline.first_write))
+                PreviousLog::Read(log.baseline_of(error, self, baseline.first_write))
             }
             Some(_) => PreviousLog::Unreadable,
         };
@@ -119,14 +119,19 @@ impl Activity {
     }
 
     /// Measures how often `error` occurred in the [`SPAN`] before `end`, as a baseline for comparison. If that window
-    /// is too quiet to prove anything, all logs that were read before `end` are used.
-    fn baseline_of(&self, error: &LoggedError, end: Time) -> Stretch {
+    /// is too quiet to prove anything, all logs that were read before `end` are used. `later` is the log that has the
+    /// error.
+    pub(crate) fn baseline_of(&self, error: &LoggedError, later: &Self, end: Time) -> Stretch {
         let sum_up = |period: Period| {
             let mut stretch = self.stretch(error, period);
-            // The old tasks may have had the same error without an access log, so count the line that explains the
-            // failed requests.
-            if let Some((line, _)) = error.explained.as_ref().filter(|_| stretch.requests.is_none()) {
-                stretch.errors = self.total_of(period, |event| event == *line);
+            // Failed requests are no measure of this error if there was no access log, or if they had another cause.
+            if let Some((line, _)) = &error.explained {
+                let lines = self.total_of(period, |event| event == *line);
+                if stretch.requests.is_none() {
+                    stretch.errors = lines;
+                } else if self.had_other_cause(error, period, later) {
+                    stretch.errors = stretch.errors.min(lines);
+                }
             }
             stretch
         };
@@ -140,6 +145,19 @@ impl Activity {
             return Stretch { errors: 0, requests, ..stretch };
         }
         stretch
+    }
+
+    /// True if the requests that failed during `period` came with error lines, and each of those lines accounts for
+    /// fewer than half of the failures in the log `later`.
+    fn had_other_cause(&self, error: &LoggedError, period: Period, later: &Self) -> bool {
+        let failures = self.counts_of(|event| error.sign.is(event));
+        let (failures, since) = (failures.within(period), Period::since(start_of_second(error.first)));
+        let lines = self.accompanying_lines(failures, period);
+        !lines.is_empty()
+            && lines.into_iter().all(|(line, _)| {
+                let (then, now) = (self.total_of(period, |own| own == line), later.total_of(since, |own| own == line));
+                2 * now * total(failures) < then * error.count
+            })
     }
 
     fn was_only_at_start(&self, error: &LoggedError, period: Period) -> bool {

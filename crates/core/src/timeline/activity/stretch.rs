@@ -13,6 +13,7 @@ pub(crate) struct Requests {
 /// A part of a log, reduced to the numbers that matter for one error.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Stretch {
+    /// How often the error occurred. Requests that failed with a different error do not count.
     pub errors: usize,
     /// How much time the lines that were read cover.
     pub duration: Duration,

@@ -20,6 +20,7 @@ use crate::history::{Deploy, Past};
 use crate::swarm::postmortem::{LastWords, Topic};
 use crate::swarm::{GroupKey, Service};
 use crate::text::command::Command;
+use crate::time::Time;
 use crate::timeline::activity::{ErrorOnset, LoggedError};
 use crate::timeline::limits::{RECENT, SETTLED, SLACK, USUAL_START};
 use crate::world::{Undo, UnknownHost, World};
@@ -80,6 +81,12 @@ pub fn has_own_errors(world: &World, service: &Service) -> bool {
     Attribution::of_errors(world, service).is_some_and(|attribution| attribution.blamed_server().is_none())
 }
 
+/// True if the service's last deploy would be blamed for `error`, were the error known to have begun with that deploy.
+pub(in crate::diagnosis) fn points_to_deploy(world: &World, service: &Service, error: &LoggedError) -> bool {
+    let facts = ErrorFacts { onset: ErrorOnset::WithDeploy, ..own_facts(world, service, error) };
+    Attribution::blaming(Vec::from_iter(facts.suspect())).came_with_deploy()
+}
+
 fn own_facts<'a>(world: &'a World, service: &'a Service, error: &'a LoggedError) -> ErrorFacts<'a> {
     let past = Past::of(world, service);
     let deploy = compared_deploy(world, service, &past, error);
@@ -111,7 +118,8 @@ fn compared_deploy<'a>(world: &World, service: &Service, past: &Past<'a>, error:
     if !service.is_revision_of(task) || service.rollback().is_some() {
         return None;
     }
-    let first_created = error.past?.deployed;
+    // The baseline has no date if the service's earlier tasks could not be listed.
+    let first_created = Some(error.past?.deployed).filter(|at| *at != Time::default()).or(task.created)?;
     past.last_deploy()
         .filter(|deploy| (deploy.at.before(SLACK)..deploy.at.after(RECENT)).contains(&first_created))
         .cloned()
