@@ -71,10 +71,12 @@ pub enum StepMark {
     RollbackFailed,
     /// The new version was applied again after the rollback had failed.
     Returned,
+    /// The new version broke a service, and was kept.
+    Harmful,
 }
 
 impl StepMark {
-    pub const ALL: [Self; 4] = [Self::Culprit, Self::StayedUp, Self::RollbackFailed, Self::Returned];
+    pub const ALL: [Self; 5] = [Self::Culprit, Self::StayedUp, Self::RollbackFailed, Self::Returned, Self::Harmful];
 }
 
 /// Whether a step's update is held after its canary. A hold is an update policy with a very long delay, which keeps

@@ -14,6 +14,7 @@ fn label(mark: StepMark) -> &'static str {
         StepMark::StayedUp => "pinnace.stayed-up",
         StepMark::RollbackFailed => "pinnace.rollback-failed",
         StepMark::Returned => "pinnace.returned",
+        StepMark::Harmful => "pinnace.harmful",
     }
 }
 
@@ -30,6 +31,10 @@ impl TicketContent {
 
     pub(crate) fn has_mark(&self, step: usize, mark: StepMark) -> bool {
         self.steps(label(mark)).contains(&step)
+    }
+
+    pub(crate) fn has_any_mark(&self, mark: StepMark) -> bool {
+        !self.steps(label(mark)).is_empty()
     }
 
     pub fn add_mark(&mut self, step: usize, mark: StepMark) {

@@ -130,11 +130,14 @@ pub struct ServicesBefore {
     /// For a rollback, the names of the services whose tasks were staying up beforehand.
     #[serde(skip_serializing_if = "BTreeSet::is_empty")]
     pub serving: BTreeSet<String>,
+    /// For a rollback, the names of the services that had logged errors or refused requests ever since their deploy.
+    #[serde(skip_serializing_if = "BTreeSet::is_empty")]
+    pub with_errors: BTreeSet<String>,
 }
 
 impl ServicesBefore {
     fn is_empty(&self) -> bool {
-        self.failing.is_empty() && self.serving.is_empty()
+        self.failing.is_empty() && self.serving.is_empty() && self.with_errors.is_empty()
     }
 }
 

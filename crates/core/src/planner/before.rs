@@ -5,6 +5,8 @@ use super::{Draft, Inputs};
 use crate::diagnosis::change_watch::neighbours;
 use crate::plan::ServicesBefore;
 use crate::swarm::Service;
+use crate::timeline::activity::StoppedWork;
+use crate::world::World;
 
 pub(super) fn services_before(input: &Inputs<'_>, draft: &Draft<'_>) -> ServicesBefore {
     let world = input.world;
@@ -24,6 +26,14 @@ pub(super) fn services_before(input: &Inputs<'_>, draft: &Draft<'_>) -> Services
     if input.is_rollback() {
         let serving = changed.iter().filter(|service| world.is_serving(&service.id));
         before.serving = serving.map(|service| service.name.clone()).collect();
+        let with_errors = changed.iter().filter(|service| has_errors_since_deploy(world, service));
+        before.with_errors = with_errors.map(|service| service.name.clone()).collect();
     }
     before
+}
+
+fn has_errors_since_deploy(world: &World, service: &Service) -> bool {
+    let stopped = world.running_log(&service.id).and_then(|log| log.stopped_work.as_ref());
+    world.logs_errors_since_deploy(&service.id)
+        || matches!(stopped, Some(StoppedWork::Refused { is_since_deploy: true, .. }))
 }

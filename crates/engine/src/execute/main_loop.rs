@@ -153,6 +153,12 @@ impl ChangeRun {
         self.progress.answered.clear();
         let quiet = self.progress.effects.iter().filter(|(_, effect)| effect.has_gone_quiet);
         let quiet: Vec<String> = quiet.map(|(service, _)| service.clone()).collect();
+        let broken = self.progress.effects.values().filter(|effect| effect.is_broken());
+        let harmful = broken.flat_map(|effect| effect.culprits.iter().copied());
+        let harmful: Vec<usize> = harmful.filter(|at| self.state_of(*at) == StepState::Done).collect();
+        for at in harmful {
+            self.add_mark(at, StepMark::Harmful);
+        }
         self.write(move |labels| {
             if let Some(cause) = cause {
                 labels.note_cause(&cause);

@@ -4,13 +4,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::evidence;
-use crate::change::ChangeState;
+use crate::change::{ChangeState, StepMark};
 use crate::history::past::docker_rollback::DockerRollback;
 use crate::history::unread;
 use crate::image::registry::FactQuery;
 use crate::journal::ServiceChange;
 use crate::plan::{Rewrite, StepState};
-use crate::reference::{Digest, ImageRef};
+use crate::reference::{Digest, ImageRef, same};
 use crate::swarm::reason::Fault;
 use crate::swarm::{GroupKey, RollbackOrigin, Service};
 use crate::timeline::RunVerdict;
@@ -25,7 +25,7 @@ pub enum Reversal {
     AfterFailure,
     /// Docker rolled the image back together with other edits, any of which may have been the cause.
     WithOtherEdits,
-    /// The image's tasks failed, and a later deploy replaced the image.
+    /// The image's tasks failed or broke a service, and a later deploy replaced the image.
     Replaced,
 }
 
@@ -67,7 +67,7 @@ impl RolledBack {
             match change.state {
                 StepState::Done => {
                     let is_against_it = change.is_rollback() && !plan.takes_along(service);
-                    words.entry(to).or_insert(None);
+                    words.entry(to).or_insert(has_done_harm(&change).then_some(Reversal::Replaced));
                     if is_against_it {
                         words.entry(from).or_insert(Some(Reversal::Ordered));
                     }
@@ -110,6 +110,23 @@ impl RolledBack {
         Self(words.into_iter().filter_map(|(image, word)| Some((ImageRef::parse(image).ok()?, word?))).collect())
     }
 
+    /// Returns only the images that are known to have failed. A person may roll back an image that works, and Docker
+    /// may roll back an update because of another edit.
+    pub(super) fn only_failed(&self, world: &World, service: &Service) -> Self {
+        let history = world.history(&GroupKey::of(service));
+        let has_failed = |image: &str| {
+            let arrival = history.updates_of(&service.id).find(|change| same(&change.image.to.image, image));
+            let departure = history.updates_of(&service.id).find(|change| same(&change.image.from.image, image));
+            arrival.is_some_and(|change| has_done_harm(&change))
+                || departure.is_some_and(|change| change.plan.before.with_errors.contains(&service.name))
+                || evidence(world, service, image).has_failed()
+        };
+        let failed = self.0.iter().filter(|(image, reversal)| {
+            matches!(reversal, Reversal::AfterFailure | Reversal::Replaced) || has_failed(&image.text)
+        });
+        Self(failed.cloned().collect())
+    }
+
     pub(super) fn is_empty(&self) -> bool {
         self.0.is_empty()
     }
@@ -126,6 +143,18 @@ impl RolledBack {
 
     /// Returns the query for a service's task history, if the service has ever been updated and the history is unread.
     pub fn task_query(world: &World, service: &Service) -> Option<FactQuery> {
-        (service.previous.is_some() && !world.knows_history(&service.id)).then(|| FactQuery::Tasks(service.id.clone()))
+        (was_updated(service) && !world.knows_history(&service.id)).then(|| FactQuery::Tasks(service.id.clone()))
     }
+}
+
+/// True if the service has had another spec. After an automatic rollback, Docker keeps no previous spec.
+pub(super) fn was_updated(service: &Service) -> bool {
+    service.previous.is_some() || service.rollback().is_some()
+}
+
+/// True if the change was kept although it broke a service, and nothing but the new image can be the cause.
+fn has_done_harm(change: &ServiceChange<'_>) -> bool {
+    change.entry.ticket.labels.has_mark(change.at, StepMark::Harmful)
+        && !change.image.keeps_image()
+        && !change.step.rewrite().is_some_and(Rewrite::has_other_parts)
 }

@@ -40,7 +40,7 @@ pub(crate) fn failed_before(case: &ImageCheckInput<'_>) -> Vec<Finding> {
     found.into_iter().map(|finding| finding.service_hint(Hint::earlier_failure)).collect()
 }
 
-/// Warns if the image is failing, has failed or was rolled back in another service of the swarm.
+/// Warns if the image is failing or has failed in another service of the swarm.
 ///
 /// Skips services in which the image has already run well or failed, because their own history is better evidence.
 pub(super) fn fails_elsewhere(case: &ImageCheckInput<'_>) -> Vec<Finding> {
@@ -93,7 +93,7 @@ pub(super) fn fails_elsewhere(case: &ImageCheckInput<'_>) -> Vec<Finding> {
     })
 }
 
-/// Lists the services in which the build of `image` failed or was rolled back. Only services that pass `is_other` are
+/// Lists the services in which the build of `image` has failed. Only services that pass `is_other` are
 /// included.
 pub(super) fn failed_in_others<'a>(
     world: &'a World,
