@@ -26,6 +26,7 @@ pub use self::undo::{RefreshUndo, began, last_refresh};
 pub use self::units::goals;
 use self::units::units;
 pub use self::vetting::{objection, risks_data};
+use crate::diagnosis::ServiceReport;
 use crate::history::{FailedBuilds, RolledBack, was_replaced_by_choice};
 use crate::image::registry::{Build, FactQuery, Facts, is_answered};
 use crate::plan::{Plan, Step};
@@ -230,20 +231,18 @@ impl<'a> Chooser<'a> {
             .then(|| format!("the service ran {} before, and someone replaced it with the current image", offer.name()))
     }
 
-    /// Adds a remark if the service is failing and was last changed by an earlier `pinnace refresh`.
+    /// Adds a remark if the service needs attention, and was last changed by an earlier `pinnace refresh`.
     fn note_left_down(&mut self, service: &'a Service) {
-        let state = self.world.state(&service.id);
-        let history = self.world.history(&GroupKey::of(service));
-        let last = history.updates_of(&service.id).find(|change| !change.entry.ticket.labels.is_refused(change.at));
-        let Some(change) = last.filter(|change| change.plan.refresh && state.is_trouble()) else { return };
-        if [&change.image.from.image, &change.image.to.image].iter().any(|image| *image == service.image()) {
-            let text = format!(
-                "the service is `{}`, and its last change was the refresh {}",
-                state.label(),
-                change.entry.ticket.name()
-            );
-            self.say(RemarkKind::Down, &[service], text, Command::Why(service.name.clone()).shows("the cause"));
-        }
+        let Some(change) = refreshed_by(self.world, service) else { return };
+        let (state, report) = (self.world.state(&service.id), ServiceReport::of(self.world, self.facts, service));
+        let how = match report.concerns.first() {
+            _ if state.is_trouble() => format!("is `{}`", state.label()),
+            Some(concern) => format!("has the state `{}`", concern.kind.label()),
+            None if report.is_wrong() => "makes other services fail".to_owned(),
+            None => return,
+        };
+        let text = format!("the service {how}, and its last change was the refresh {change}");
+        self.say(RemarkKind::Down, &[service], text, Command::Why(service.name.clone()).shows("the cause"));
     }
 
     /// Adds remarks about the newer images that were skipped for a service, and about lookups that failed.
@@ -303,6 +302,14 @@ impl<'a> Chooser<'a> {
         let services = services.iter().map(|service| service.name.clone()).collect();
         self.found.remarks.push(Remark { kind, services, text, hint: hint.into(), is_reminder: false });
     }
+}
+
+/// Returns the name of the change that gave a service its current image, if that change was part of a refresh.
+pub fn refreshed_by(world: &World, service: &Service) -> Option<String> {
+    let history = world.history(&GroupKey::of(service));
+    let last = history.updates_of(&service.id).find(|change| !change.entry.ticket.labels.is_refused(change.at))?;
+    let has_its_image = [&last.image.from.image, &last.image.to.image].iter().any(|image| *image == service.image());
+    (last.plan.refresh && has_its_image).then(|| last.entry.ticket.name())
 }
 
 /// True if the service gets only proven patches, because a rollback does not restore data that a larger update has

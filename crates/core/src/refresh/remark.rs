@@ -12,7 +12,7 @@ use crate::text::hint::Hint;
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum RemarkKind {
-    /// The service is failing, and was last changed by an earlier `pinnace refresh`.
+    /// The service needs attention, and was last changed by an earlier `pinnace refresh`.
     Down,
     /// A registry has not answered, so an update may have been missed.
     Failed,

@@ -181,6 +181,12 @@ async fn plan(
     world: &mut World,
     facts: &mut Facts,
 ) -> Result<RefreshPlan, Failure> {
+    // Tasks alone do not show whether an earlier update has left a service with errors.
+    let mut refreshed = listed(world, services);
+    refreshed.retain(|service| refresh::refreshed_by(world, service).is_some());
+    let refreshed: Vec<ServiceId> = refreshed.into_iter().map(|service| service.id.clone()).collect();
+    Box::pin(session.cluster.learn_reports(&refreshed, world, facts)).await;
+
     let survey = Mutex::new(UpdateFinder::reaching(DateReach::None));
     let choose = |world: &World, facts: &Facts| {
         let survey = &mut survey.lock().unwrap_or_else(PoisonError::into_inner);

@@ -219,6 +219,21 @@ async fn a_quiet_run_prints_only_news() {
     }
 }
 
+#[tokio::test(start_paused = true)]
+async fn a_quiet_run_names_a_refreshed_service_that_runs_and_fails() {
+    for (later, state) in [("GET / 500", Some("errors")), ("GET / 404", Some("refusing")), ("GET / 200", None)] {
+        let fleet = Fleet::new().app("a", &format!("env = ['SIM_LOGS=GET / 200', 'SIM_LOGS_LATER=300 {later}']"));
+        let operator = Swarm::of(&fleet.service("s_a", "a", "").text).at("node-1");
+        operator.run(&["refresh", "--quiet"]).await.exit(0);
+        pass(400).await;
+        let said = operator.run(&["refresh", "--quiet"]).await;
+        match state {
+            Some(state) => says_once(&said.out, &format!("the service has the state `{state}`")),
+            None => assert_eq!(said.out + &said.err, ""),
+        }
+    }
+}
+
 fn says_once(output: &str, words: &str) {
     assert_eq!(output.matches(words).count(), 1, "{output}");
 }
