@@ -281,7 +281,7 @@ async fn console(cli: &CliContext, record: Option<PathBuf>) -> Result<Exit, Fail
     if !cli.given.is_empty() {
         return demo::console(&cli.common, cli.given.clone(), record).await;
     }
-    let parts = ConsoleSetup { record, ..console_clusters::console_setup(cli)? };
+    let parts = ConsoleSetup { record, ..console_clusters::console_setup(cli).await? };
     console_exit(
         crate::console::console(parts).await,
         "use a command such as `pinnace status`, which works without a terminal",

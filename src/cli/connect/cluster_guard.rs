@@ -3,14 +3,7 @@
 //! This module finds the swarm's *guard*, which says whether the swarm is protected or read-only, and calls
 //! [`pinnace_core::admission`]. Admission returns a `Need` for anything that is missing, such as an acknowledgement.
 //! Commands never prompt, so a need becomes an error whose hint names the flag to add.
-//!
-//! A guard follows the id of its swarm, because a swarm has many addresses, and the configured address may be down
-//! during an incident. The id comes from the configuration, because ids remembered on disk would be missing on the
-//! other managers.
 
-use std::time::Duration;
-
-use futures_util::stream::{FuturesUnordered, StreamExt as _};
 use pinnace_core::admission::{Acknowledgement, Admitted, Consent, Guard, Need, Request, admit};
 use pinnace_core::finding::{Code, Severity};
 use pinnace_core::plan::Plan;
@@ -20,14 +13,11 @@ use pinnace_core::text::command::Command;
 use pinnace_core::text::sanitize::quoted;
 use pinnace_engine::docker::DockerError;
 
-use super::clusters::{ClusterChoice, ClusterReach, contexts, guard_of, matching_cluster_settings};
+use super::guarded_swarms::{GuardedCluster, UNKNOWN_SWARM_HINT, describe_unknown_swarm};
 use super::session::Session;
 use crate::cli::args::SharedApplyArgs;
 use crate::cli::failure::StartFailure;
 use crate::cli::{Exit, Failure};
-
-/// How long a guarded cluster gets to report its swarm id, which shows whether it is the swarm about to be changed.
-const IDENTITY_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// Collects what the operator has agreed to with flags such as `--ack` and `--partial`.
 pub fn consent(how: &SharedApplyArgs) -> Consent {
@@ -137,51 +127,21 @@ async fn guard_before_write(session: &Session) -> Result<(WriteProtection, Strin
     })
 }
 
-/// Looks for a stricter protection of this swarm under another address. Asks each guarded cluster and Docker context
-/// for its swarm id, and warns of those that do not answer.
+/// Looks for a stricter protection of this swarm under another address.
 async fn ask_guarded_clusters(session: &Session) -> Result<(WriteProtection, String), DockerError> {
-    let settings = &session.config.settings;
     let mut found = (session.guard, session.name.clone());
-    let configured =
-        settings.clusters.iter().map(|cluster| (ClusterChoice::configured(cluster), cluster.swarm.as_ref()));
-    let is_other = |context: &ClusterChoice| matching_cluster_settings(settings, "", &context.addresses()).is_empty();
-    let contexts = contexts().into_iter().filter(|context| !context.addresses().is_empty() && is_other(context));
-    let stricter = |(choice, swarm): (ClusterChoice, _)| {
-        let guard = guard_of(settings, &choice.name, &choice.addresses(), false);
-        (guard > session.guard).then_some((guard, choice, swarm))
-    };
-    let others: Vec<_> = configured.chain(contexts.map(|context| (context, None))).filter_map(stricter).collect();
+    let others = GuardedCluster::stricter_than(session.guard, &session.config.settings);
     if others.is_empty() {
         return Ok(found);
     }
-    let own = session.cluster.docker.info().await?;
-    let own = &own.engine.swarm;
-    let ask = async |(guard, choice, configured): (WriteProtection, ClusterChoice, Option<&String>)| {
-        // The configured id may be outdated, so ask the cluster unless that id already matches.
-        let answer = if configured == Some(own) { None } else { swarm_of(&choice).await };
-        (guard, choice.name, answer.or_else(|| configured.cloned()))
-    };
-    let mut answers: FuturesUnordered<_> = others.into_iter().map(ask).collect();
-    while let Some((guard, name, swarm)) = answers.next().await {
-        match swarm {
-            Some(swarm) if swarm == *own && guard > found.0 => found = (guard, name),
-            Some(_) => {}
-            None => session.out.warn(
-                &format!(
-                    "guarded cluster {name} is not responding, so pinnace cannot check whether its guard \
-                 applies to this swarm"
-                ),
-                "set `swarm` for that cluster in the configuration",
-            ),
+    let own = session.cluster.docker.info().await?.engine.swarm;
+    for guarded in GuardedCluster::identify(others, session, |id| id == own).await {
+        if guarded.id.is_none() {
+            session.out.warn(&describe_unknown_swarm(&guarded.cluster), UNKNOWN_SWARM_HINT);
+        }
+        if guarded.may_be(&own) && guarded.protection > found.0 {
+            found = (guarded.protection, guarded.cluster);
         }
     }
     Ok(found)
-}
-
-/// Asks a cluster for its swarm id. Returns `None` if no manager reports the id in time.
-async fn swarm_of(choice: &ClusterChoice) -> Option<String> {
-    let Ok(ClusterReach::Endpoint(endpoint)) = &choice.reach else { return None };
-    let info = tokio::time::timeout(IDENTITY_TIMEOUT, endpoint.connect(true).ok()?.info()).await.ok()?.ok()?;
-    // A manager without a leader does not report its swarm id.
-    Some(info.engine.swarm).filter(|id| !id.is_empty() || info.state == "inactive")
 }

@@ -104,6 +104,15 @@ pub enum ClusterReach {
     Given(TestContext),
 }
 
+impl ClusterReach {
+    /// Returns the managers' addresses without resolving links, so that they are the same whether or not a socket
+    /// exists.
+    pub fn written_addresses(&self) -> Vec<String> {
+        let Self::Endpoint(endpoint) = self else { return Vec::new() };
+        std::iter::once(&endpoint.first.host).chain(&endpoint.others).map(EngineAddress::address).collect()
+    }
+}
+
 /// A ready-made swarm with its own state folder, which tests and the demo use in place of a real cluster.
 #[derive(Clone)]
 pub struct TestContext {

@@ -10,20 +10,29 @@ use pinnace_tui::config::Config;
 
 use super::clusters::{self, ClusterChoice, ClusterReach, canonical, guard_of};
 use super::config_files::{Configuration, settings};
+use super::guarded_swarms::{GuardedCluster, UNKNOWN_SWARM_HINT, describe_unknown_swarm};
 use super::session::{CliContext, Session, offset, operator_credentials};
 use crate::cli::Failure;
 use crate::cli::args::CommonArgs;
 use crate::console::{ConsoleCluster, ConsoleSetup};
 
 /// Builds the console's setup. The cluster that the command line selects comes first.
-pub fn console_setup(cli: &CliContext) -> Result<ConsoleSetup, Failure> {
+pub async fn console_setup(cli: &CliContext) -> Result<ConsoleSetup, Failure> {
     let (config, warnings) = settings(&cli.common)?;
     let of_verbs = Configuration::from((config.clone(), warnings));
     cli.warn_of_lock(&of_verbs);
     let session = Session::configured(cli, of_verbs)?;
     let inputs = EndpointInputs::from_env(None, None);
     let is_named = cli.common.names_one() || inputs.names_endpoint();
+    // A guard matters only to clusters that have a weaker one.
+    let others = clusters::of_console(&cli.common, &config.settings);
+    let guards = others.iter().map(|other| guard_of(&config.settings, &other.name, &other.addresses(), false));
+    let guarded = GuardedCluster::stricter_than(guards.fold(session.guard, Ord::min), &config.settings);
+    let guarded = GuardedCluster::identify(guarded, &session, |_| true).await;
     let mut setup = ConsoleSetup { is_named, ..session.into_parts(&cli.common, config) };
+    let unknown = guarded.iter().filter(|guarded| guarded.id.is_none());
+    setup.unusable.extend(unknown.map(|guarded| (describe_unknown_swarm(&guarded.cluster), UNKNOWN_SWARM_HINT.into())));
+    setup.config.settings.guarded_swarms = guarded;
     if !is_named {
         drop_absent(&mut setup.clusters);
     }

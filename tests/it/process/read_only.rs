@@ -3,11 +3,16 @@
 
 use std::process::Command;
 
+use swarm_sim::{Scenario, ServerKind, Sim, listen_unix};
+
 use crate::lab::{Engine, Program};
 use crate::process::secrets::Simulated;
 use crate::support::proxy::{Call, Proxy};
+use crate::support::simulated::START;
 
 const SCALE: &[&str] = &["scale", "shop_a=2", "--ack", "--settle", "0"];
+
+const RESTART: &[&str] = &["redeploy", "shop_a", "--ack", "--settle", "0"];
 
 const ANOTHER: &str = "swarm = 'w4vz1ka0f3qj8x5tn2ldy7hce'";
 
@@ -61,7 +66,31 @@ fn no_changing_request_leaves_the_program_however_the_cluster_is_reached() {
         let other = operator(&format!("{own}{ANOTHER}")).run(&[SCALE, &flags].concat()).exit(4);
         assert!(other.err.contains("belongs to a different swarm"), "{other:?}");
     }
-    let said = operator(&format!("{down}{}", guard("test*"))).run(SCALE).exit(0);
-    assert!(said.err.contains("guarded cluster prod-eu is not responding"), "{said:?}");
+    operator(&format!("{down}{ANOTHER}\n{}", guard("test*"))).run(SCALE).exit(0);
     assert!(proxy.calls().iter().any(Call::landed), "guards of other clusters forbid nothing");
+}
+
+#[test]
+fn a_guard_holds_while_its_address_is_down_unless_it_is_known_to_be_another_swarm() {
+    let simulated = Simulated::start();
+    let (runtime, folder) = (tokio::runtime::Runtime::new().unwrap(), tempfile::tempdir().unwrap());
+    let (_in_runtime, other) = (runtime.enter(), folder.path().join("other"));
+    let scenario = Scenario::read("seed = 7\nnode = [{ name = 'other', manager = true }]").unwrap();
+    let _server = listen_unix(Sim::start(scenario.world(START).unwrap().0, 1.0), ServerKind::Engine(None), &other);
+    let same = Proxy::watching(&simulated.socket());
+    for (setting, refusal) in [("read_only", "is set to read-only"), ("protected", "is protected")] {
+        for (target, exit) in [(same.socket(), 3), (other.clone(), 0)] {
+            let program = Program::new(&simulated.socket());
+            let address = program.home().join("prod.sock");
+            let cluster = format!("[[cluster]]\nname = 'prod'\nhost = 'unix://{}'\n", address.display());
+            program.configure("config.toml", &format!("{cluster}{setting} = true\n"));
+            let said = program.run(RESTART).exit(3);
+            assert!(said.err.contains(refusal) && said.err.contains("prod is not responding"), "{said:?}");
+
+            std::os::unix::fs::symlink(target, &address).unwrap();
+            program.run(RESTART).exit(exit);
+            std::fs::remove_file(&address).unwrap();
+            assert!(!program.run(RESTART).exit(exit).err.contains("not responding"));
+        }
+    }
 }

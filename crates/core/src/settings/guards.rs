@@ -58,13 +58,31 @@ impl ClusterGuard {
     }
 }
 
+/// A guarded cluster, with what is known about its swarm.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct GuardedSwarm {
+    pub cluster: String,
+    pub protection: WriteProtection,
+    /// The swarm's id, or `None` if the cluster has never reported it.
+    pub id: Option<String>,
+}
+
+impl GuardedSwarm {
+    /// True unless the cluster is known to be a different swarm from `swarm`.
+    pub fn may_be(&self, swarm: &str) -> bool {
+        self.id.as_ref().is_none_or(|id| id == swarm)
+    }
+}
+
 impl Settings {
-    /// Returns the protection of a swarm, from the `[[cluster]]` tables that have the swarm's id. The protection
-    /// applies at any address, even while the configured addresses do not respond.
+    /// Returns the protection of a swarm, from the `[[cluster]]` tables that have the swarm's id, and from the guarded
+    /// clusters that may be this swarm. The protection applies at any address, even while the configured addresses do
+    /// not respond.
     pub fn protection_of_swarm(&self, swarm: &str) -> WriteProtection {
         let tables: Vec<_> = self.clusters.iter().filter(|table| table.swarm.as_deref() == Some(swarm)).collect();
         let names: Vec<_> = tables.iter().map(|table| table.name.clone()).collect();
-        WriteProtection::of(self, &tables, &names)
+        let guarded = self.guarded_swarms.iter().filter(|guarded| guarded.may_be(swarm));
+        guarded.map(|guarded| guarded.protection).fold(WriteProtection::of(self, &tables, &names), Ord::max)
     }
 
     /// Returns a warning for each guard whose pattern matches none of the cluster names in `names`.

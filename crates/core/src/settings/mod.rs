@@ -20,7 +20,7 @@ use std::time::Duration;
 use toml::de::DeValue;
 
 pub use self::accents::{AccentColor, ClusterAccent};
-pub use self::guards::{ClusterGuard, WriteProtection};
+pub use self::guards::{ClusterGuard, GuardedSwarm, WriteProtection};
 pub use self::manifest::{VersionManifestSettings, VersionManifestSource};
 use crate::reference::ImageRef;
 use crate::swarm::ControlPlaneSettings;
@@ -102,6 +102,8 @@ pub struct Settings {
     pub accents: Vec<ClusterAccent>,
     /// The `[[guard]]` tables, which restrict changes to clusters by name.
     pub guards: Vec<ClusterGuard>,
+    /// The swarms of the guarded clusters. The console adds them when it starts; they are not part of the file.
+    pub guarded_swarms: Vec<GuardedSwarm>,
     pub control_planes: Vec<ControlPlaneSettings>,
     pub trust: Vec<crate::image::registry::signature::TrustRule>,
     /// For each repository (including its registry), a regular expression that extracts the version from a tag.
@@ -188,6 +190,7 @@ impl Default for Settings {
             clusters: Vec::new(),
             accents: Vec::new(),
             guards: Vec::new(),
+            guarded_swarms: Vec::new(),
             control_planes: Vec::new(),
             trust: Vec::new(),
             tag_patterns: BTreeMap::new(),
@@ -447,6 +450,7 @@ mod tests {
             title: false,
             mouse: true,
             guards: Vec::new(),
+            guarded_swarms: Vec::new(),
             control_planes: Vec::new(),
             trust: Vec::new(),
             tag_patterns: BTreeMap::new(),
