@@ -137,6 +137,13 @@ pub enum UpdateCredentials {
     Operator(Redacted),
 }
 
+impl UpdateCredentials {
+    /// Replaces the stored credentials with `{}`. Docker would keep them if the header were empty.
+    pub(crate) fn none() -> Self {
+        Self::Operator(Redacted::new("e30="))
+    }
+}
+
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct UpdateReply {
     /// The engine's warnings, sanitized for display.

@@ -61,6 +61,8 @@ pub(super) struct Unit {
     engine_rolls_back: bool,
     #[serde(default)]
     credentials: CredentialOrigin,
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    drops_credentials: bool,
 
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     lands: Vec<CandidateNode>,
@@ -215,6 +217,8 @@ pub(super) fn identity(step: &Step) -> Value {
     all.extend(step.object().map(|object| json!([step.name, object])));
     all.extend(step.wave.map(|wave| json!(wave)));
     all.extend(step.image().and_then(ImageStep::replaced_id).map(|id| json!(id)));
+    let drops_credentials = step.image().is_some_and(|image| image.credentials == CredentialOrigin::Dropped);
+    all.extend(drops_credentials.then(|| json!("drops-credentials")));
     // Any other pace follows from the spec.
     if pace.is_some_and(|pace| pace.all_at_once) {
         all.push(json!("all-at-once"));
@@ -277,7 +281,11 @@ impl From<&Step> for Unit {
         match &step.kind {
             StepKind::Image(image) | StepKind::ControlPlane(DelegatedStep { image, .. }) => Self {
                 engine_rolls_back: image.engine_rolls_back,
-                credentials: image.credentials,
+                credentials: match image.credentials {
+                    CredentialOrigin::Dropped => CredentialOrigin::Stored,
+                    other => other,
+                },
+                drops_credentials: image.credentials == CredentialOrigin::Dropped,
                 unchecked: image.unchecked.clone(),
                 undoes_rollback: image.undoes_rollback,
                 changes_data: image.changes_data,
@@ -332,7 +340,7 @@ impl TryFrom<Unit> for Step {
                 rest,
                 track_record,
                 engine_rolls_back: unit.engine_rolls_back,
-                credentials: unit.credentials,
+                credentials: if unit.drops_credentials { CredentialOrigin::Dropped } else { unit.credentials },
                 lands,
                 unchecked: unit.unchecked,
                 undoes_rollback: unit.undoes_rollback,

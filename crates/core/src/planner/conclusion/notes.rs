@@ -273,6 +273,7 @@ fn credentials_note(input: &Inputs<'_>, step: &ImageStep) -> Option<Note> {
     let choice = match step.credentials {
         CredentialOrigin::Operator => CredentialChoice::Yours,
         CredentialOrigin::Previous => CredentialChoice::Previous,
+        CredentialOrigin::Dropped => CredentialChoice::Dropped,
         CredentialOrigin::Stored if is_asked && !has_login => CredentialChoice::YouHaveNone,
         CredentialOrigin::Stored if input.is_rollback() => return None,
         CredentialOrigin::Stored if has_login => CredentialChoice::YoursUnused,

@@ -302,12 +302,13 @@ async fn credentials(
         // The previous spec is still the one from before our update, and Docker keeps the service's own credentials
         // with it. After another tool's update or a fence, those credentials are gone, so the current spec's
         // credentials stay.
-        (Direction::Back, CredentialOrigin::Operator | CredentialOrigin::Previous)
+        (Direction::Back, CredentialOrigin::Operator | CredentialOrigin::Previous | CredentialOrigin::Dropped)
             if previous.is_some_and(|previous| previous.image == step.from.image) =>
         {
             Ok(UpdateCredentials::Previous)
         }
         (Direction::Forward, CredentialOrigin::Previous) if previous.is_some() => Ok(UpdateCredentials::Previous),
+        (Direction::Forward, CredentialOrigin::Dropped) => Ok(UpdateCredentials::none()),
         (Direction::Forward, CredentialOrigin::Operator) => {
             let image = ImageRef::parse(&step.to.image).map_err(|error| error.to_string())?;
             let header = cluster.credentials().header(&image).await.map_err(|error| error.to_string())?;

@@ -124,6 +124,10 @@ pub enum CredentialOrigin {
     Previous,
     /// Sends the operator's credentials, which replace the stored credentials (`X-Registry-Auth`).
     Operator,
+    /// Removes the stored credentials, which belong to another registry. Stored as `drops_credentials`, so that an
+    /// older pinnace can still apply the step.
+    #[serde(skip)]
+    Dropped,
 }
 
 impl ImageStep {

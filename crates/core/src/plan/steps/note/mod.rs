@@ -327,6 +327,7 @@ pub(crate) enum OrderEffect {
 pub(crate) enum CredentialChoice {
     Yours,
     Previous,
+    Dropped,
     YouHaveNone,
     YoursUnused,
     NoneKnown,

@@ -404,6 +404,7 @@ fn credentials(choice: CredentialChoice, host: &str) -> String {
     match choice {
         CredentialChoice::Yours => format!("your credentials for {host} replace the service's"),
         CredentialChoice::Previous => format!("the previous spec's credentials for {host} are used"),
+        CredentialChoice::Dropped => format!("the image on {host} is public, so the service's are removed"),
         CredentialChoice::YouHaveNone => format!("you are not logged in to {host}; the service keeps any that it has"),
         CredentialChoice::YoursUnused => {
             format!("the service keeps any that it has; you can send yours for {host} instead")

@@ -214,10 +214,35 @@ pub(crate) fn credentials(
         (_, PlanKind::Rollback) if moves && previous.is_some_and(|previous| previous.host == to.host) => {
             CredentialOrigin::Previous
         }
-        (CredentialPolicy::Auto, PlanKind::Pin | PlanKind::Redeploy) if draft.has_login(input, &to.host) && moves => {
-            CredentialOrigin::Operator
+        (CredentialPolicy::Auto, PlanKind::Pin | PlanKind::Redeploy) => {
+            let has_login = draft.has_login(input, &to.host);
+            if moves { for_new_registry(input, draft, &from, &to, has_login) } else { CredentialOrigin::Stored }
         }
         _ => CredentialOrigin::Stored,
+    }
+}
+
+/// Chooses the credentials for a service that moves to another registry. A public image needs none. The credentials of
+/// a private image must not stay, because the nodes would present them to the new registry, which would refuse them.
+fn for_new_registry(
+    input: &Inputs<'_>,
+    draft: &mut Draft<'_>,
+    from: &ImageRef,
+    to: &ImageRef,
+    has_login: bool,
+) -> CredentialOrigin {
+    let mut is_public = |image: &ImageRef| {
+        let query = FactQuery::Public(image.text.clone());
+        let answer = input.facts.exists(&query).known().copied();
+        draft.want(input, query);
+        answer
+    };
+    if is_public(to) != Some(true) {
+        if has_login { CredentialOrigin::Operator } else { CredentialOrigin::Stored }
+    } else if is_public(from) == Some(false) {
+        CredentialOrigin::Dropped
+    } else {
+        CredentialOrigin::Stored
     }
 }
 
