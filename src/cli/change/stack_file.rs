@@ -135,6 +135,7 @@ async fn new_databases(
         prune: false,
         with_registry_auth: false,
         resolve_image: "never".to_owned(),
+        logins: session.cluster.credentials().clone(),
         rotate: Rotate::No,
     };
     let docker = &session.cluster.docker;

@@ -513,7 +513,7 @@ codes! {
         "Find out why first, in the history and the logs.";
         "pinnace's history, and Docker's task history";
     FailsElsewhere = "fails-elsewhere", "warning":
-        "This image is failing in another service in the swarm, or has failed or been rolled back there.";
+        "This image is failing in another service in the swarm, or has failed there before.";
         "17.10-spock5.0.10-debug-1 is failing in n2 of database/storefront";
         "Check the other service's logs first, or pin another image.";
         "Docker's tasks, and pinnace's history";
@@ -758,9 +758,10 @@ codes! {
         "To keep the hotfix, copy the output of `pinnace pins SERVICE --permanent` into the file.";
         "the journal";
     ReplicasReset = "replicas-reset", "warning":
-        "The stack file sets no replica count, so the deploy scales the service to 1.";
+        "The stack file sets no replica count, so the deploy scales the service to 1. Or the deploy starts a service \
+         that was stopped with pinnace.";
         "the service is scaled from 4 replicas to 1, because the file sets no replica count";
-        "Set `deploy.replicas` in the stack file.";
+        "Set `deploy.replicas` in the stack file, or leave a stopped service out with `--skip`.";
         "observed with `docker stack deploy` 28";
     ServiceRemoval = "service-removal", "warning":
         "The service is not in the stack file, so `--prune` removes it. The service's volumes are kept.";
@@ -778,6 +779,12 @@ codes! {
          `docker stack deploy` ignores the difference.";
         "differs from the file in internal, and Docker cannot change a network";
         "Give the network a new name in the file, so that the deploy creates it and moves the services there.";
+        "observed with `docker stack deploy` 28";
+    NotApplied = "not-applied", "warning":
+        "Docker accepts something in the stack file, but does not apply it. An existing volume, secret or config keeps \
+         its driver and options, and an older engine drops the keys that it does not know.";
+        "the volume shop_data differs from the file in driver_opts, and Docker cannot change a volume";
+        "Give the volume, secret or config a new name in the file. A new volume is empty, so copy any data into it.";
         "observed with `docker stack deploy` 28";
     EngineRefuses = "engine-refuses", "error":
         "Docker Swarm does not support something in the stack file or hotfix. Examples are the restart condition \
@@ -807,7 +814,7 @@ codes! {
         "Docker could not resolve an image in the stack file to a digest. If the service's `image` line is unchanged, \
          the service keeps its current digest.";
         "ghcr.io did not let Docker look up api:latest: the tag has a new build, which the service would not get";
-        "For a private image, add `--with-registry-auth`.";
+        "For a private image, run `docker login`. For an image that no registry has, add `--resolve-image changed`.";
         "Docker's answer";
     LeftOut = "left-out", "info":
         "The plan does not change this service. In a deploy, either you passed `--skip`, or the service is a job that \

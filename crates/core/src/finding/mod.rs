@@ -133,6 +133,7 @@ impl Finding {
     /// True if the finding shows that a stack differs from its file, or may differ, in a way that no step changes.
     pub fn is_lasting_difference(&self) -> bool {
         self.is(Code::NetworkDiffers)
+            || self.is(Code::NotApplied)
             || self.is(Code::NotInFile)
             || (self.is(Code::NotResolved) && self.severity != Severity::Info)
     }

@@ -30,6 +30,8 @@ pub struct Proposal {
     pub resources: Vec<(String, ObjectStep)>,
     /// The networks that exist with other options than the file states, each with the file's keys that differ.
     pub differing_networks: Vec<(String, Vec<&'static str>)>,
+    /// What else the file states and Docker would not apply, each with the name of its service, secret or config.
+    pub ignored: Vec<(String, Problem)>,
     /// The names of the secrets that already exist. Docker does not reveal their content.
     pub kept_secrets: Vec<String>,
     /// The writes that Docker would reject, each with the name of its service, secret or config.

@@ -29,16 +29,16 @@ const DEFAULTS: [(&str, &str, &str); 11] = [
 const LENIENT: [(&str, &[&str]); 3] =
     [("Isolation", &["process", "hyperv"]), ("Protocol", &["udp", "sctp"]), ("PublishMode", &["host"])];
 
-/// The fields that the engine drops silently, as the object's path, the field and the first API version that keeps the
-/// field. `None` means that no version keeps it.
-const DROPPED: [(&str, &str, Option<&str>); 7] = [
+/// The fields that the engine drops silently, as the object's path and the field. If a newer engine keeps the field,
+/// the first such API version and the stack file's key follow.
+const DROPPED: [(&str, &str, Option<(&str, &str)>); 7] = [
     ("/TaskTemplate/ContainerSpec/Mounts", "Consistency", None),
     ("/TaskTemplate/ContainerSpec/Mounts", "ImageOptions", None),
-    ("/TaskTemplate/ContainerSpec/Healthcheck", "StartInterval", Some("1.44")),
-    ("/TaskTemplate/ContainerSpec/Mounts/VolumeOptions", "Subpath", Some("1.45")),
-    ("/TaskTemplate/ContainerSpec", "OomScoreAdj", Some("1.46")),
-    ("/TaskTemplate/Resources", "SwapBytes", Some("1.52")),
-    ("/TaskTemplate/Resources", "MemorySwappiness", Some("1.52")),
+    ("/TaskTemplate/ContainerSpec/Healthcheck", "StartInterval", Some(("1.44", "healthcheck.start_interval"))),
+    ("/TaskTemplate/ContainerSpec/Mounts/VolumeOptions", "Subpath", Some(("1.45", "volume.subpath"))),
+    ("/TaskTemplate/ContainerSpec", "OomScoreAdj", Some(("1.46", "oom_score_adj"))),
+    ("/TaskTemplate/Resources", "SwapBytes", Some(("1.52", "memswap_limit"))),
+    ("/TaskTemplate/Resources", "MemorySwappiness", Some(("1.52", "mem_swappiness"))),
 ];
 
 /// The fields whose zero values must be kept when a spec is normalized, because zero differs from absent or because the
@@ -80,11 +80,21 @@ pub(super) fn objects<'a>(spec: &'a mut Value, path: &str) -> Vec<&'a mut Value>
 /// unsupported fields.
 pub(super) fn as_stored(spec: &mut Value, api: &str) {
     fill_in(spec);
-    for (path, member, _) in DROPPED.iter().filter(|(.., since)| since.is_none_or(|since| is_older(api, since))) {
+    for (path, member, _) in DROPPED.iter().filter(|(.., since)| since.is_none_or(|(since, _)| is_older(api, since))) {
         for object in objects(spec, path).into_iter().filter_map(Value::as_object_mut) {
             object.remove(*member);
         }
     }
+}
+
+/// Lists the stack file's keys that `spec` sets, and that only an engine newer than the API version `api` keeps.
+pub(super) fn too_new(spec: &Value, api: &str) -> Vec<&'static str> {
+    let mut spec = canonical(spec);
+    let keys = DROPPED.into_iter().filter_map(|(path, member, since)| {
+        let (_, key) = since.filter(|(since, _)| is_older(api, since))?;
+        objects(&mut spec, path).iter().any(|object| object.get(member).is_some()).then_some(key)
+    });
+    keys.collect()
 }
 
 fn fill_in(spec: &mut Value) {

@@ -38,6 +38,6 @@ pub(super) fn volume(world: &World, call: &EngineCall, name: &str) -> HandlerRes
     let options = own(world, call).and_then(|node| node.volumes.get(name));
     let options = options.ok_or_else(|| ApiError::new(404, format!("get {name}: no such volume")))?;
     let volume = json!({ "Driver": "local", "Mountpoint": format!("/var/lib/docker/volumes/{name}/_data"),
-        "Name": name, "Options": options, "Scope": "local" });
+        "Name": name, "Options": options["DriverConfig"]["Options"], "Labels": options["Labels"], "Scope": "local" });
     Ok((200, volume.to_string()))
 }

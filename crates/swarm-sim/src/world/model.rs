@@ -296,7 +296,7 @@ pub struct Node {
     pub images: BTreeMap<String, Arc<str>>,
     /// The node's tasks that have not ended yet.
     pub tasks: BTreeSet<Id>,
-    /// The driver options of the node's local volumes, keyed by volume name.
+    /// The `VolumeOptions` of the mount that created each of the node's local volumes, keyed by volume name.
     pub volumes: BTreeMap<String, Value>,
     pub defect: Option<NodeDefect>,
 }

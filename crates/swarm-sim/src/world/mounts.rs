@@ -7,7 +7,7 @@ use super::model::{Id, Task};
 
 fn volumes(task: &Task) -> impl Iterator<Item = (&str, &Value)> {
     let mounts = task.spec.container_list("Mounts").iter().filter(|mount| mount["Type"] == "volume");
-    mounts.filter_map(|mount| Some((mount["Source"].as_str()?, &mount["VolumeOptions"]["DriverConfig"]["Options"])))
+    mounts.filter_map(|mount| Some((mount["Source"].as_str()?, &mount["VolumeOptions"])))
 }
 
 impl World {
@@ -28,7 +28,8 @@ impl World {
     pub(super) fn volume_error(&self, task: &Task) -> Option<String> {
         let node = self.nodes.get(task.node.as_ref()?)?;
         volumes(task).find_map(|(name, _)| {
-            let device = node.volumes.get(name)?["device"].as_str().filter(|device| self.is_missing(device))?;
+            let options = &node.volumes.get(name)?["DriverConfig"]["Options"];
+            let device = options["device"].as_str().filter(|device| self.is_missing(device))?;
             let data = format!("/var/lib/docker/volumes/{name}/_data");
             Some(format!(
                 "error while mounting volume '{data}': failed to mount local volume: mount {device}:{data}, \

@@ -60,6 +60,7 @@ pub async fn deploy(cli: &CliContext, args: &DeployArgs) -> Result<Exit, Failure
         prune: args.prune,
         with_registry_auth: args.with_registry_auth,
         resolve_image: args.resolve_image.clone(),
+        logins: session.cluster.credentials().clone(),
         rotate: match (args.rotate, args.how.dry_run) {
             (false, _) => Rotate::No,
             (true, true) => Rotate::DryRun,

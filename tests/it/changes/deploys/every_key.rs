@@ -69,7 +69,8 @@ fn equals_dockers(lab: &Lab, cli: u32) {
             );
         }
 
-        let again = stack.deploy(&file, &["--json"]).exit(0).json();
+        // An older engine drops some of the keys.
+        let again = stack.deploy(&file, &["--ack=not-applied", "--json"]).exit(0).json();
         assert_eq!(again["outcome"], "nothing-to-do", "{again:#}");
         stack.docker_deploy(&file);
         lab.wait_for_orchestrator();

@@ -4,6 +4,7 @@
 mod entrypoints;
 mod files;
 mod hotfixes;
+mod ignored;
 mod kills;
 mod last_deploy;
 mod logged_errors;
@@ -12,6 +13,7 @@ mod order;
 mod ordinary;
 mod pace;
 mod periodic;
+mod private_images;
 mod refusals;
 mod releases;
 mod retries;

@@ -65,8 +65,7 @@ async fn an_empty_variable_stops_a_deploy_only_if_it_empties_a_live_value() {
 async fn an_unchanged_line_keeps_its_digest_when_the_registry_fails() {
     let (swarm, _) = deployed(&shop()).await;
     let before = specs(&swarm).await;
-    for (status, note) in [(429, "failed when Docker looked up"), (404, "does not have"), (401, "--with-registry-auth")]
-    {
+    for (status, note) in [(429, "failed when Docker looked up"), (404, "does not have"), (401, "docker login")] {
         let operator =
             swarm.filtered("node-1", move |call| call.path.contains("/distribution/").then_some((status, "no")));
         says(&deploy(&operator, &shop(), &[]).await.exit(0), &[note, "keeps its digest"]);
@@ -81,7 +80,7 @@ async fn a_new_build_that_docker_cannot_look_up_fails_the_deploy() {
     swarm.retag("1", "app:2");
     let denied = swarm.filtered("node-1", |call| call.path.contains("/distribution/").then_some((401, "no")));
     let said = deploy(&denied, &json!({ "api": server("1", &[]) }), &["--ack"]).await.exit(1);
-    says(&said, &["the tag has a new build", "--with-registry-auth"]);
+    says(&said, &["the tag has a new build", "docker login"]);
     says(&deploy(&operator, &json!({ "api": server("1", &[]) }), &[]).await.exit(0), &["1 task restarts"]);
 }
 
@@ -235,4 +234,24 @@ async fn a_new_database_without_a_safe_volume_is_named_and_stops_if_it_would_los
             findings.iter().filter_map(|finding| finding["code"].as_str()).find(|code| code.starts_with("data-"));
         assert_eq!(code, expected, "{said:?}");
     }
+}
+
+#[tokio::test(start_paused = true)]
+#[ignore = "needs docker"]
+async fn a_service_that_was_stopped_with_pinnace_does_not_start_again_unasked() {
+    let (swarm, operator) = deployed(&shop()).await;
+    run(&operator, &["scale", "shop_worker=0", "--ack"]).await.exit(0);
+    let mut next = shop();
+    next["worker"] = service("2");
+    for file in [&shop(), &next] {
+        says(&deploy(&operator, file, &[]).await.exit(3), &["warning replicas-reset", "stopped by shop#2"]);
+    }
+    deploy(&operator, &shop(), &["--skip", "worker"]).await.exit(0);
+    assert!(swarm.tasks(&["shop_worker"]).await.is_empty());
+    deploy(&operator, &shop(), &["--ack=replicas-reset"]).await.exit(0);
+
+    // The file may start what the file has stopped.
+    next["worker"]["deploy"]["replicas"] = json!(0);
+    deploy(&operator, &next, &["--ack"]).await.exit(0);
+    deploy(&operator, &shop(), &[]).await.exit(0);
 }

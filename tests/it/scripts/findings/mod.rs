@@ -394,6 +394,7 @@ fn no_finding_is_left_out() {
         Code::BringsBack,
         Code::NotInFile,
         Code::NetworkDiffers,
+        Code::NotApplied,
     ];
     let left: Vec<_> = Code::ALL.iter().filter(|code| !told(code) && !elsewhere.contains(code)).collect();
     assert!(left.is_empty(), "{left:?}");

@@ -2,11 +2,12 @@
 
 use crate::finding::{Code, Finding, Severity};
 use crate::history::{hotfixes_in_effect, returned};
-use crate::plan::{PartChange, ProposedService, Replicas, Rewrite, ServiceFate};
+use crate::plan::{PartChange, ProposedService, Replicas, Rewrite, ServiceFate, Step, StepState};
 use crate::planner::check::CheckResult;
 use crate::planner::{Draft, Inputs, about};
-use crate::swarm::{GroupKind, Service};
+use crate::swarm::{GroupKind, Service, ServiceMode, member_of};
 use crate::text::command::Command;
+use crate::text::quoted;
 
 pub(super) fn check(input: &Inputs<'_>, draft: &Draft<'_>) -> CheckResult {
     let mut checked = CheckResult::default();
@@ -51,6 +52,10 @@ fn undone(input: &Inputs<'_>, service: &Service, proposed: &ProposedService, rew
         };
         let message = format!("{what}, because the file sets no replica count");
         warn(Code::ReplicasReset, message, format!("add `replicas: {from}` to the service's `deploy` section"));
+    } else if let Some(change) = stopped_by(input, service).filter(|_| rewrite.replicas().is_some()) {
+        let message = format!("the service was stopped by {change}, and the file starts it again");
+        let hint = format!("to keep it stopped, add `--skip {}`, or write `replicas: 0`", quoted(&member_of(service)));
+        warn(Code::ReplicasReset, message, hint);
     }
     if let Some(parts) = returned::brought_back(world, group, service, proposed.after.image(), &proposed.content) {
         let message = format!("the file repeats the change to {parts}, which was rolled back");
@@ -63,4 +68,14 @@ fn undone(input: &Inputs<'_>, service: &Service, proposed: &ProposedService, rew
         warn(Code::UndoesHotfix, message, format!("to keep the hotfix, copy the output of {lines} into the file"));
     }
     found
+}
+
+/// Returns the name of the change in which an operator stopped the service, if the service is still stopped. A stop
+/// that came with a stack file or a rollback is no decision against the file.
+fn stopped_by(input: &Inputs<'_>, service: &Service) -> Option<String> {
+    let replicas = |step: &Step| step.replicas().or_else(|| step.rewrite()?.replicas());
+    let mut steps = input.history.steps().filter(|own| own.step.is_on(&service.id) && own.state == StepState::Done);
+    let (last, Replicas { to, .. }) = steps.find_map(|own| replicas(own.step).map(|count| (own, count)))?;
+    let is_decision = to == 0 && !last.plan.deploys_file() && !last.plan.goes_back();
+    (is_decision && service.mode == ServiceMode::Replicated(0)).then(|| last.entry.ticket.name())
 }

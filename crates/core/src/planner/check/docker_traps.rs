@@ -6,8 +6,8 @@ use crate::finding::{Code, Finding, Severity};
 use crate::image::registry::FactQuery;
 use crate::plan::{EmptiedValue, FailedLookup, ProposedService, ServiceFate, VariableGap};
 use crate::planner::{Draft, Inputs, NAMED, about};
-use crate::reference::ImageRef;
 use crate::reference::tag::guess_mutability;
+use crate::reference::{ImageRef, is_equivalent, without_digest};
 use crate::text::passwords::suggests_secret;
 use crate::text::{clean, grouped_as_met, join_names, quoted};
 
@@ -97,10 +97,10 @@ fn unresolved(input: &Inputs<'_>, proposed: &ProposedService, wants: &mut Vec<Fa
     let failure = proposed.failed_lookup?;
     let image = ImageRef::parse(proposed.after.image()).ok()?;
     let (what, hint) = match failure {
-        FailedLookup::Denied if input.proposal?.sends_logins => {
-            ("did not let Docker look up", "check your `docker login`")
-        }
-        FailedLookup::Denied => ("did not let Docker look up", "if the image is private, add `--with-registry-auth`"),
+        FailedLookup::Denied => (
+            "did not let Docker look up",
+            "if the image is private, run `docker login`; if no registry has it, add `--resolve-image changed`",
+        ),
         // Other findings cover a wrong tag, and an image that was built on the nodes.
         FailedLookup::NotFound if image.digest.is_none() => return None,
         FailedLookup::NotFound => ("does not have", ""),
@@ -113,12 +113,18 @@ fn unresolved(input: &Inputs<'_>, proposed: &ProposedService, wants: &mut Vec<Fa
     if follows_tag && image.digest.is_some() {
         wants.push(FactQuery::Image(tag.to_owned()));
     }
+    let may_have_moved = follows_tag && guess_mutability(image.tag_or_latest()).floats();
+    let service = input.world.services.get(&proposed.after.id);
+    let is_running = service.is_some_and(|service| is_equivalent(without_digest(service.image()), tag));
     let (severity, result) = match (&image.digest, input.facts.digest(tag)) {
+        (None, _) if may_have_moved && is_running => {
+            (Severity::Warning, "the service may keep its build, although the tag may have a new build")
+        }
         (None, _) => (Severity::Info, "the service gets no digest, and a new build under that tag is not noticed"),
         (Some(own), Some(newest)) if follows_tag && *own != newest => {
             (Severity::Error, "the tag has a new build, which the service would not get")
         }
-        (Some(_), None) if follows_tag && guess_mutability(image.tag_or_latest()).floats() => {
+        (Some(_), None) if may_have_moved => {
             (Severity::Warning, "the service keeps its digest, although the tag may have a new build")
         }
         (Some(_), _) => (Severity::Info, "the service keeps its digest"),

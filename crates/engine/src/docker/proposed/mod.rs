@@ -12,7 +12,7 @@
 //! - `stack_client` runs the Docker CLI, and captures its writes.
 //! - `rotation` gives changed configs and secrets new names.
 //! - `corrections` adjusts Docker's specs so that only the right tasks restart.
-//! - `refusals` predicts what the engine would reject, and `network_options` finds what it would ignore.
+//! - `refusals` predicts what the engine would reject, and `ignored` and `network_options` find what it would ignore.
 //! - `rewrite` describes and applies the change from one spec to another.
 //! - `objects` creates and removes services, and creates networks, secrets and configs.
 //! - `release` proposes a stored release, and `renewal` replaces its references to removed resources.
@@ -22,6 +22,7 @@
 //! preview of a rollback to an earlier revision.
 
 mod corrections;
+mod ignored;
 mod network_options;
 mod objects;
 mod refusals;
@@ -103,6 +104,9 @@ impl Docker {
                 }
                 Resource::Config | Resource::Secret => {}
             }
+            proposal
+                .ignored
+                .extend(ignored::of_resource(resource, spec, &found).map(|problem| (name.clone(), problem)));
             if found["Spec"]["Labels"] != spec["Labels"] {
                 proposal.resources.push((name.clone(), ObjectStep::Relabel { resource }));
             }
@@ -132,7 +136,12 @@ impl Docker {
                 }
                 self.force_if_needed(&mut spec, now).await?;
             }
-            let emptied = command.input.emptied(member, now.as_ref().map_or(&Value::Null, |now| &now.spec), &spec);
+            let current = now.as_ref().map_or(&Value::Null, |now| &now.spec);
+            let emptied = command.input.emptied(member, current, &spec);
+            let mut problems =
+                Box::pin(self.differing_volumes(&self.decode(now.as_ref(), &spec)?, &spec, current)).await?;
+            problems.extend(ignored::by_old_engine(posted, &api));
+            proposal.ignored.extend(problems.into_iter().map(|problem| (name.clone(), problem)));
             proposal.refusals.extend(refusals::of_service(&spec, now.as_ref(), &networks));
             let login = login.clone().filter(has_credentials);
             proposal.services.push(ProposedService {

@@ -8,16 +8,18 @@ pub(super) fn differences(wanted: &Value, found: &Value) -> Vec<&'static str> {
     let flag_differs = |key: &str| (wanted[key] == true) != (found[key] == true);
     let lacks_entry =
         |key: &str| wanted[key].as_object().into_iter().flatten().any(|(name, value)| found[key][name] != *value);
+    let names_other =
+        |path: &str| wanted.pointer(path).is_some_and(|name| name != "" && found.pointer(path) != Some(name));
     let is_encrypted = |network: &Value| network["Options"].get("encrypted").is_some();
     let subnets = |network: &Value| -> Vec<Value> {
         network["IPAM"]["Config"].as_array().into_iter().flatten().map(|range| range["Subnet"].clone()).collect()
     };
     let all = [
-        ("driver", wanted["Driver"].as_str().is_some_and(|driver| !driver.is_empty() && found["Driver"] != driver)),
+        ("driver", names_other("/Driver")),
         ("driver_opts", lacks_entry("Options") || is_encrypted(wanted) != is_encrypted(found)),
         ("internal", flag_differs("Internal")),
         ("attachable", flag_differs("Attachable")),
-        ("ipam", subnets(wanted).iter().any(|subnet| !subnets(found).contains(subnet))),
+        ("ipam", names_other("/IPAM/Driver") || subnets(wanted).iter().any(|subnet| !subnets(found).contains(subnet))),
         ("labels", lacks_entry("Labels")),
     ];
     all.into_iter().filter_map(|(key, differs)| differs.then_some(key)).collect()
@@ -41,6 +43,8 @@ mod tests {
             (json!({ "Driver": "overlay", "Options": null, "IPAM": null }), &[][..]),
             (json!({ "IPAM": { "Config": [{ "Subnet": "10.0.1.0/24" }] } }), &[]),
             (json!({ "IPAM": { "Config": [{ "Subnet": "10.9.0.0/16" }] } }), &["ipam"]),
+            (json!({ "IPAM": { "Driver": "" } }), &[]),
+            (json!({ "IPAM": { "Driver": "infoblox" } }), &["ipam"]),
             (json!({ "Internal": true, "Options": { "encrypted": "" } }), &["driver_opts", "internal"]),
             (json!({ "Attachable": true, "Labels": { "team": "a" } }), &["attachable", "labels"]),
         ] {

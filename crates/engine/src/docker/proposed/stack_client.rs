@@ -17,6 +17,7 @@ use http::{Method, Request, Response, StatusCode};
 use http_body_util::{BodyExt as _, Full};
 use hyper::body::{Body as _, Incoming};
 use hyper_util::rt::TokioIo;
+use pinnace_core::image::registry::LocalOrigin;
 use pinnace_core::plan::{FailedLookup, Resource};
 use pinnace_core::reference::ImageRef;
 use pinnace_core::swarm::id::ServiceId;
@@ -25,7 +26,7 @@ use serde_json::{Value, json};
 use tokio::net::UnixListener;
 
 use super::refusals;
-use crate::credentials::Redacted;
+use crate::credentials::{CredentialStore, Redacted};
 use crate::docker::client::{Docker, LOOKUP, READ, build};
 use crate::docker::error::{DockerError, without_values};
 use crate::docker::http_client::read_body;
@@ -56,6 +57,8 @@ pub struct StackCommand {
     pub prune: bool,
     pub with_registry_auth: bool,
     pub resolve_image: String,
+    /// The operator's registry credentials. They serve to look up private images, and are not stored in any service.
+    pub logins: CredentialStore,
     pub rotate: Rotate,
 }
 
@@ -162,7 +165,7 @@ impl Docker {
         let writes = Arc::default();
         let ended = tokio::select! {
             ended = tokio::task::spawn_blocking(move || docker.output()) => ended.unwrap_or_else(|error| Err(error.into())),
-            error = self.serve(&listener, &writes) => Err(error),
+            error = self.serve(&listener, &writes, &command.logins) => Err(error),
         };
         let ended = ended.map_err(|error| {
             if error.kind() == io::ErrorKind::NotFound { StackError::NoDocker } else { StackError::NotRun(error) }
@@ -182,18 +185,23 @@ impl Docker {
         }
     }
 
-    async fn serve(&self, listener: &UnixListener, writes: &Arc<Mutex<StackWrites>>) -> io::Error {
+    async fn serve(
+        &self,
+        listener: &UnixListener,
+        writes: &Arc<Mutex<StackWrites>>,
+        logins: &CredentialStore,
+    ) -> io::Error {
         let mut connections = tokio::task::JoinSet::new();
         loop {
             let stream = match listener.accept().await {
                 Ok((stream, _)) => TokioIo::new(stream),
                 Err(error) => return error,
             };
-            let (docker, writes) = (self.clone(), Arc::clone(writes));
+            let (docker, writes, logins) = (self.clone(), Arc::clone(writes), logins.clone());
             let answer = hyper::service::service_fn(move |request| {
-                let (docker, writes) = (docker.clone(), Arc::clone(&writes));
+                let (docker, writes, logins) = (docker.clone(), Arc::clone(&writes), logins.clone());
                 async move {
-                    Ok::<_, Infallible>(docker.answer(request, &writes).await.unwrap_or_else(|fault| {
+                    Ok::<_, Infallible>(docker.answer(request, &writes, &logins).await.unwrap_or_else(|fault| {
                         let message = fault.why();
                         lock(&writes).fault.get_or_insert(fault);
                         reply(StatusCode::BAD_GATEWAY, &json!({ "message": message }))
@@ -208,6 +216,7 @@ impl Docker {
         &self,
         request: Request<Incoming>,
         writes: &Mutex<StackWrites>,
+        logins: &CredentialStore,
     ) -> Result<Response<Full<Bytes>>, DockerError> {
         let (head, mut body) = request.into_parts();
         let path: Vec<&str> = head.uri.path().split('/').skip(1).skip_while(|part| part.starts_with("v1.")).collect();
@@ -264,7 +273,18 @@ impl Docker {
             let image = image.join("/");
             let host = ImageRef::parse(&image).map_or_default(|image| image.host);
             let is_slow = lock(writes).slow_registries.contains(&host);
-            let answer = if is_slow { None } else { self.http().call(WHAT, request, LOOKUP).await.ok() };
+            let mut answer = if is_slow { None } else { self.http().call(WHAT, request, LOOKUP).await.ok() };
+            // Without `--with-registry-auth`, the Docker CLI asks anonymously. Some registries then deny that a private
+            // image exists.
+            let failure = answer.as_ref().and_then(|answer| failed_lookup(answer.status, &answer.body));
+            if login.is_none()
+                && matches!(failure, Some(FailedLookup::Denied | FailedLookup::NotFound))
+                && let Some(login) = self.login_for_lookup(&image, logins).await
+            {
+                let headers = [("x-registry-auth", login.reveal().to_owned())];
+                let again = self.http().call(WHAT, build(WHAT, Method::GET, &url, Bytes::new(), &headers)?, LOOKUP);
+                answer = again.await.ok().filter(|again| again.status.is_success()).or(answer);
+            }
             let mut writes = lock(writes);
             let Some(answer) = answer else {
                 writes.slow_registries.push(host);
@@ -293,6 +313,14 @@ impl Docker {
         (*response.status_mut(), *response.headers_mut()) = (answer.status, answer.headers);
         response.headers_mut().remove(http::header::TRANSFER_ENCODING);
         Ok(response)
+    }
+
+    /// Returns the operator's credentials for looking up `image`. An image that was built on the connected node gets
+    /// none, because an older build in the registry must not take its place.
+    async fn login_for_lookup(&self, image: &str, logins: &CredentialStore) -> Option<Redacted> {
+        let login = logins.header(&ImageRef::parse(image).ok()?).await.ok()??;
+        let local = self.local_image(image).await.ok().flatten();
+        local.is_none_or(|local| local.origin != LocalOrigin::Built).then_some(login)
     }
 }
 

@@ -37,6 +37,10 @@ pub(super) fn add(input: &Inputs<'_>, draft: &mut Draft<'_>, proposal: &Proposal
             "give the network a new name in the file, so that the deploy creates it and moves the services there";
         draft.findings.push(Finding::new(Severity::Warning, Code::NetworkDiffers, clean(name), message).hint(hint));
     }
+    for (name, problem) in proposal.ignored.iter().filter(|(name, _)| !input.options.left_out.contains(name)) {
+        let finding = Finding::new(Severity::Warning, Code::NotApplied, clean(name), clean(&problem.why));
+        draft.findings.push(finding.hint(problem.hint.clone()));
+    }
     let deployed = proposal.services.iter().filter(|proposed| !input.options.left_out.contains(&proposed.after.name));
     draft.findings.extend(deployed.filter_map(|proposed| name_clash(input, proposal, proposed)));
 
