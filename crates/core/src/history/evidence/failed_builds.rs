@@ -1,6 +1,6 @@
-//! Finds the builds of a repository that failed anywhere in the swarm. A build that failed in one service is suspect for
-//! every service that could run it, whoever rolled it back. The console's image chooser, plans and the refresh all use
-//! this.
+//! Finds the builds of a repository that failed anywhere in the swarm. A build that failed in one service is suspect
+//! for every service that could run it, whoever rolled it back. The console's image chooser, plans and the refresh all
+//! use this.
 //!
 //! Nothing extra is stored. The result joins each service's [`RolledBack`] images, so it reaches back as far as the
 //! journal does.
