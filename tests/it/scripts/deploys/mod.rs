@@ -4,6 +4,7 @@
 mod entrypoints;
 mod files;
 mod hotfixes;
+mod ignored;
 mod kills;
 mod last_deploy;
 mod logged_errors;
@@ -13,6 +14,7 @@ mod ordinary;
 mod outages;
 mod pace;
 mod periodic;
+mod private_images;
 mod refusals;
 mod releases;
 mod retries;
