@@ -19,6 +19,7 @@ use pinnace_core::swarm::GroupKey;
 use pinnace_core::swarm::databases::control_plane::{ControlPlaneResponses, DatabaseSpec, ManagedDatabase};
 use pinnace_core::swarm::databases::patroni;
 use pinnace_core::swarm::logs::LogOrigin;
+use pinnace_core::text::TaskInputs;
 use pinnace_core::time::Time;
 use pinnace_engine::docker::{ReleaseContent, ReleaseKey, ReleasePlace};
 use pinnace_tui::config::{ConfigWarning, Keymap, SourceText, Theme};
@@ -65,13 +66,14 @@ pub const TARGETS: &[FuzzTarget] = &[
 /// Parses `data` as the log of both a crashed and a running task. No quoted line may contain the value of a secret
 /// environment variable.
 fn task_log(data: &[u8]) {
-    let (log, variables) = (text(data), ["PASSWORD=coupons".to_owned()]);
+    let (log, variables) = (text(data), vec!["PASSWORD=coupons".to_owned()]);
+    let inputs = TaskInputs { variables, has_unknown_secret: true, ..TaskInputs::default() };
     let mut counter = LogCounter::default();
     for (line, nth) in log.lines().zip(0..) {
         counter.push(Time(nth * 100), LogOrigin::Out, line);
     }
-    let mut activity = counter.quoted(&variables, &[]);
-    let mut last_words = LogTail::read(log.lines().collect(), &variables, &[]).last_words();
+    let mut activity = counter.quoted(&inputs);
+    let mut last_words = LogTail::read(log.lines().collect(), &inputs).last_words();
     for words in activity.examples_mut().chain(&mut last_words) {
         assert!(!words.text.contains(" coupons "), "{}", words.text);
     }

@@ -420,14 +420,15 @@ impl Cluster {
     /// node, and the spec defines no check, the check's command is read from the image in the registry.
     pub async fn checkup(&self, task: &str) -> Checkup {
         let mut found = self.docker.health_of(task).await;
-        if let Some(image) = ImageRef::parse(&found.image).ok().filter(|_| found.test.is_empty() && found.last.is_err())
+        if let Some(image) =
+            ImageRef::parse(&found.inputs.image).ok().filter(|_| found.test.is_empty() && found.last.is_err())
             && let Some(digest) = &image.digest
             && let Ok(about) =
                 tokio::time::timeout(ENGINE_LOOKUP_TIMEOUT, self.image_info(&image.by_digest(digest))).await
         {
             found.test = about.known().map_or_default(|about| about.config.health.clone());
         }
-        Checkup::new(&found.test, found.last, &found.variables, &found.command)
+        Checkup::new(&found.test, found.last, &found.inputs)
     }
 
     /// Parses `text` as an image reference, runs `ask` on the registry client, and turns the result into a fact.
@@ -469,11 +470,11 @@ impl Cluster {
     pub async fn tags(&self, text: &str) -> Fact<Arc<Tags>> {
         let listed = self.ask_registry(text, async |registry, image| registry.tags(image).await.map(Arc::new)).await;
         if listed.failed().is_some_and(|why| *why != LookupError::RateLimited)
-            && let Ok(Ok(names)) =
+            && let Ok(Ok(built)) =
                 tokio::time::timeout(ENGINE_LOOKUP_TIMEOUT, Box::pin(self.docker.built_tags(text))).await
-            && !names.is_empty()
+            && !built.names.is_empty()
         {
-            return self.learned(Ok(Arc::new(Tags { names, cut: false, ..Tags::default() })), FactSource::Engine);
+            return self.learned(Ok(Arc::new(built)), FactSource::Engine);
         }
         listed
     }

@@ -8,6 +8,7 @@ use futures_util::future::join_all;
 use pinnace_core::diagnosis::last_words::LogCounter;
 use pinnace_core::diagnosis::running_logs::TASKS;
 use pinnace_core::swarm::Task;
+use pinnace_core::text::TaskInputs;
 use pinnace_core::timeline::activity::{
     Activity, Baseline, BaselineQuery, ComparedTasks, EarlierRun, LogQuery, LogReading, Origin, QueriedTask, Unread,
 };
@@ -77,9 +78,7 @@ impl Cluster {
                 activity.add(part.into_activity(LogCounter::counts));
                 continue;
             }
-            let count = |variables: &[String], command: &[String]| {
-                part.into_activity(|counter| counter.quoted(variables, command))
-            };
+            let count = |inputs: &TaskInputs| part.into_activity(|counter| counter.quoted(inputs));
             activity.add(
                 self.docker
                     .activity_with_examples(task, count)

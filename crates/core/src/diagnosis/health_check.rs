@@ -79,15 +79,20 @@ impl Checkup {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::text::TaskInputs;
 
     #[test]
     fn secret_variables_are_replaced_by_their_names() {
         let words = |text: &str| text.split(' ').map(str::to_owned).collect::<Vec<_>>();
         let last = Ok((1, "AUTH hunter22\n  failed\x1b[2J".to_owned()));
-        let found = Checkup::new(&words("CMD redis-cli -a hunter22 -n 1"), last, &words("PW=hunter22 DB=1"), &[]);
+        let found = Checkup::new(
+            &words("CMD redis-cli -a hunter22 -n 1"),
+            last,
+            &TaskInputs::of_variables(["PW=hunter22", "DB=1"]),
+        );
         assert_eq!(found.command.unwrap(), "redis-cli -a $PW -n 1");
         assert!(found.last.is_ok_and(|last| last.starts_with("exit 1: AUTH $PW failed") && !last.contains('\x1b')));
-        assert_eq!(Checkup::new(&words("NONE"), Err(String::new()), &[], &[]).command, None);
+        assert_eq!(Checkup::new(&words("NONE"), Err(String::new()), &TaskInputs::default()).command, None);
     }
 
     #[test]
@@ -95,7 +100,9 @@ mod tests {
         let words = |text: &str| text.split(' ').map(str::to_owned).collect::<Vec<_>>();
         let test = words("CMD check first second db://u:first@db --token third");
         let last = Ok((1, "third is wrong".to_owned()));
-        let found = Checkup::new(&test, last, &words("URL=db://u:first@db"), &words("--requirepass second"));
+        let inputs =
+            TaskInputs { command: words("--requirepass second"), ..TaskInputs::of_variables(["URL=db://u:first@db"]) };
+        let found = Checkup::new(&test, last, &inputs);
         assert_eq!(found.command.unwrap(), "check *** *** db://u:***@db --token ***");
         assert_eq!(found.last.unwrap(), "exit 1: *** is wrong");
     }

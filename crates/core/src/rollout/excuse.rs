@@ -228,7 +228,7 @@ mod tests {
             let mut task = sample::task("t", &sample::service("web", "app:1"), "n", TaskState::Failed, 1);
             task.exit_code = Some(exit);
             task.error = format!("task: non-zero exit ({exit})").into();
-            let words = LogTail::read(vec![line], &[], &[]).last_words();
+            let words = LogTail::read(vec![line], &crate::text::TaskInputs::default()).last_words();
             assert_eq!(CrashTopic::of(&task, words.as_ref()), expected, "{line}");
         }
     }

@@ -1,6 +1,6 @@
 //! The last run of a task's health check, without secrets.
 
-use crate::text::mask::Mask;
+use crate::text::mask::{Mask, TaskInputs};
 use crate::text::sanitize::{clean, cut};
 
 /// The command and the last result of a task's health check, with secrets masked.
@@ -42,10 +42,9 @@ impl Checkup {
     /// Describes a task's health check, given Docker's `Healthcheck.Test` array and the exit code and output of the
     /// last run.
     ///
-    /// Masks the secrets found in `test`, in the environment `variables` (`NAME=value`) and in the task's own
-    /// `command`.
-    pub fn new(test: &[String], last: Result<(i64, String), String>, variables: &[String], command: &[String]) -> Self {
-        let mut mask = Mask::new(variables, command);
+    /// Masks the secrets found in `test` and in the task's `inputs`.
+    pub fn new(test: &[String], last: Result<(i64, String), String>, inputs: &TaskInputs) -> Self {
+        let mut mask = Mask::new(inputs);
         let test = mask.take_passwords(test);
         let shown = |text: &str| cut(mask.apply(text.trim()), LENGTH);
         let command = test.split_first().filter(|(kind, _)| *kind != "NONE").map(|(_, words)| shown(&words.join(" ")));

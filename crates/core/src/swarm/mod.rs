@@ -91,8 +91,8 @@ use serde::{Deserialize, Serialize};
 pub use spec_difference::{SettingChange, SpecDifference};
 pub use spec_names::{Clustering, CommandSigns, NameList, SpecNames};
 pub use spec_parts::{
-    ComparedSpecs, Fingerprint, MOUNTS, OuterParts, PORTS, PartKey, PartReference, PartsHash, Secrecy, SpecContent,
-    SpecCopy, SpecPart, TEMPLATE, TemplateParts, is_bookkeeping,
+    ComparedSpecs, Fingerprint, MOUNTS, OuterParts, PORTS, PartKey, PartReference, PartsHash, SpecContent, SpecCopy,
+    SpecPart, TEMPLATE, TemplateParts, is_bookkeeping,
 };
 pub(crate) use spec_parts::{PartDifference, part_differences};
 pub use task::{RestartLimit, Task, share_slot};

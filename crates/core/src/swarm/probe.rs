@@ -9,6 +9,7 @@ use serde::{Deserialize, Serialize};
 use crate::swarm::safety_labels::PROBE_LABEL;
 use crate::swarm::{PublishMode, PublishedPort, Service};
 use crate::text::sanitize::clean;
+use crate::text::secrets::without_secrets;
 
 /// The maximum length of a probe's URL, in bytes.
 const LONGEST: usize = 1000;
@@ -45,6 +46,18 @@ impl Probe {
         Some(Self { published: probe.host_port(service).and_then(|port| port.published), ..probe })
     }
 
+    /// Returns the probe with the secrets in its path masked, so that a plan can store it.
+    pub(crate) fn masked(&self) -> Self {
+        Self { path: self.path.as_deref().map(without_secrets), ..self.clone() }
+    }
+
+    /// Returns the probe to send. If this probe is the masked form of the service's label, the label supplies the path.
+    #[must_use]
+    pub fn unmasked(&self, service: &Service) -> Self {
+        let labelled = Self::of_label(service).filter(|labelled| labelled.masked().path == self.path);
+        Self { path: labelled.map_or_else(|| self.path.clone(), |labelled| labelled.path), ..self.clone() }
+    }
+
     /// Returns the service's port entry that publishes the probed port in host mode, if any.
     pub(crate) fn host_port<'a>(&self, service: &'a Service) -> Option<&'a PublishedPort> {
         service.names.ports.iter().find(|port| port.mode == PublishMode::Host && port.leads_to_tcp(self.port))
@@ -71,7 +84,12 @@ impl Probe {
                 if port.is_empty() { "80" } else { port },
             ),
             ("tcp", port) if path.len() <= 1 => (None, port),
-            _ => return Err(format!("`{}` is neither `http://:PORT/PATH` nor `tcp://:PORT`", clean(text))),
+            _ => {
+                return Err(format!(
+                    "`{}` is neither `http://:PORT/PATH` nor `tcp://:PORT`",
+                    without_secrets(&clean(text))
+                ));
+            }
         };
         if path.is_none() && !["", "localhost", "127.0.0.1", "0.0.0.0"].contains(&host) {
             return Err(format!("a probe connects to each task directly: leave out the host `{}`", clean(host)));
@@ -90,7 +108,13 @@ impl fmt::Display for Probe {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
         match &self.path {
             Some(path) => {
-                write!(out, "http://{}:{}{}", clean(self.host.as_deref().unwrap_or_default()), self.port, clean(path))
+                write!(
+                    out,
+                    "http://{}:{}{}",
+                    clean(self.host.as_deref().unwrap_or_default()),
+                    self.port,
+                    without_secrets(&clean(path))
+                )
             }
             None => write!(out, "tcp://:{}", self.port),
         }
@@ -130,6 +154,17 @@ impl ProbeAnswer {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn the_label_supplies_the_token_that_a_plan_lacks() {
+        let mut service = crate::sample::service("shop_api", "r.io/api:1");
+        service.labels.insert(PROBE_LABEL.into(), "http://:80/up?token=s3same".into());
+        let labelled = Probe::of_label(&service).unwrap();
+        assert_eq!(labelled.masked().path.unwrap(), "/up?token=***");
+        assert_eq!(labelled.masked().unmasked(&service), labelled);
+        let chosen = Probe::read("http://:80/other").unwrap().unwrap();
+        assert_eq!(chosen.unmasked(&service), chosen);
+    }
 
     #[test]
     fn a_probe_is_read_or_its_mistake_is_named() {

@@ -14,7 +14,7 @@ use super::SettingChange;
 use super::{Mount, PlacementRules, Port, SpecDifference, UntouchedHash};
 use crate::swarm::secret_reference::SecretKind;
 use crate::text::hash::hex;
-use crate::text::passwords::{may_be_secret, password_of_connection, suggests_secret};
+use crate::text::secrets::Secret;
 
 pub const TEMPLATE: &str = "/TaskTemplate";
 pub const MOUNTS: &str = "/TaskTemplate/ContainerSpec/Mounts";
@@ -57,6 +57,11 @@ impl Fingerprint {
         let digest = Sha256::digest(text.as_bytes());
         Self(std::array::from_fn(|at| digest[at]))
     }
+
+    /// Hashes each of the secrets that is more than a guess.
+    pub fn of_secrets(secrets: &[Secret]) -> Vec<Self> {
+        secrets.iter().filter(|secret| secret.is_certain).map(|secret| Self::of(&secret.text)).collect()
+    }
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -66,28 +71,8 @@ pub struct SpecPart {
     /// The secrets, configs, networks, volumes and plain settings that the part refers to. The references hold nothing
     /// confidential.
     pub references: Vec<PartReference>,
-    pub secrecy: Secrecy,
-}
-
-/// Whether the value of an environment variable may contain a password. The variable's name is checked only when
-/// needed, because that is slower.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Secrecy {
-    None,
-    /// The value is a password if the variable's name suggests so.
-    ByName,
-    /// The value is a URL or connection string that contains the password with this fingerprint.
-    Login(Fingerprint),
-}
-
-impl Secrecy {
-    pub fn of(value: &str) -> Self {
-        match password_of_connection(value) {
-            Some(password) => Self::Login(Fingerprint::of(password)),
-            None if may_be_secret(value) => Self::ByName,
-            None => Self::None,
-        }
-    }
+    /// The fingerprints of the passwords in the part's value.
+    pub passwords: Vec<Fingerprint>,
 }
 
 /// An object or a plain setting that a part of a spec refers to.
@@ -106,13 +91,11 @@ pub enum PartReference {
 }
 
 impl SpecPart {
-    /// Returns a fingerprint that identifies the password or secret in this part; `None` if the part has neither.
-    pub(crate) fn password(&self) -> Option<Fingerprint> {
-        match (self.secrecy, self.references.first()) {
-            (Secrecy::Login(password), _) => Some(password),
-            (Secrecy::ByName, _) if suggests_secret(&self.key.name) => Some(self.fingerprint),
-            (_, Some(PartReference::File { kind: SecretKind::Secret, name, .. })) => Some(Fingerprint::of(name)),
-            _ => None,
+    /// Returns fingerprints that identify the passwords in this part, or the Docker secret that the part refers to.
+    pub(crate) fn secrets(&self) -> Vec<Fingerprint> {
+        match self.references.first() {
+            Some(PartReference::File { kind: SecretKind::Secret, name, .. }) => vec![Fingerprint::of(name)],
+            _ => self.passwords.clone(),
         }
     }
 
@@ -184,6 +167,13 @@ pub struct SpecContent {
     /// The hash of the task template's exact JSON text.
     pub text: UntouchedHash,
     pub outer: OuterParts,
+}
+
+impl SpecContent {
+    /// Returns the parts of the task template together with those outside it.
+    pub(crate) fn all_parts(&self) -> Vec<SpecPart> {
+        [&self.template.parts[..], &self.outer.parts].concat()
+    }
 }
 
 /// A service's current spec and Docker's previous spec, both split into parts.

@@ -7,9 +7,7 @@ mod in_text;
 
 use std::sync::LazyLock;
 
-pub(crate) use in_text::{
-    is_plain, is_secret_name, keys_in, may_be_secret, password_of_connection, passwords_in_line, suggests_secret,
-};
+pub(crate) use in_text::{is_plain, may_be_secret, passwords_in_line, suggests_secret};
 use regex::{Captures, Regex};
 
 pub(crate) const MASK: &str = "***";
@@ -28,11 +26,13 @@ const CLIENTS: [(&[&str], &str); 6] = [
 const NAME: &str = r"[[:word:].-]*(?i-u:pass|passwd|password|passphrase|pwd?|secret|token|auth|authorization|bearer|key|cookie|credentials?)";
 
 /// Regular expressions for credentials that can appear in any text. The first capture group is the password.
-const LOGINS: [&str; 4] = [
+const LOGINS: [&str; 5] = [
     r"://[^\s:/]*:(\S+)@",
     r"(?:https?|rediss?|nats)://([^\s:/@]+)@",
     // Credentials before an address without a scheme, as Go's MySQL driver writes them.
     r"[[:word:]]:([^\s/]\S*)@(?:(?:tcp[46]?|unix)\(|[[:word:].-]+:[0-9]+(?-u:\b))",
+    // A hashed password, as in an `htpasswd` file.
+    r"(\$(?:apr1|2[aby]|[156])\$[[:alnum:]./$]{12,})",
     // A JSON web token.
     r"(?-u:\b)(eyJ[[:word:]-]+\.[[:word:]-]+\.[[:word:]-]*)",
 ];
@@ -96,10 +96,12 @@ pub fn without_logins(text: &str) -> String {
 
 /// Returns the words of a command or health check with each password replaced by `***`.
 pub fn without_passwords(words: &[String]) -> Vec<String> {
-    replace_passwords(words, &mut |_| MASK.to_owned())
+    replace_passwords(words, &mut |_, _| MASK.to_owned())
 }
 
-pub(crate) fn replace_passwords(words: &[String], replace: &mut dyn FnMut(&str) -> String) -> Vec<String> {
+/// Replaces each password in a command with the result of `replace`. The function's second argument is true for a mere
+/// guess: the word after an option that takes a password only in some programs.
+pub(crate) fn replace_passwords(words: &[String], replace: &mut dyn FnMut(&str, bool) -> String) -> Vec<String> {
     // Most images have no health check, so avoid compiling the patterns for them.
     if words.is_empty() {
         return Vec::new();
@@ -111,7 +113,7 @@ pub(crate) fn replace_passwords(words: &[String], replace: &mut dyn FnMut(&str) 
 
 struct CommandReader<'a> {
     patterns: &'static CommandPatterns,
-    replace: &'a mut dyn FnMut(&str) -> String,
+    replace: &'a mut dyn FnMut(&str, bool) -> String,
     /// The two words before the current word, the earlier one first.
     before: [String; 2],
     /// The short password options, such as `-p`, of the client programs seen so far in the command.
@@ -140,8 +142,10 @@ impl CommandReader<'_> {
             || ["authenticate_user", "AUTH"].contains(&earlier.as_str());
         let is_script = last == "CMD-SHELL"
             || (bare.contains(' ') && (short_option == Some('c') || last == "CMD" || bare.starts_with("$(")));
-        let shown = if is_likely || (is_announced && !bare.starts_with("--")) || depth > DEEPEST {
+        let shown = if is_announced && !bare.starts_with("--") {
             self.hide(bare)
+        } else if is_likely || depth > DEEPEST {
+            self.replace_in(bare, true)
         } else if is_script {
             patterns.word.replace_all(bare, |found: &Captures<'_>| self.word(&found[0], depth + 1)).into_owned()
         } else if let Some(option) = self.options.iter().copied().find(|option| bare.starts_with(option)) {
@@ -173,11 +177,15 @@ impl CommandReader<'_> {
     }
 
     fn hide(&mut self, text: &str) -> String {
+        self.replace_in(text, false)
+    }
+
+    fn replace_in(&mut self, text: &str, is_guess: bool) -> String {
         let password = text.trim_matches(['"', '\'', '\\']);
-        if password.is_empty() || self.patterns.reference.is_match(password) {
+        if password.is_empty() || password == MASK || self.patterns.reference.is_match(password) {
             return text.to_owned();
         }
-        text.replacen(password, &(self.replace)(password), 1)
+        text.replacen(password, &(self.replace)(password, is_guess), 1)
     }
 }
 

@@ -2,7 +2,7 @@
 //! which build that name refers to.
 
 use pinnace_core::history::rebuilt::is_bound_to;
-use pinnace_core::image::registry::{Build, LocalImage, LocalOrigin, RunningBuild};
+use pinnace_core::image::registry::{Build, LocalImage, LocalOrigin, RunningBuild, Tags};
 use pinnace_core::plan::Rebuilt;
 use pinnace_core::reference::{Digest, ImageRef};
 use pinnace_core::swarm::Service;
@@ -60,8 +60,8 @@ impl Docker {
     }
 
     /// Lists the tags of `repository` whose images may have been built on the connected node, with the newest last.
-    pub(crate) async fn built_tags(&self, repository: &str) -> Result<Vec<String>, DockerError> {
-        let Ok(wanted) = ImageRef::parse(repository) else { return Ok(Vec::new()) };
+    pub(crate) async fn built_tags(&self, repository: &str) -> Result<Tags, DockerError> {
+        let Ok(wanted) = ImageRef::parse(repository) else { return Ok(Tags::default()) };
         let query = filters(&[("reference", &[repository])]);
         let mut images: Vec<Value> = self.get("reading the images", &format!("/images/json?{query}")).await?;
         images.sort_by_key(|image| image["Created"].as_i64());
@@ -78,7 +78,7 @@ impl Docker {
                 tags.extend(names.filter(|name| name.same_repository(&wanted)).filter_map(|name| name.tag));
             }
         }
-        Ok(tags)
+        Ok(Tags { names: tags, cut: images.len() > MOST, ..Tags::default() })
     }
 
     /// Identifies the image that a task's container was created from. The result is empty if the container is not on

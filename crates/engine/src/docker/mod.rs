@@ -80,6 +80,7 @@ mod stay_update;
 mod stored_form;
 mod task_addresses;
 mod task_health;
+mod task_inputs;
 mod task_postmortem;
 mod tls;
 mod usage;

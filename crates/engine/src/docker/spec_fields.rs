@@ -179,6 +179,11 @@ fn is_same(one: Option<&Value>, other: Option<&Value>) -> bool {
     }
 }
 
+/// Reads a list of strings, such as a command. Anything else gives an empty list.
+pub(super) fn words(list: &Value) -> Vec<String> {
+    serde::Deserialize::deserialize(list).unwrap_or_default()
+}
+
 pub(super) fn is_empty(value: Option<&Value>) -> bool {
     match value {
         None | Some(Value::Null) => true,

@@ -7,14 +7,13 @@
 use std::collections::BTreeMap;
 
 use pinnace_core::swarm::secret_reference::SecretKind;
-use pinnace_core::swarm::{
-    Fingerprint, MOUNTS, PORTS, PartKey, PartReference, Secrecy, SpecPart, TEMPLATE, is_bookkeeping,
-};
+use pinnace_core::swarm::{Fingerprint, MOUNTS, PORTS, PartKey, PartReference, SpecPart, TEMPLATE, is_bookkeeping};
 use pinnace_core::text::sanitize::clean;
+use pinnace_core::text::secrets::{self, Secret};
 use serde_json::{Map, Value};
 
 use super::shown_settings;
-use super::spec_fields::{DEEP, entries, is_empty};
+use super::spec_fields::{DEEP, entries, is_empty, words};
 
 pub(super) const LABELS: &str = "/Labels";
 pub(super) const CONTAINER_LABELS: &str = "/TaskTemplate/ContainerSpec/Labels";
@@ -22,6 +21,10 @@ pub(super) const ENVIRONMENT: &str = "/TaskTemplate/ContainerSpec/Env";
 pub(super) const SECRETS: &str = "/TaskTemplate/ContainerSpec/Secrets";
 pub(super) const CONFIGS: &str = "/TaskTemplate/ContainerSpec/Configs";
 pub(super) const NETWORKS: &str = "/TaskTemplate/Networks";
+const COMMAND: &str = "/TaskTemplate/ContainerSpec/Command";
+const ARGUMENTS: &str = "/TaskTemplate/ContainerSpec/Args";
+const HEALTH_CHECK: &str = "/TaskTemplate/ContainerSpec/Healthcheck";
+const LOG_DRIVER: &str = "/TaskTemplate/LogDriver";
 
 /// Splits a task template into parts, sorted by key. The editable fields must already have been removed.
 pub(super) fn of_template(template: &Value) -> Vec<SpecPart> {
@@ -49,11 +52,8 @@ fn add_parts(value: &Value, path: &str, parts: &mut Vec<SpecPart>) {
         let fingerprint =
             Fingerprint::of(&values.iter().map(|value| without_zero_fields(value)).collect::<Value>().to_string());
         let references = values.iter().flat_map(|value| references(path, value)).collect();
-        let secrecy = match values.last().and_then(|entry| entry.as_str()?.split_once('=')) {
-            Some((_, value)) if path == ENVIRONMENT => Secrecy::of(value),
-            _ => Secrecy::None,
-        };
-        parts.push(SpecPart { key: PartKey { path: path.to_owned(), name }, fingerprint, references, secrecy });
+        let passwords = values.last().map_or_default(|value| Fingerprint::of_secrets(&secrets_of(path, &name, value)));
+        parts.push(SpecPart { key: PartKey { path: path.to_owned(), name }, fingerprint, references, passwords });
     };
     if let Some(named) = named_entries(path, value) {
         for (name, values) in named {
@@ -65,6 +65,23 @@ fn add_parts(value: &Value, path: &str, parts: &mut Vec<SpecPart>) {
         }
     } else if !is_zero(value) {
         add(String::new(), &[value]);
+    }
+}
+
+/// Finds the secrets in the value of the part `name` at `path`.
+fn secrets_of(path: &str, name: &str, value: &Value) -> Vec<Secret> {
+    let in_options = |options: &Value| {
+        let options = options.as_object().into_iter().flatten();
+        options.flat_map(|(name, value)| secrets::in_label(name, value.as_str().unwrap_or_default())).collect()
+    };
+    let text = value.as_str().unwrap_or_default();
+    match path {
+        ENVIRONMENT => text.split_once('=').map_or_default(|(name, value)| secrets::in_variable(name, value)),
+        LABELS | CONTAINER_LABELS => secrets::in_label(name, text),
+        COMMAND | ARGUMENTS => secrets::in_command(&words(value)),
+        HEALTH_CHECK => secrets::in_command(&words(&value["Test"])),
+        LOG_DRIVER => in_options(&value["Options"]),
+        _ => Vec::new(),
     }
 }
 

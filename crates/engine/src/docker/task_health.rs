@@ -1,25 +1,19 @@
 //! Reads a task's health check and its last result, from the task's spec and its container.
 
-use serde::Deserialize as _;
+use pinnace_core::text::TaskInputs;
 use serde_json::Value;
 
 use super::client::{Docker, encoded};
+use super::spec_fields::words;
 
 /// A task's health check and its last result. This includes the values of environment variables, so it must not be
 /// logged or stored.
 pub(crate) struct TaskHealth {
-    pub image: String,
     /// The health check in Docker's `Test` format, such as `["CMD", "curl", "localhost"]`. Empty if no check is known.
     pub test: Vec<String>,
     /// The exit code and output of the health check's last run, or the reason why they are unknown.
     pub last: Result<(i64, String), String>,
-    pub variables: Vec<String>,
-    /// The command and arguments of the task itself, not of its health check.
-    pub command: Vec<String>,
-}
-
-pub(super) fn words(list: &Value) -> Vec<String> {
-    Vec::deserialize(list).unwrap_or_default()
+    pub inputs: TaskInputs,
 }
 
 impl Docker {
@@ -38,14 +32,7 @@ impl Docker {
             let run = run.ok_or_else(|| "the health check has not run yet".to_owned())?;
             Ok((run["ExitCode"].as_i64().unwrap_or(-1), run["Output"].as_str().unwrap_or_default().to_owned()))
         });
-        let image = spec["Image"].as_str().unwrap_or_default().to_owned();
-        TaskHealth {
-            image,
-            test,
-            last,
-            variables: self.variables_to_mask(spec),
-            command: [words(&spec["Command"]), words(&spec["Args"])].concat(),
-        }
+        TaskHealth { test, last, inputs: self.inputs_of(spec) }
     }
 
     /// Inspects a task's container on the connected engine. If that fails and `node_host` is set, tries the engine of

@@ -3,25 +3,20 @@
 
 use std::collections::BTreeMap;
 
-use base64::Engine as _;
-use base64::engine::general_purpose::STANDARD;
 use pinnace_core::diagnosis::last_words::{LogTail, PatroniLog};
-use pinnace_core::plan::Resource;
 use pinnace_core::swarm::databases::patroni::ServerStarts;
 use pinnace_core::swarm::id::NodeId;
 use pinnace_core::swarm::logs::{LogEntry, LogOrigin};
 use pinnace_core::swarm::postmortem::{Postmortem, StaleVolume};
 use pinnace_core::swarm::reason::Reason;
+use pinnace_core::text::TaskInputs;
 use pinnace_core::text::sanitize::clean;
 use pinnace_core::timeline::activity::Activity;
 use serde::Deserialize as _;
 use serde_json::Value;
 
-use super::ServiceRevision;
 use super::client::{Docker, encoded};
 use super::error::DockerError;
-use super::task_health::words;
-use pinnace_core::text::masked_lines;
 
 /// How many log lines to read in the first and the second attempt. The second attempt is for a long stack trace, as Go
 /// programs print, or for finding the first error.
@@ -53,10 +48,10 @@ impl Docker {
         // A program that shuts down cleanly after a failed health check exits without an error.
         let may_be_unhealthy = Reason::of(status["Err"].as_str().unwrap_or_default()) == Reason::Unhealthy
             || status["Message"] == "starting";
-        let to_mask = self.to_mask(spec);
+        let inputs = self.inputs_of(spec);
         for lines in container.into_iter().flat_map(|_| LINES) {
             let read = log(lines).await.map_err(|fault| fault.why());
-            match read.and_then(|log| add_log(&mut found, &log, lines, &to_mask, may_be_unhealthy)) {
+            match read.and_then(|log| add_log(&mut found, &log, lines, &inputs, may_be_unhealthy)) {
                 Ok(true) => continue,
                 Err(why) if found.output.is_empty() => found.last_words = Err(why),
                 Ok(false) | Err(_) => {}
@@ -79,15 +74,14 @@ impl Docker {
     }
 
     /// Builds a running task's log activity with example error messages, and resolves the IP addresses in them. `count`
-    /// receives the task's environment variables and command, so that it can mask their values.
+    /// receives the task's inputs, so that it can mask their secrets.
     pub(crate) async fn activity_with_examples(
         &self,
         id: &str,
-        count: impl FnOnce(&[String], &[String]) -> Activity,
+        count: impl FnOnce(&TaskInputs) -> Activity,
     ) -> Result<Activity, DockerError> {
         let task = self.get::<Value>("reading a task", &format!("/tasks/{}", encoded(id))).await?;
-        let (variables, command) = self.to_mask(&task["Spec"]["ContainerSpec"]);
-        let mut activity = count(&variables, &command);
+        let mut activity = count(&self.inputs_of(&task["Spec"]["ContainerSpec"]));
         self.find_owners(&task, activity.examples_mut().collect()).await;
         Ok(activity)
     }
@@ -132,40 +126,13 @@ fn tried_others(error: &str, options: &BTreeMap<String, String>) -> bool {
             || server.is_some_and(|server| !error.contains(server)))
 }
 
-impl Docker {
-    /// Masks a service's secrets in log lines.
-    pub(crate) fn masked(&self, service: &ServiceRevision, lines: &[String]) -> Vec<String> {
-        let (variables, command) = self.to_mask(&service.spec["TaskTemplate"]["ContainerSpec"]);
-        masked_lines(lines, &variables, &command)
-    }
-
-    /// Returns the variables and the command words of a container spec, including the health check. A log may repeat
-    /// secrets from either.
-    fn to_mask(&self, spec: &Value) -> (Vec<String>, Vec<String>) {
-        let command = [words(&spec["Command"]), words(&spec["Args"]), words(&spec["Healthcheck"]["Test"])].concat();
-        (self.variables_to_mask(spec), command)
-    }
-
-    /// Returns a container spec's environment variables. During a deploy, the stack's secret files follow as values of a
-    /// variable `SECRET`, both as text and in base64.
-    pub(super) fn variables_to_mask(&self, spec: &Value) -> Vec<String> {
-        let mut variables = words(&spec["Env"]);
-        for (_, secret) in self.held().resources.iter().filter(|((kind, _), _)| *kind == Resource::Secret) {
-            let encoded = secret["Data"].as_str().unwrap_or_default();
-            let content = STANDARD.decode(encoded).unwrap_or_default();
-            variables.extend([String::from_utf8_lossy(&content).trim(), encoded].map(|text| format!("SECRET={text}")));
-        }
-        variables
-    }
-}
-
 /// Analyzes `log`, the last `asked` lines of a task, and stores the results in `found`. Returns true if earlier lines
 /// should be read too.
 fn add_log(
     found: &mut Postmortem,
     log: &[LogEntry],
     asked: u32,
-    (variables, command): &(Vec<String>, Vec<String>),
+    inputs: &TaskInputs,
     wants_first_error: bool,
 ) -> Result<bool, String> {
     let own: Vec<&LogEntry> = log.iter().filter(|line| line.origin != LogOrigin::Engine).collect();
@@ -177,7 +144,7 @@ fn add_log(
     found.starts = patroni.as_ref().map_or_default(|patroni| patroni.starts);
     let is_cut = log.len() >= asked as usize;
     found.starts.may_have_served |= is_cut;
-    let tail = LogTail::read(own.iter().map(|line| line.text.as_str()).collect(), variables, command);
+    let tail = LogTail::read(own.iter().map(|line| line.text.as_str()).collect(), inputs);
     found.output = tail.output(&own);
     found.last_words = Ok(tail.last_words());
     found.first_error = wants_first_error.then(|| tail.first_error()).flatten();

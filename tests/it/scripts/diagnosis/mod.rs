@@ -6,5 +6,6 @@ mod first_screen;
 mod handover;
 pub(crate) mod logs;
 mod placement;
+mod secrets;
 mod trouble;
 mod wording;

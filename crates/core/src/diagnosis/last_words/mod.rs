@@ -33,7 +33,7 @@ use line::{Line, Relevance};
 use crate::swarm::host_names::{HostName, host_words, variable_words};
 use crate::swarm::logs::LogEntry;
 use crate::swarm::postmortem::{LastWords, OutputLine, Topic};
-use crate::text::mask::Mask;
+use crate::text::mask::{Mask, TaskInputs};
 use crate::text::sanitize::without_middle;
 
 pub use counter::LogCounter;
@@ -57,10 +57,9 @@ pub struct LogTail<'a> {
 }
 
 impl<'a> LogTail<'a> {
-    /// Parses the last lines of a task's log. The task's environment `variables` (`NAME=value`) and `command` are used
-    /// to mask secrets and to recognize hosts.
-    pub fn read(raw: Vec<&'a str>, variables: &'a [String], command: &'a [String]) -> Self {
-        let quoter = Quoter::new(raw.iter().rev().take(SEARCHED).copied(), variables, command);
+    /// Parses the last lines of a task's log. The task's `inputs` are used to mask secrets and to recognize hosts.
+    pub fn read(raw: Vec<&'a str>, inputs: &'a TaskInputs) -> Self {
+        let quoter = Quoter::new(raw.iter().rev().take(SEARCHED).copied(), inputs);
         Self { lines: line::read(&raw), raw, quoter }
     }
 
@@ -119,18 +118,17 @@ impl<'a> LogTail<'a> {
 
 /// Masks a task's secrets in its log lines, so that the lines can be quoted.
 struct Quoter<'a> {
-    variables: &'a [String],
-    command: &'a [String],
+    inputs: &'a TaskInputs,
     mask: Mask,
 }
 
 impl<'a> Quoter<'a> {
     /// Creates a quoter that also searches `lines` for secrets. A value that is recognizable as a secret in one line is
     /// then masked in every line.
-    fn new<'b>(lines: impl Iterator<Item = &'b str>, variables: &'a [String], command: &'a [String]) -> Self {
-        let mut mask = Mask::new(variables, command);
+    fn new<'b>(lines: impl Iterator<Item = &'b str>, inputs: &'a TaskInputs) -> Self {
+        let mut mask = Mask::new(inputs);
         lines.for_each(|line| mask.learn(line));
-        Self { variables, command, mask }
+        Self { inputs, mask }
     }
 
     fn masked(&self, line: &str) -> String {
@@ -157,14 +155,14 @@ impl<'a> Quoter<'a> {
         };
         let words: Vec<&str> = host_words(error).map(|word| word.text).collect();
         let mut variables = Vec::new();
-        for entry in self.variables {
+        for entry in &self.inputs.variables {
             let (name, value) = entry.split_once('=').unwrap_or((entry, ""));
             let has_host = variable_words(entry).any(|word| word.is_address && words.contains(&word.text));
             if has_host || words.contains(&name) || (value.len() > 3 && error.contains(value)) {
                 variables.push(name.to_owned());
             }
         }
-        let addresses = topic::addresses(error, topic, self.variables, self.command);
+        let addresses = topic::addresses(error, topic, &self.inputs.variables, &self.inputs.command);
         LastWords {
             text: self.masked(&headline),
             message: without_middle(message::of(&self.mask.apply(&headline)).to_owned(), LENGTH),
@@ -198,15 +196,14 @@ mod tests {
     }
 
     fn last_words(log: &str, variables: &[&str]) -> LastWords {
-        let variables: Vec<String> = variables.iter().map(ToString::to_string).collect();
-        LogTail::read(log.lines().collect(), &variables, &[]).last_words().unwrap()
+        LogTail::read(log.lines().collect(), &TaskInputs::of_variables(variables.iter().copied())).last_words().unwrap()
     }
 
     #[test]
     fn the_last_output_is_masked_and_short() {
         let lines = ["  using hunter22 at pg://u:from-a-file@db/x"; 20];
-        let (entries, variables) = (entries(&lines), ["PW=hunter22".to_owned()]);
-        let output = LogTail::read(lines.to_vec(), &variables, &[]).output(&Vec::from_iter(&entries));
+        let (entries, inputs) = (entries(&lines), TaskInputs::of_variables(["PW=hunter22"]));
+        let output = LogTail::read(lines.to_vec(), &inputs).output(&Vec::from_iter(&entries));
         assert_eq!(
             output.iter().map(|line| &line.text).collect::<Vec<_>>(),
             ["  using $PW at pg://u:***@db/x"; OUTPUT]
@@ -268,7 +265,7 @@ mod tests {
         ] {
             assert_eq!(last_words(log, &[]).excerpt.join("|"), expected);
         }
-        assert_eq!(LogTail::read(vec!["", " "], &[], &[]).last_words(), None);
+        assert_eq!(LogTail::read(vec!["", " "], &TaskInputs::default()).last_words(), None);
     }
 
     #[test]
@@ -277,7 +274,9 @@ mod tests {
         let log = format!(
             "INFO starting\nSEVERE no listener\n\tjava.lang.NoClassDefFoundError: a/B\n{checks}ERROR interrupted"
         );
-        let first = |log: &str| LogTail::read(log.lines().collect(), &[], &[]).first_error().map(|words| words.text);
+        let first = |log: &str| {
+            LogTail::read(log.lines().collect(), &TaskInputs::default()).first_error().map(|words| words.text)
+        };
         assert_eq!(first(&log).as_deref(), Some("java.lang.NoClassDefFoundError: a/B"));
         assert_eq!(first("INFO starting\ncannot find a favicon"), None);
     }
@@ -304,7 +303,8 @@ mod tests {
         ] {
             let log = format!("ready\nERROR cache refused the connection\n{}", [frame; 300].join("\n"));
             let lines: Vec<&str> = log.lines().collect();
-            let (entries, tail) = (entries(&lines), LogTail::read(lines.clone(), &[], &[]));
+            let inputs = TaskInputs::default();
+            let (entries, tail) = (entries(&lines), LogTail::read(lines.clone(), &inputs));
             assert_eq!(tail.last_words().unwrap().text, lines[1], "{frame}");
             assert_eq!(tail.output(&Vec::from_iter(&entries))[0].text, lines[1], "{frame}");
         }

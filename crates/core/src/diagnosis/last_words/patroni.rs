@@ -79,7 +79,7 @@ mod tests {
         let log = read(&captured.lines().collect::<Vec<_>>()).unwrap();
         let lines: Vec<&str> = log.lines.iter().map(|entry| entry.text.as_str()).collect();
         assert_eq!((log.starts.failed(), lines.len()), (2, 2), "{lines:#?}");
-        let words = LogTail::read(lines, &[], &[]).last_words().unwrap();
+        let words = LogTail::read(lines, &crate::text::TaskInputs::default()).last_words().unwrap();
         assert!(words.text.contains("FATAL: could not load library"), "{}", words.text);
     }
 }

@@ -4,7 +4,7 @@
 use crate::diagnosis::cause::breaks_others;
 use crate::finding::{Code, Finding, Severity};
 use crate::history::RollbackTarget;
-use crate::history::passed;
+use crate::history::{field_word, passed};
 use crate::planner::{Inputs, about};
 use crate::swarm::{Service, SpecPart, part_differences};
 use crate::text::clean;
@@ -21,11 +21,8 @@ pub(crate) fn check(
     target: &[SpecPart],
 ) -> Option<Finding> {
     let world = input.world;
-    let released: Vec<&[SpecPart]> = world
-        .releases(input.group)
-        .passed(&service.name)
-        .map(|(_, stored)| &stored.spec.content.template.parts[..])
-        .collect();
+    let released: Vec<Vec<SpecPart>> =
+        world.releases(input.group).passed(&service.name).map(|(_, stored)| stored.spec.content.all_parts()).collect();
     let mut old = released.first().map_or_default(|last| replaced(last, target));
     // A password that appears in no release is newer than all releases, so no release replaced it.
     old.retain(|part| released.iter().any(|parts| parts.contains(part)));
@@ -40,19 +37,20 @@ pub(crate) fn check(
     if !is_failed_deploy || way.is_some_and(skips_deploy) {
         old.extend(replaced(present, target));
     }
-    old.retain(|part| present.iter().all(|now| now.key != part.key || now.password() != part.password()));
+    old.retain(|part| present.iter().all(|now| now.key != part.key || has_other_secret(part, now)));
     old.sort_by_key(|part| &part.key);
     old.dedup();
     if old.is_empty() {
         return None;
     }
 
-    let names: Vec<&str> = old.iter().map(|part| part.referred_name().unwrap_or(&part.key.name)).collect();
+    let names: Vec<&str> = old.iter().map(|part| part.referred_name().unwrap_or_else(|| name_of(part))).collect();
     let message =
         format!("this plan restores an old password or secret that a successful deploy replaced: {}", names.join(", "));
     // A replacement secret may have a different name, so the hint excludes all secrets.
-    let mut choices: Vec<&str> =
-        old.iter().map(|part| if is_secret(part) { "secrets" } else { &part.key.name }).collect();
+    let choice =
+        |part: &&SpecPart| if is_secret(part) { "secrets".to_owned() } else { name_of(part).replace(' ', "-") };
+    let mut choices: Vec<String> = old.iter().map(choice).collect();
     choices.dedup();
     let without = Flag::Without(choices.join(","));
     let how = match input.proposal.and_then(|proposal| proposal.release.as_ref()) {
@@ -68,7 +66,18 @@ pub(crate) fn check(
 }
 
 fn is_secret(part: &SpecPart) -> bool {
-    part.referred_name().is_some() && part.password().is_some()
+    part.referred_name().is_some() && !part.secrets().is_empty()
+}
+
+/// Returns the name of the variable or label, or else a word for the whole field, such as `arguments`.
+fn name_of(part: &SpecPart) -> &str {
+    if part.key.name.is_empty() { field_word(&part.key.path) } else { &part.key.name }
+}
+
+/// True if `part` holds a password or secret that `other` lacks.
+fn has_other_secret(part: &SpecPart, other: &SpecPart) -> bool {
+    let others = other.secrets();
+    part.secrets().iter().any(|secret| !others.contains(secret))
 }
 
 /// Returns the passwords and secrets in `earlier` that have a different value in `later`. A Docker secret is usually
@@ -78,9 +87,9 @@ fn replaced<'a>(later: &'a [SpecPart], earlier: &'a [SpecPart]) -> Vec<&'a SpecP
     let has_new_secret = differences.iter().any(|part| part.from.is_none() && part.to.is_some_and(is_secret));
     let mut found = Vec::new();
     for difference in differences {
-        let Some(old) = difference.from.filter(|old| old.password().is_some()) else { continue };
-        let is_replaced = match difference.to.and_then(SpecPart::password) {
-            Some(new) => Some(new) != old.password(),
+        let Some(old) = difference.from else { continue };
+        let is_replaced = match difference.to {
+            Some(new) => has_other_secret(old, new) && has_other_secret(new, old),
             None => has_new_secret && is_secret(old),
         };
         if is_replaced {
@@ -93,7 +102,8 @@ fn replaced<'a>(later: &'a [SpecPart], earlier: &'a [SpecPart]) -> Vec<&'a SpecP
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::swarm::{Fingerprint, PartKey, Secrecy};
+    use crate::swarm::{Fingerprint, PartKey};
+    use crate::text::secrets::in_variable;
 
     #[test]
     fn only_another_password_replaces_one() {
@@ -109,6 +119,9 @@ mod tests {
             ("DB_PASSWORD", "winter", "", false),
             ("DB_PASSWORD_FILE", "/run/a", "/run/b", false),
             ("TOKEN_TTL", "60", "3600", false),
+            ("HOOK", "https://ci/run?token=winter", "https://ci/run?token=summer", true),
+            ("OPTIONS", "--password winter", "--password winter --token summer", false),
+            ("SECRET_DSN", "pg://app:winter@db/shop", "pg://app:winter@other/shop", false),
             ("GIT_SHA", "1360f43", "7056e5c", false),
         ] {
             let [earlier, later] = [earlier, later].map(|value| {
@@ -117,7 +130,7 @@ mod tests {
                     key,
                     fingerprint: Fingerprint::of(value),
                     references: Vec::new(),
-                    secrecy: Secrecy::of(value),
+                    passwords: Fingerprint::of_secrets(&in_variable(name, value)),
                 }]
             });
             assert_eq!(replaced(&later, &earlier).len(), usize::from(expected), "{name}");

@@ -9,6 +9,7 @@ use std::sync::LazyLock;
 use regex::Regex;
 
 use super::{CLIENTS, LOGINS, NAME, replace_passwords};
+use crate::text::keys::keys_in;
 
 /// Names of secrets that are also ordinary words in error messages, as in `invalid token: expired`. A plain word after
 /// such a name is less likely to be a secret.
@@ -45,11 +46,6 @@ struct TextPatterns {
     option: Regex,
     scheme: Regex,
     logins: Vec<Regex>,
-    secret_name: Regex,
-    about_secret: Regex,
-    word: Regex,
-    /// Matches the prefixes that providers put on their API keys, such as `ghp_`.
-    marked_key: Regex,
 }
 
 static PATTERNS: LazyLock<Option<TextPatterns>> = LazyLock::new(|| {
@@ -60,16 +56,6 @@ static PATTERNS: LazyLock<Option<TextPatterns>> = LazyLock::new(|| {
         option: Regex::new(&format!(r"(?:^|\s)--{NAME} +([^\s-]\S*)")).ok()?,
         scheme: Regex::new(r"(?:Bearer|Basic|AUTH) +([[:word:]+/=.-]{6,})").ok()?,
         logins: LOGINS.iter().map(|login| Regex::new(login).ok()).collect::<Option<_>>()?,
-        secret_name: Regex::new(&format!(
-            r"^{NAME}$|(?i-u:password|passwd|secret|token|private|credential|salt|api_?key)"
-        ))
-        .ok()?,
-        about_secret: Regex::new(&format!(r"(?i-u)[_.-](?:{ABOUT_SECRET})$")).ok()?,
-        word: Regex::new(r"[[:word:]+-]{20,}=*").ok()?,
-        marked_key: Regex::new(
-            r"^(?:[sr]k_(?:live|test)_|sk-|whsec_|gh[pousr]_|github_pat_|glpat-|xox[abprs]-|AKIA|AIza)",
-        )
-        .ok()?,
     })
 });
 
@@ -94,48 +80,18 @@ fn is_no_secret(value: &str) -> bool {
         || NO_VALUE.contains(&&*value.to_lowercase())
 }
 
-/// True if an environment variable's name suggests a secret, and its value could be a secret.
-pub(crate) fn is_secret_name(name: &str, value: &str) -> bool {
-    suggests_secret(name) && may_be_secret(value)
-}
-
+/// True if a variable or label with this name holds a secret.
 pub(crate) fn suggests_secret(name: &str) -> bool {
-    PATTERNS
-        .as_ref()
-        .is_none_or(|patterns| patterns.secret_name.is_match(name) && !patterns.about_secret.is_match(name))
+    static NAMES: LazyLock<Option<(Regex, Regex)>> = LazyLock::new(|| {
+        let secret = format!(r"^{NAME}$|(?i-u:password|passwd|secret|token|private|credential|salt|api_?key)");
+        Regex::new(&secret).ok().zip(Regex::new(&format!(r"(?i-u)[_.-](?:{ABOUT_SECRET})$")).ok())
+    });
+    NAMES.as_ref().is_none_or(|(secret, about_secret)| secret.is_match(name) && !about_secret.is_match(name))
 }
 
 pub(crate) fn may_be_secret(value: &str) -> bool {
     let is_number = value.len() <= 5 && value.parse::<u32>().is_ok();
     !is_no_secret(value) && !is_number
-}
-
-/// Returns the password in a connection string such as `scheme://user:password@host` or `host=db password=…`. This runs
-/// before the first service list is shown, so it avoids compiling regular expressions.
-pub(crate) fn password_of_connection(value: &str) -> Option<&str> {
-    const FIELD: &str = "password=";
-    if let Some(at) = value.to_ascii_lowercase().find(FIELD) {
-        return value[at + FIELD.len()..].split([';', '&', ' ']).next();
-    }
-    let (login, _) = value.split_once("://")?.1.split('/').next()?.rsplit_once('@')?;
-    Some(login.split_once(':')?.1)
-}
-
-/// Finds the words in `text` that look like API keys. Such a word has a known prefix, or switches between digits, upper
-/// case and lower case as often as random text does.
-pub(crate) fn keys_in(text: &str) -> impl Iterator<Item = Range<usize>> {
-    let is_random = |word: &str| {
-        let classes: Vec<_> = word.chars().map(|c| (c.is_ascii_digit(), c.is_ascii_uppercase())).collect();
-        let changes = classes.windows(2).filter(|pair| pair[0] != pair[1]).count();
-        let has_all = [(true, false), (false, true)].iter().all(|class| classes.contains(class));
-        has_all && word.contains(char::is_lowercase) && 20 * changes >= 9 * word.len()
-    };
-    PATTERNS.iter().flat_map(move |patterns| {
-        let words = patterns.word.find_iter(text);
-        words
-            .filter(move |word| is_random(word.as_str()) || patterns.marked_key.is_match(word.as_str()))
-            .map(|word| word.range())
-    })
 }
 
 /// True if the value in `name: value` is the reason for an error or the name of a missing secret, and so should stay
@@ -179,7 +135,7 @@ pub(crate) fn passwords_in_line(line: &str) -> Vec<Range<usize>> {
     }
     // A shell trace logs the command lines of clients, which may include short password options.
     if CLIENTS.iter().flat_map(|(names, _)| *names).any(|name| line.contains(name)) && line.contains(" -") {
-        replace_passwords(&line.split(' ').map(str::to_owned).collect::<Vec<_>>(), &mut |password| {
+        replace_passwords(&line.split(' ').map(str::to_owned).collect::<Vec<_>>(), &mut |password, _| {
             places.extend(line.find(password).filter(|_| !is_plain(password)).map(|at| at..at + password.len()));
             String::new()
         });

@@ -19,6 +19,7 @@ use pinnace_core::swarm::{
     EditableFields, PublishedPort, Resources, RestartLimit, Task, TaskState, TemplateParts, UntouchedHash,
 };
 use pinnace_core::text::sanitize::clean;
+use pinnace_core::text::secrets::without_secrets;
 use pinnace_core::time::SwarmTime;
 
 /// Deserializes an optional field. Null or a value of the wrong type gives `None` instead of an error.
@@ -270,7 +271,7 @@ impl<'a> TaskDecoder<'a> {
     /// Returns a task's status message or error, sanitized. Tasks with the same text share one allocation.
     fn shared(&mut self, member: LenientMember<'a>) -> ArcStr {
         let Some(raw) = member.0 else { return ArcStr::new() };
-        self.texts.entry(raw.get()).or_insert_with(|| clean(&member.text()).into()).clone()
+        self.texts.entry(raw.get()).or_insert_with(|| without_secrets(&clean(&member.text())).into()).clone()
     }
 }
 

@@ -130,7 +130,7 @@ impl ProbeGate {
             ..HelperCommand::default()
         };
         let mut round = Round { tasks, ..Round::default() };
-        match run.cluster.probe(&self.probe, (&look.service.id, &asked), job).await {
+        match run.cluster.probe(&self.probe.unmasked(look.service), (&look.service.id, &asked), job).await {
             Err(error) => round.wait = Some(GateWait::ProbeNotAsked { error }),
             Ok(mut new) => {
                 let old = new.split_off(round.tasks.len());

@@ -144,3 +144,29 @@ async fn another_manager_resumes_a_restore_without_a_part() {
     run(&swarm.at("node-2"), &["resume", "shop#3", "--continue"]).await.exit(0);
     assert_eq!(specs(&swarm).await["shop_web"]["TaskTemplate"]["ContainerSpec"]["Env"], json!(["PASSWORD=current"]));
 }
+
+#[tokio::test(start_paused = true)]
+async fn a_replaced_password_counts_wherever_it_stands() {
+    let arguments = |text: &str| json!(["serve", "--requirepass", text]);
+    let label =
+        |text: &str| json!({ "com.docker.stack.namespace": "shop", "backup.url": format!("s3://app:{text}@store") });
+    let places: [(&[&str], &dyn Fn(&str) -> Value); 3] = [
+        (&["TaskTemplate", "ContainerSpec", "Args"], &arguments),
+        (&["TaskTemplate", "ContainerSpec", "Labels"], &label),
+        (&["Labels"], &label),
+    ];
+    for (path, value) in places {
+        let (swarm, operator) = enabled().await;
+        for password in ["winter", "summer"] {
+            meddle(&swarm, "shop_web", |spec| *path.iter().fold(spec, |part, key| &mut part[key]) = value(password));
+            run(&operator, &["wait", "shop"]).await.exit(0);
+        }
+        for rollback in [&["rollback", "shop", "--release=2"][..], &["rollback", "shop_web", "--last-deploy"]] {
+            assert_eq!(warnings(&operator, rollback).await, ["old-password"], "{path:?} {rollback:?}");
+            let said = run(&operator, rollback).await.exit(3);
+            let without = said.out.split(['`', ' ', '\n']).skip_while(|word| !word.starts_with("--without"));
+            let without: Vec<&str> = without.take(2).filter(|word| !word.is_empty()).collect();
+            assert_eq!(warnings(&operator, &[rollback, &without].concat()).await, [""; 0], "{said:?}");
+        }
+    }
+}

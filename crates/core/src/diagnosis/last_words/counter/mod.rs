@@ -12,6 +12,7 @@ use super::{Quoter, SEARCHED};
 use crate::swarm::host_names::host_words;
 use crate::swarm::logs::LogOrigin;
 use crate::swarm::postmortem::{Calls, LastWords, MOST_CALLS, Topic};
+use crate::text::TaskInputs;
 use crate::time::Time;
 use crate::timeline::activity::{Activity, LineKind, LogRecordClass, ResponseClass, Route};
 
@@ -153,12 +154,11 @@ impl LogCounter {
         self.tally.activity
     }
 
-    /// Returns the counts with example lines. The task's environment `variables` (`NAME=value`) and `command` are used
-    /// to mask secrets and to recognize hosts.
-    pub fn quoted(mut self, variables: &[String], command: &[String]) -> Activity {
+    /// Returns the counts with example lines. The task's `inputs` are used to mask secrets and to recognize hosts.
+    pub fn quoted(mut self, inputs: &TaskInputs) -> Activity {
         self.finish();
         let RunningTally { mut activity, newest, mut calls, .. } = self.tally;
-        let quoter = Quoter::new(self.last_lines.iter().map(String::as_str), variables, command);
+        let quoter = Quoter::new(self.last_lines.iter().map(String::as_str), inputs);
         let mut quoted: BTreeMap<LogRecordClass, usize> = BTreeMap::new();
         for event in activity.by_frequency() {
             let Some(record) = newest.get(&event) else { continue };

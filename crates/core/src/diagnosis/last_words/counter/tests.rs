@@ -34,7 +34,7 @@ fn task(life: Range<i64>, lines: &[Lines<'_>]) -> Activity {
     for (time, line) in all {
         counter.push(time, LogOrigin::Out, line);
     }
-    let mut activity = counter.quoted(&[], &[]);
+    let mut activity = counter.quoted(&crate::text::TaskInputs::default());
     activity.cover(Period { from: at(life.start), to: at(life.end) });
     activity.has_start = true;
     activity
@@ -276,7 +276,7 @@ fn the_logs_of_real_programs_are_told_apart() {
                 end = Time(end.0 + if is_trace { 0 } else { 120 });
                 counter.push(end, LogOrigin::Out, ColouredText::read(line).as_str());
             }
-            let mut activity = counter.quoted(&[], &[]);
+            let mut activity = counter.quoted(&crate::text::TaskInputs::default());
             activity.cover(Period { from: at(0), to: end });
             marking(&activity, &baseline(None, 0)).map(|error| error.words.text)
         });

@@ -102,13 +102,14 @@ pub(super) fn explain(
 fn doubts(input: &Inputs<'_>, proposed: &ProposedService, number: u64) -> Vec<Finding> {
     let service = &proposed.after;
     let releases = input.world.releases(input.group);
-    let present = releases.present(&service.name).map_or(&[][..], |spec| &spec.content.template.parts);
+    let present = releases.present(&service.name).map_or_default(|spec| spec.content.all_parts());
     let now = input.world.services.get(&service.id);
     let revisions = now.map_or_default(|now| history::revisions(input.world, now));
     let way =
         revisions.iter().find(|revision| revision.source == CandidateSource::Release(number)).map(RollbackTarget::from);
-    let target = &proposed.content.template.parts;
-    let mut found = Vec::from_iter(old_passwords::check(input, now.unwrap_or(service), way.as_ref(), present, target));
+    let target = proposed.content.all_parts();
+    let mut found =
+        Vec::from_iter(old_passwords::check(input, now.unwrap_or(service), way.as_ref(), &present, &target));
     if releases
         .find(number)
         .and_then(|release| release.service(&service.name))

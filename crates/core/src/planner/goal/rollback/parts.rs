@@ -114,8 +114,9 @@ pub(crate) fn choose_parts(
     let found_in = source.source.label().to_owned();
     let parts = StepParts { list, source: source.copy(with_outer), found_in, restore };
     check_parts(input, draft, service, &parts, &lost, is_source || has_run);
-    let template = mixed_parts(&present.template.parts, &taken, true);
-    draft.findings.extend(old_passwords::check(input, service, Some(way), &present.template.parts, &template));
+    let (template, outer) = (&present.template.parts[..], present.outer.as_ref().map_or(&[][..], |outer| &outer.parts));
+    let restored = [mixed_parts(template, &taken, true), mixed_parts(outer, &taken, false)].concat();
+    draft.findings.extend(old_passwords::check(input, service, Some(way), &[template, outer].concat(), &restored));
     let result = if restores { projected(service, source, &taken, to.text) } else { service.clone() };
     Some(ChosenParts { parts, editable_fields, result })
 }

@@ -13,9 +13,9 @@ use pinnace_core::swarm::databases::control_plane::{Delegation, INSTANCE, is_ope
 use pinnace_core::swarm::{Service, is_postgres};
 use pinnace_core::text::command::{Command, Flag};
 use pinnace_core::text::hint::Hint;
-use pinnace_core::text::masked_lines;
 use pinnace_core::text::problem::Problem;
 use pinnace_core::text::sanitize::clean;
+use pinnace_core::text::{TaskInputs, masked_lines};
 use tokio::sync::Mutex;
 
 use super::super::image::ImageMemory;
@@ -80,7 +80,7 @@ impl ControlPlaneTaskWatch<'_> {
         let entries = log["entries"].as_array().into_iter().flatten();
         let messages: Vec<String> =
             entries.map(|entry| entry["message"].as_str().unwrap_or_default().to_owned()).collect();
-        for (message, masked) in messages.iter().zip(masked_lines(&messages, &[], &[])) {
+        for (message, masked) in messages.iter().zip(masked_lines(&messages, &TaskInputs::default())) {
             self.current = self.step_in(message).unwrap_or(self.current);
             run.emit(ChangeEventKind::Logged { unit: self.current, text: clean(&masked) });
             // The log has this line for every instance, so report it only for the primary.
