@@ -903,7 +903,7 @@ pub struct LogsArgs {
     /// Print only lines that contain this text, ignoring case
     #[arg(long, value_name = "TEXT")]
     pub grep: Option<String>,
-    /// Start with at most this many lines of each task; `all` is 50,000
+    /// Start with at most this many lines of each task
     #[arg(long, short = 'n', value_name = "N|all", value_parser = line_count)]
     pub tail: Option<u32>,
     /// Accepted for compatibility with `docker service logs`. Lines always have timestamps.

@@ -33,6 +33,8 @@ use pinnace_core::text::problem::Problem;
 
 /// The number of log lines that are read from a failed task.
 const LAST_LINES: u32 = 10;
+/// How many lines of each task the log screen reads for a period. The screen could not keep many more.
+const PERIOD_LINES: u32 = 50_000;
 
 /// How long a running step gets to finish after the console has closed.
 const LAST_UNIT: Duration = Duration::from_secs(300);
@@ -129,7 +131,7 @@ impl EffectRunner {
                 stop(&mut self.logs);
                 let Some(docker) = self.docker(cluster) else { return };
                 self.logs = Some(self.handle.spawn(async move {
-                    let request = LogRequest { services, since, tail: None, follow: true };
+                    let request = LogRequest { services, since, tail: since.map(|_| PERIOD_LINES), follow: true };
                     let report = |news| {
                         inbox.send(Msg::Log { log, news });
                     };

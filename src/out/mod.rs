@@ -7,22 +7,25 @@
 //!
 //! [`Out`] is the destination. `text.rs` has coloured text and line wrapping, and `table.rs` fits tables to the
 //! terminal. `medium.rs` and `charset.rs` detect what a stream can show, and `standard_output.rs` handles write errors.
+//! `merge_buffer.rs` orders the lines of several clusters.
 
 pub(crate) mod charset;
 mod document;
 mod json;
 mod medium;
+mod merge_buffer;
 mod printer;
 pub(crate) mod standard_output;
 mod table;
 mod text;
 
 use std::io::Write as _;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 pub(crate) use document::Document;
 pub use medium::Transcript;
 pub(crate) use medium::{Medium, Stream};
+pub(crate) use merge_buffer::MergeBuffer;
 use pinnace_core::finding::Finding;
 use pinnace_core::reference::digest_of;
 use pinnace_core::report::inspect::Section;
@@ -34,7 +37,6 @@ pub(crate) use printer::Printer;
 use serde::Serialize;
 pub(crate) use table::{Shrink, TextTable};
 pub(crate) use text::{Text, Tone};
-use tokio::sync::mpsc::UnboundedSender;
 
 /// The escape sequence that clears from the cursor to the end of the line.
 const CLEAR: &str = "\x1b[K";
@@ -47,25 +49,23 @@ pub enum Out {
     Standard,
     /// Captures stdout and stderr in two buffers, for callers that run a command inside their own process.
     Kept(Arc<Mutex<(String, String)>>),
-    /// Sends the lines to a channel, where they are merged with the lines from other clusters.
+    /// Sends the lines to a buffer, where they are merged with the lines from other clusters.
     Merged(ClusterLines),
     /// Captures both streams in the order of writing, and can imitate a terminal's layout.
     Transcript(Transcript),
 }
 
-/// The channel through which one cluster's output is merged with that of other clusters.
+/// The buffer through which one cluster's output is merged with that of other clusters.
 #[derive(Clone, Debug)]
 pub struct ClusterLines {
     pub cluster: String,
-    pub lines: UnboundedSender<MergedLine>,
+    pub lines: Arc<Mutex<MergeBuffer>>,
 }
 
-/// A line from one cluster, to be merged with the output of other clusters.
-#[derive(Debug)]
-pub enum MergedLine {
-    Output(Option<Time>, String),
-    /// A line for stderr, which is printed without reordering.
-    Note(String),
+impl ClusterLines {
+    fn buffer(&self) -> MutexGuard<'_, MergeBuffer> {
+        self.lines.lock().unwrap_or_else(PoisonError::into_inner)
+    }
 }
 
 impl Out {
@@ -78,7 +78,7 @@ impl Out {
             (Self::Transcript(transcript), _) => transcript.write(stream, text),
             (Self::Merged(to), _) => {
                 for line in text.lines() {
-                    let _ = to.lines.send(MergedLine::Note(format!("{}: {line}", clean(&to.cluster))));
+                    to.buffer().notes.push(format!("{}: {line}", clean(&to.cluster)));
                 }
             }
         }
@@ -114,24 +114,39 @@ impl Out {
     /// Prints one line of a possibly endless stream, such as a followed log. `at` orders the line among those of other
     /// clusters. Returns false once stdout is closed.
     pub fn stream_line(&self, at: Option<Time>, text: &str) -> bool {
-        if let Self::Merged(to) = self {
-            return to.lines.send(MergedLine::Output(at, format!("{}  {text}", clean(&to.cluster)))).is_ok();
-        }
-        self.line(text);
-        !matches!(self, Self::Standard) || standard_output::is_open()
+        self.write_line(at, &self.labelled(text))
     }
 
     /// Prints a value as one line of JSON in a stream. Returns false once stdout is closed. See [`Out::stream_line`].
     pub fn json_line(&self, at: Option<Time>, value: &impl Serialize) -> bool {
+        self.write_line(at, &self.json_text(value))
+    }
+
+    /// Puts the cluster's name in front of a line that will be merged with the lines of other clusters.
+    pub(crate) fn labelled(&self, text: &str) -> String {
+        match self {
+            Self::Merged(to) => format!("{}  {text}", clean(&to.cluster)),
+            _ => text.to_owned(),
+        }
+    }
+
+    /// Formats a value as one line of JSON, with the cluster's name if the line will be merged.
+    pub(crate) fn json_text(&self, value: &impl Serialize) -> String {
         let text = match self {
             Self::Merged(to) => serde_json::to_string(&ClusterLine { cluster: &to.cluster, line: value }),
             _ => serde_json::to_string(value),
         };
-        match (text.map(|text| sanitize::json(&text)), self) {
-            (Ok(text), Self::Merged(to)) => to.lines.send(MergedLine::Output(at, text)).is_ok(),
-            (Ok(text), _) => self.stream_line(at, &text),
-            (Err(_), _) => true,
+        text.map_or_default(|text| sanitize::json(&text))
+    }
+
+    /// Prints a line from [`Out::labelled`] or [`Out::json_text`]. Returns false once stdout is closed.
+    pub(crate) fn write_line(&self, at: Option<Time>, text: &str) -> bool {
+        if let Self::Merged(to) = self {
+            to.buffer().push(at, text.to_owned());
+            return true;
         }
+        self.line(text);
+        !matches!(self, Self::Standard) || standard_output::is_open()
     }
 
     /// True if a write to stdout failed. A closed pipe does not count as a failure.

@@ -6,7 +6,7 @@ use futures_util::future::join_all;
 use pinnace_core::swarm::id::ServiceId;
 use pinnace_core::swarm::logs::LogOrigin;
 use pinnace_core::swarm::{CanaryComparison, ComparisonQuery, LogCount, Node, Probe, ProbeAnswer, Side, Task};
-use pinnace_core::text::sanitize::clean;
+use pinnace_core::text::sanitize::{clean, cut};
 use pinnace_core::time::Time;
 
 use crate::cluster::Cluster;
@@ -156,7 +156,7 @@ impl Cluster {
             (side.logs, side.answers) = (counts, answers);
         }
         let lines = self.docker.masked(&revision, &last_lines.unwrap_or_default());
-        let lines = lines.iter().map(|line| clean(line).chars().take(WIDEST).collect()).collect();
+        let lines = lines.iter().map(|line| cut(clean(line), WIDEST)).collect();
         Some(CanaryComparison::of(&sides, step, lines))
     }
 

@@ -84,6 +84,11 @@ fn read(main: Option<&Path>, folder: Option<&Path>) -> (Config, Vec<ConfigWarnin
         let is_toml = |path: &PathBuf| path.extension().is_some_and(|end| end == "toml") && path.is_file();
         let mut files: Vec<PathBuf> = files.filter(is_toml).collect();
         files.sort();
+        if let Some(first) = files.get(MOST) {
+            let message = format!("only {MOST} {kind} are read, so this file and those after it are ignored");
+            let hint = Some("remove the files that you do not use".to_owned());
+            unread.push(ConfigWarning { file: first.display().to_string(), line: 1, column: 1, message, hint });
+        }
         files.truncate(MOST);
         files.iter().filter_map(|path| text(path, &mut unread)).collect()
     };

@@ -6,7 +6,7 @@ use futures_util::future::join_all;
 use pinnace_core::image::registry::Facts;
 use pinnace_core::reference::RefError;
 use pinnace_core::report::image_search::{ImageUse, ImageUseState, NewerBuild, SearchResult, SearchSubject, search};
-use pinnace_core::text::name_list::counted;
+use pinnace_core::text::name_list::{counted, join_names};
 use pinnace_core::wire::v1::{SearchedCluster, WhereOutput};
 use pinnace_core::world::{Observation, World};
 
@@ -151,7 +151,7 @@ fn text(out: &Printer, subject: &SearchSubject, all: &[ClusterSearch]) {
         document.title(&summary(subject, all));
     } else {
         // "Runs in 0 clusters" would be misread as an all-clear for the image that the user meant.
-        let names = similar.into_iter().take(NAMED).collect::<Vec<_>>().join(", ");
+        let names = join_names(&Vec::from_iter(similar), NAMED);
         document.title(&format!("{subject}: no service uses a repository with this exact name, but {names} is in use"));
         document.hint(0, "use the full repository name");
     }
@@ -228,9 +228,7 @@ fn undecided(document: &mut Document, all: &[ClusterSearch]) {
     }
     for ((is_earlier, reason), services) in reasons {
         let which = if is_earlier { "earlier images of " } else { "" };
-        let named = services.iter().take(NAMED).cloned().collect::<Vec<_>>().join(", ");
-        let more = services.len().saturating_sub(NAMED);
-        let more = if more > 0 { format!(" and {more} more") } else { String::new() };
-        document.paragraph(Tone::Warning.of("! "), format!("could not check {which}{named}{more}: {reason}"));
+        let named = join_names(&Vec::from_iter(services), NAMED);
+        document.paragraph(Tone::Warning.of("! "), format!("could not check {which}{named}: {reason}"));
     }
 }

@@ -12,7 +12,7 @@ use pinnace_core::wire::v1::TimelineEvent;
 use pinnace_core::world::{ConnectionState, Observation, World, selector};
 use pinnace_engine::private_files::check_room;
 
-use super::history::read_entries;
+use super::history::{read_entries, remark_on_dropped};
 use super::history_text;
 use crate::cli::args::EventsArgs;
 use crate::cli::connect::cluster_guard::{admit_journal_write, guarded};
@@ -43,6 +43,7 @@ pub async fn run(cli: &CliContext, args: &EventsArgs) -> Result<Exit, Failure> {
     }
     let mut printer = EventPrinter { out: session.out.clone(), json: args.json, only, since, ..Default::default() };
     printer.print(&world, |entry| until.is_none() || entry.at() <= until);
+    remark_on_dropped(&session, &world, printer.only.as_ref().map(|(group, scope)| (group, scope)), since);
     if args.follow && !printer.is_closed {
         return follow(guarded(session).await, printer, |printer| !printer.is_closed).await;
     }

@@ -10,7 +10,8 @@ use pinnace_core::journal::local_log::{LoggedChange, TicketPresence, fold};
 use pinnace_core::plan::{Scope, StepState};
 use pinnace_core::swarm::id::ChangeId;
 use pinnace_core::swarm::{GroupKey, GroupKind};
-
+use pinnace_core::text::grouped_as_met;
+use pinnace_core::time::Time;
 use pinnace_core::wire::v1::{HistoryChange, HistoryExternalEvent, HistoryOutput};
 use pinnace_core::world::{Observation, World, selector};
 
@@ -79,7 +80,32 @@ pub async fn run(cli: &CliContext, what: Option<&str>, json: bool) -> Result<Exi
         candidates.add(&mut document, &session, service.map_or("", |(_, name)| name));
         session.out.print(&document);
     }
+    remark_on_dropped(&session, &world, scope, None);
     Ok(Exit::Done)
+}
+
+/// Says so if the journal has dropped changes in `scope` that may have happened after `since`.
+pub(super) fn remark_on_dropped(
+    session: &Session,
+    world: &World,
+    scope: Option<(&GroupKey, &Scope)>,
+    since: Option<Time>,
+) {
+    let whole = scope.map(|(group, _)| (group, &Scope::Group));
+    let entries = history_entries(world, whole);
+    let changes = entries.iter().filter_map(|entry| {
+        let ticket = &entry.change()?.ticket;
+        Some((ticket.group()?, (ticket.seq, entry.at())))
+    });
+    for (group, mut kept) in grouped_as_met(changes) {
+        kept.sort_unstable();
+        // Changes are numbered from 1, so a missing number is a dropped change, which preceded the next kept one.
+        let numbers_before = std::iter::once(0).chain(kept.iter().map(|(seq, _)| *seq));
+        let mut gaps = kept.iter().zip(numbers_before).filter(|((_, at), _)| *at >= since);
+        if gaps.any(|((seq, _), before)| *seq > before + 1) {
+            session.out.remark(&format!("the journal no longer has the oldest changes of {group}"));
+        }
+    }
 }
 
 /// Reads the history into `world`: the records of the changes in `scope`, and the events that other tools caused. Those

@@ -68,7 +68,7 @@ pub async fn run(cli: &CliContext, args: &ReportArgs) -> Result<Exit, Failure> {
 }
 
 /// Returns log excerpts by service name: first for the services that are failing now, then for the last crash of each
-/// service that has recovered.
+/// service that has recovered. A service beyond the limits gets a note instead.
 async fn logs(
     session: &Session,
     world: &mut World,
@@ -81,8 +81,10 @@ async fn logs(
     session.cluster.learn(&wants, world, &mut Facts::default()).await?;
     let world = &*world;
 
-    let failing = services_needing_attention(world, only).into_iter().take(SERVICES);
-    let failing = failing.map(async |service| (service.name.clone(), last_of(session, world, service).await));
+    let mut failing = services_needing_attention(world, only);
+    let mut left_out = failing.split_off(failing.len().min(SERVICES));
+    let failing =
+        failing.into_iter().map(async |service| (service.name.clone(), last_of(session, world, service).await));
     let mut logs = BTreeMap::from_iter(join_all(failing).await);
     for service in services_with_concerns(world, only) {
         if let Some(error) = world.recurring_error(&service.id) {
@@ -91,11 +93,19 @@ async fn logs(
     }
 
     let crashes = restarted(world, only, period).into_iter().filter_map(|service| last_crash(world, service, period));
-    let crashes: Vec<&Task> = crashes.take(SERVICES.saturating_sub(logs.len())).collect();
+    let mut crashes: Vec<&Task> = crashes.collect();
+    let unread = crashes.split_off(crashes.len().min(SERVICES.saturating_sub(logs.len())));
+    left_out.extend(unread.into_iter().filter_map(|task| world.services.get(&task.service)));
+    let unsearched = restarted(world, only, period).into_iter().filter(|service| !world.knows_history(&service.id));
+    left_out.extend(unsearched);
     for (task, lines) in crashes.iter().zip(join_all(crashes.iter().map(|task| lines_of(session, task))).await) {
         let log = logs.entry(world.service_name(task).to_owned()).or_default();
         log.push(format!("(from the task that crashed at {})", period.clock(task.since.unwrap_or_default())));
         log.extend(lines);
+    }
+    for service in left_out {
+        let note = format!("(left out, because a report reads {SERVICES} logs; name the service to get its log)");
+        logs.entry(service.name.clone()).or_insert_with(|| vec![note]);
     }
     Ok(logs)
 }

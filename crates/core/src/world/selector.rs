@@ -44,7 +44,7 @@ impl NameMatchError {
             Self::Unknown { nearest: Some(name), .. } => format!("did you mean `{name}`?"),
             Self::Unknown { known, .. } if known.is_empty() => String::new(),
             Self::Unknown { known, .. } | Self::UnknownNode { known, .. } => {
-                format!("choose one of: {}", known.join(", "))
+                format!("choose one of: {}", crate::text::join_names(known, 12))
             }
             Self::Nodes => format!("{} lists the nodes, and {} shows their usage", Command::Nodes, Command::Top),
             Self::Ambiguous { .. } => "use one of the full names".into(),
@@ -177,7 +177,6 @@ pub fn node(world: &World, name: &str) -> Result<NodeId, NameMatchError> {
     one(name, found, NodeId::to_string).unwrap_or_else(|| {
         let mut known: Vec<String> = world.nodes.values().map(|node| node.hostname.clone()).collect();
         known.sort();
-        known.truncate(12);
         Err(NameMatchError::UnknownNode { name: name.to_owned(), known })
     })
 }
@@ -224,7 +223,6 @@ fn unknown(world: &World, name: &str) -> NameMatchError {
             world.services.values().map(|service| service.name.clone()).filter(|name| name.contains(near)).collect();
         known.sort();
     }
-    known.truncate(12);
     NameMatchError::Unknown { name: name.to_owned(), known, nearest: None }
 }
 

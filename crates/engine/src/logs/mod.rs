@@ -8,11 +8,15 @@
 //! - `joiner.rs` joins the pieces into which Docker splits long lines.
 //! - `repeats.rs` drops the lines that a reopened stream sends again.
 //! - `task_directory.rs` keeps the names of tasks, and tracks which nodes are silent.
+//! - `tail_watch.rs` notices when a limit has left lines out.
+//! - `sorter.rs` sorts a log of any length by time.
 //! - `counting.rs` counts the lines of a single task, for diagnoses and charts.
 
 pub(crate) mod counting;
 mod joiner;
 mod repeats;
+mod sorter;
+mod tail_watch;
 mod task_directory;
 
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -22,6 +26,8 @@ use std::time::Duration;
 use futures_util::future::join_all;
 use joiner::{LineJoiner, LogLine};
 use repeats::{REPEATED, RepeatFilter};
+pub use sorter::LineSorter;
+use tail_watch::TailWatch;
 use task_directory::{NodeSuspect, TaskDirectory};
 use tokio::sync::{Semaphore, watch};
 use tokio::time::{Instant, sleep, timeout, timeout_at};
@@ -50,16 +56,18 @@ const REST: Duration = Duration::from_secs(5);
 /// The maximum number of bytes kept of a task's last lines, divided equally among the lines. It is generous because a
 /// truncated JSON line cannot be parsed.
 const EXCERPT: usize = 40_000_000;
-/// The maximum number of existing lines that are read from one task. If a request has neither `tail` nor `since`, all
-/// tasks share this number.
+/// How many existing lines all tasks share if a request has neither `tail` nor `since`.
 const TAIL: u32 = 50_000;
+/// How long a log without a `tail` may stay silent although its nodes answer. A node sends nothing while it searches its
+/// files for the start of the period.
+const SEARCH: Duration = Duration::from_secs(60);
 
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct LogRequest {
     pub services: Vec<ServiceId>,
     /// Read only lines from this time on. `None` reads the last lines of each task.
     pub since: Option<Time>,
-    /// The maximum number of existing lines to read from each task. Values above 50,000 are capped.
+    /// The maximum number of existing lines to read from each task. `u32::MAX` reads all of them.
     pub tail: Option<u32>,
     /// Keep the log open and wait for new lines.
     pub follow: bool,
@@ -88,6 +96,9 @@ pub async fn read_logs(
         began: docker.clock().now(),
     };
     reader.refresh().await?;
+    if reader.directory().count_tasks_since(request.since) < 2 {
+        (reader.report)(LogNews::InOrder);
+    }
     let services = join_all(request.services.iter().map(|service| reader.read_service(service)));
     let results = if request.follow {
         tokio::select! {
@@ -192,6 +203,11 @@ impl<F: Fn(LogNews) + Send + Sync> LogReader<'_, F> {
             }
             self.settle(&mut progress);
             match done {
+                // With a single service, the caller reports the error.
+                Err(fault) if is_last && self.request.services.len() > 1 && !fault.is_not_found() => {
+                    self.set_gap(service, Some(&fault.to_string()));
+                    return Ok(());
+                }
                 _ if is_last => return done,
                 Err(fault) => self.set_gap(service, Some(&fault.to_string())),
                 Ok(()) => {}
@@ -201,18 +217,20 @@ impl<F: Fn(LogNews) + Send + Sync> LogReader<'_, F> {
     }
 
     /// Reads one log stream of a service until it ends or must be reopened. When not following, a stream that stays
-    /// silent is treated as ended.
+    /// silent is given up, and reported as a gap.
     async fn read_stream(
         &self,
         service: &ServiceId,
         follow: bool,
         progress: &mut ServiceProgress,
     ) -> Result<(), DockerError> {
-        let mut stream = self.docker.logs(LogTarget::Service(service), self.range(follow, progress)).await?;
+        let (range, is_reopened) = (self.range(follow, progress), progress.newest.is_some());
+        let mut stream = self.docker.logs(LogTarget::Service(service), range).await?;
         self.set_gap(service, None);
         progress.repeats.reopen();
         let (opened, began) = (self.docker.clock().now(), Instant::now());
-        let mut has_lines = false;
+        let mut tail_watch = TailWatch::new(range.tail, follow.then(|| opened.after(SETTLED * 4)));
+        let (mut has_lines, mut last_piece) = (false, began);
         let mut recovered = self.recovered.subscribe();
         loop {
             let wait = match (follow, progress.is_settled) {
@@ -229,12 +247,19 @@ impl<F: Fn(LogNews) + Send + Sync> LogReader<'_, F> {
                 _ = recovered.changed() => return Ok(()),
                 batch = next_batch(&mut stream, wait) => batch,
             };
-            has_lines |= !pieces.is_empty();
+            if !pieces.is_empty() {
+                (has_lines, last_piece) = (true, Instant::now());
+            }
             let is_fresh = !pieces.is_empty() && pieces.iter().all(|piece| piece.at >= Some(opened));
             if follow && (is_fresh || matches!(end, BatchEnd::Silence)) {
                 self.settle(progress);
             }
-            let mut lines = self.join(service, pieces, progress);
+            let mut lines = self.join(service, pieces, progress, &mut tail_watch);
+            match tail_watch.take_cut() {
+                Some(tail) if is_reopened => self.note_loss(service, tail),
+                Some(tail) => (self.report)(LogNews::OnlyLast(tail)),
+                None => {}
+            }
             // A stream that was just reopened may still deliver the rest of an unfinished line.
             if began.elapsed() >= REST || matches!(end, BatchEnd::Over) {
                 lines.extend(Instant::now().checked_sub(REST).into_iter().flat_map(|by| progress.joiner.release(by)));
@@ -244,9 +269,14 @@ impl<F: Fn(LogNews) + Send + Sync> LogReader<'_, F> {
                 BatchEnd::More => {}
                 BatchEnd::Silence if follow => {}
                 BatchEnd::Silence => {
-                    drop(stream);
-                    self.check_silent_nodes().await;
-                    return Ok(());
+                    if self.check_silent_nodes().await {
+                        return Ok(());
+                    }
+                    if range.tail.is_some() || last_piece.elapsed() >= SEARCH {
+                        self.set_gap(service, Some("Docker stopped sending the log before its end"));
+                        return Ok(());
+                    }
+                    self.directory().await_lines();
                 }
                 BatchEnd::Over => return Ok(()),
                 BatchEnd::Failed(fault) => return Err(fault),
@@ -258,9 +288,9 @@ impl<F: Fn(LogNews) + Send + Sync> LogReader<'_, F> {
     /// the lines already read, so that no line is missed.
     fn range(&self, follow: bool, progress: &ServiceProgress) -> LogRange {
         if let Some(newest) = progress.newest {
-            // Go back a minute, because the nodes' clocks differ. With `tail`, do not: the earlier lines were left out
-            // on purpose.
-            let skew = if self.request.tail.is_some() { 0 } else { 60_000 };
+            // Go back a minute, because the nodes' clocks differ. With a short `tail`, do not: the earlier lines were
+            // left out on purpose.
+            let skew = if self.request.tail.is_some_and(|tail| tail <= REPEATED) { 0 } else { 60_000 };
             let mut since = Time(newest.0 - skew);
             if follow {
                 // Any node may have been cut off from the last stream while the other nodes continued.
@@ -270,17 +300,20 @@ impl<F: Fn(LogNews) + Send + Sync> LogReader<'_, F> {
             return LogRange { tail: Some(REPEATED), since, follow };
         }
         let tasks = u32::try_from(self.directory().len()).unwrap_or(u32::MAX).max(1);
-        let tail = if self.request.since.is_some() { TAIL } else { (TAIL / tasks).clamp(20, REPEATED) };
-        LogRange {
-            tail: Some(self.request.tail.map_or(tail, |asked| asked.min(TAIL))),
-            since: self.request.since,
-            follow,
-        }
+        let usual = self.request.since.is_none().then(|| (TAIL / tasks).clamp(20, REPEATED));
+        let tail = self.request.tail.or(usual).filter(|tail| *tail < u32::MAX);
+        LogRange { tail, since: self.request.since, follow }
     }
 
     /// Joins log pieces, and returns the lines that they complete. Repeated pieces are dropped, and the engine's own
     /// error reports are recorded as gaps.
-    fn join(&self, service: &ServiceId, pieces: Vec<LogPiece>, progress: &mut ServiceProgress) -> Vec<LogLine> {
+    fn join(
+        &self,
+        service: &ServiceId,
+        pieces: Vec<LogPiece>,
+        progress: &mut ServiceProgress,
+        tail_watch: &mut TailWatch,
+    ) -> Vec<LogLine> {
         let mut lines = Vec::with_capacity(pieces.len());
         for piece in pieces {
             if piece.source == LogOrigin::Engine {
@@ -290,7 +323,11 @@ impl<F: Fn(LogNews) + Send + Sync> LogReader<'_, F> {
                 } else if !report.as_str().is_empty() {
                     self.set_gap(service, Some(report.as_str()));
                 }
-            } else if progress.repeats.note(&piece) {
+                continue;
+            }
+            let is_new = progress.repeats.note(&piece);
+            tail_watch.note(&piece, !is_new);
+            if is_new {
                 progress.newest = piece.at.max(progress.newest);
                 progress.joiner.push(piece, &mut lines);
             }
@@ -344,6 +381,14 @@ impl<F: Fn(LogNews) + Send + Sync> LogReader<'_, F> {
         }
     }
 
+    /// Reports that a task logged more than `tail` lines while its stream was closed.
+    fn note_loss(&self, service: &ServiceId, tail: u32) {
+        let reason = format!("only {tail} lines of each task were fetched after an interruption");
+        if self.directory().add_loss(service, reason) {
+            self.report_gaps();
+        }
+    }
+
     /// Checks for unresponsive nodes periodically. Never returns.
     async fn watch_nodes(&self) {
         sleep(SILENCE).await;
@@ -357,15 +402,16 @@ impl<F: Fn(LogNews) + Send + Sync> LogReader<'_, F> {
     }
 
     /// Reports a gap for each unresponsive node. A node is unresponsive if the managers do not see it as ready, or if
-    /// it has sent no line and a request for a task's log times out.
-    async fn check_silent_nodes(&self) {
+    /// it has sent no line and a request for a task's log times out. Returns true if there is such a node.
+    async fn check_silent_nodes(&self) -> bool {
         let suspects = self.directory().suspects();
         let mut is_new = false;
-        let mut has_recovered = false;
+        let (mut has_recovered, mut has_silent_node) = (false, false);
         for (suspect, answer) in suspects.iter().zip(join_all(suspects.iter().map(|suspect| self.ask(suspect))).await) {
             let mut directory = self.directory();
             let is_changed = directory.set_gap(&suspect.node, answer.as_ref().err().map(String::as_str));
             is_new |= is_changed;
+            has_silent_node |= answer.is_err();
             let Ok(newest) = answer else { continue };
             // After a short disconnection, the stream continues without that node, and Docker does not report it
             // (moby#33183).
@@ -378,6 +424,7 @@ impl<F: Fn(LogNews) + Send + Sync> LogReader<'_, F> {
         if is_new {
             self.report_gaps();
         }
+        has_silent_node
     }
 
     /// Tests a node by requesting the newest line of one of its tasks, and returns the line's time. The error explains

@@ -1,6 +1,6 @@
 //! Keeps the names of the tasks whose logs are being read, and tracks the nodes whose lines are missing.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use pinnace_core::swarm::id::{NodeId, ServiceId};
@@ -19,6 +19,8 @@ pub(super) struct TaskDirectory {
     heard: BTreeMap<NodeId, LastLine>,
     /// The reasons why log lines are missing, by node or service name.
     gaps: BTreeMap<String, String>,
+    /// The gaps that will never be filled.
+    losses: BTreeSet<LogGap>,
 }
 
 /// The newest log line that a node has sent.
@@ -68,6 +70,12 @@ impl TaskDirectory {
 
     pub(super) fn len(&self) -> usize {
         self.tasks.len()
+    }
+
+    /// Counts the tasks that may have logged since a time.
+    pub(super) fn count_tasks_since(&self, since: Option<Time>) -> usize {
+        let ended_before = |task: &&Task| task.state.is_over() && task.since.is_some_and(|end| Some(end) < since);
+        self.tasks.iter().filter(|task| !ended_before(task)).count()
     }
 
     /// Returns the service's name, or its id if the service is unknown.
@@ -120,7 +128,13 @@ impl TaskDirectory {
     }
 
     pub(super) fn gaps(&self) -> Vec<LogGap> {
-        self.gaps.iter().map(|(source, reason)| LogGap { source: source.clone(), reason: reason.clone() }).collect()
+        let open = self.gaps.iter().map(|(source, reason)| LogGap { source: source.clone(), reason: reason.clone() });
+        open.chain(self.losses.iter().cloned()).collect()
+    }
+
+    /// Records that some of a service's lines are missing for good. Returns true if this was not known yet.
+    pub(super) fn add_loss(&mut self, service: &ServiceId, reason: String) -> bool {
+        self.losses.insert(LogGap { source: self.service_name(service), reason })
     }
 
     /// Lists the nodes that should be sending log lines, each with what is needed to check whether it is responsive.

@@ -97,6 +97,9 @@ pub fn load(texts: &ConfigTexts<'_>) -> (Config, Vec<ConfigWarning>) {
             add(vec![ConfigWarning { file: text.file.to_owned(), line, column, message, hint }]);
         }
     }
+    if let Some(last) = warnings.get_mut(WARNINGS - 1) {
+        last.message.push_str(" (any further warnings are not listed)");
+    }
     (Config { settings, keymap, theme, keymaps, themes, contracts }, warnings)
 }
 

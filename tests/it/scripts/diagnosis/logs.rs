@@ -223,6 +223,14 @@ fn with_long_lines(length: usize) -> Swarm {
     Swarm::of(&format!("{CHATTY}{image}[[service]]\nname = 'long'\nimage = '{HUB}/app:long'\nreplicas = 2\n"))
 }
 
+/// Connects to the simulator directly, because only direct connections break when its daemon stops.
+fn connected_directly(swarm: &Swarm) -> Operator {
+    let (mut operator, sim) = (swarm.at("node-1"), Arc::clone(&swarm.sim));
+    let host = EngineAddress::Memory(Arc::new(move |_: &http::Uri| connect(&sim, ServerKind::Engine(None))));
+    operator.given.cluster = cluster_at(&swarm.sim, host, false);
+    operator
+}
+
 fn parsed(out: &str) -> Vec<LogLineOutput> {
     out.lines().map(|line| serde_json::from_str(line).unwrap()).collect()
 }
@@ -250,10 +258,7 @@ async fn a_line_above_the_limit_says_where_it_is_cut() {
 #[tokio::test(start_paused = true)]
 async fn long_lines_are_followed_through_a_reconnect_each_once() {
     let swarm = with_long_lines(50_000);
-    // Connect to the simulator directly, because only direct connections break when its daemon stops.
-    let (mut operator, sim) = (swarm.at("node-1"), Arc::clone(&swarm.sim));
-    let host = EngineAddress::Memory(Arc::new(move |_: &http::Uri| connect(&sim, ServerKind::Engine(None))));
-    operator.given.cluster = cluster_at(&swarm.sim, host, false);
+    let operator = connected_directly(&swarm);
     let kept = Arc::default();
     let args = ["pinnace", "logs", "long", "--follow", "--since", "20s", "--json"];
     let verb = run_on(&args, Out::Kept(Arc::clone(&kept)), operator.given.clone());
@@ -286,4 +291,58 @@ async fn the_console_finds_a_word_across_the_cut_of_a_long_line() {
     desk.wait("the lines with the word", 20, |screen| screen.contains("xxxxxxxx…")).await;
     desk.press("w");
     desk.wait("the end of a line", 20, |screen| screen.replace([' ', '\n'], "").contains("xxend")).await;
+}
+
+/// Returns a swarm whose service `busy` has logged a line every 10 ms in each task for eleven minutes. Each task logged
+/// one error near its start.
+fn with_busy_log(replicas: u32) -> Swarm {
+    let variables = "['SIM_LOGS_EVERY=10 GET /x 200', 'SIM_LOGS_EVERY_B=1000@20..21 payment failed']";
+    let service =
+        format!("[[service]]\nname = 'busy'\nimage = '{HUB}/app:1'\nreplicas = {replicas}\nenv = {variables}\n");
+    Swarm::of(&(CHATTY.replace("settled = 60.0", "settled = 660.0") + &service))
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_period_is_read_in_full_however_many_lines_it_has() {
+    for (replicas, range) in [(1, "--since=1h"), (2, "--tail=all")] {
+        let said = with_busy_log(replicas).at("node-1").run(&["logs", "busy", range]).await.exit(0);
+        assert_eq!((said.out.matches("payment failed").count(), said.err.as_str()), (replicas as usize, ""));
+        assert!(times(&said.out).is_sorted() && said.out.lines().count() > 60_000 * replicas as usize);
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_default_range_says_that_it_left_lines_out() {
+    let operator = with_busy_log(1).at("node-1");
+    let said = operator.run(&["logs", "busy", "--grep", "payment"]).await.exit(0);
+    assert!(said.err.contains("only the last 1000 lines of each task were read"), "{}", said.err);
+    assert_eq!(operator.run(&["logs", "busy", "--tail", "5"]).await.exit(0).err, "");
+
+    let mut desk = Desk::open(&operator, (80, 24));
+    desk.wait("the service", 20, |screen| screen.contains("busy")).await;
+    desk.press("/");
+    desk.key_in("busy\n");
+    desk.press("l");
+    desk.wait("the limit", 20, |screen| screen.contains("following · last 1")).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn lines_that_a_long_break_lost_are_named() {
+    for (seconds, is_lost) in [(4, false), (30, true)] {
+        let swarm = with_busy_log(3);
+        let kept = Arc::default();
+        let args = ["pinnace", "logs", "busy", "--follow", "--tail", "1", "--grep", "payment"];
+        let operator = connected_directly(&swarm);
+        let verb = run_on(&args, Out::Kept(Arc::clone(&kept)), operator.given.clone());
+        let outage = async {
+            for (seconds, fault) in [(13, Fault::DaemonGone), (seconds, Fault::DaemonBack)] {
+                tokio::time::sleep(Duration::from_secs(seconds)).await;
+                swarm.fault(fault);
+            }
+            tokio::time::sleep(Duration::from_secs(20)).await;
+        };
+        tokio::select! { exit = verb => panic!("{exit:?}"), () = outage => {} }
+        let (_, err) = kept.lock().unwrap().clone();
+        assert_eq!(err.contains("lines missing from busy (only 1000 lines"), is_lost, "{seconds}: {err}");
+    }
 }

@@ -1,6 +1,7 @@
 //! Tests of what pinnace reports about failing services.
 
 mod crashes;
+mod cut_output;
 pub(crate) mod demo_world;
 mod first_screen;
 mod handover;

@@ -45,14 +45,14 @@ pub fn absences(world: &World, node: &Node) -> Vec<Happening> {
 }
 
 /// Chooses the events from the hour before a service's problem began until now. If there are too many, the events of
-/// more closely related services are kept.
+/// more closely related services are kept, and the flag is true.
 pub(super) fn around<'a>(
     world: &'a World,
     service: &'a Service,
     used: &[&'a Service],
     began: Option<Time>,
     blamed: &Attribution<'_>,
-) -> Vec<Happening> {
+) -> (Vec<Happening>, bool) {
     let changes = |service: &'a Service| {
         recent::deploys(world, service).into_iter().take(3).chain(recent::scalings(world, service).into_iter().take(2))
     };
@@ -81,10 +81,12 @@ pub(super) fn around<'a>(
     let mut chosen: Vec<Happening> = Vec::new();
     for (_, event) in all.iter().enumerate().filter(|(place, event)| *place < kept || event.at >= since) {
         let event = Happening::of(event, blamed);
-        if chosen.len() < EVENTS && !chosen.contains(&event) {
+        if chosen.len() <= EVENTS && !chosen.contains(&event) {
             chosen.push(event);
         }
     }
+    let has_more = chosen.len() > EVENTS;
+    chosen.truncate(EVENTS);
     chosen.sort_by_key(|event| event.at);
-    chosen
+    (chosen, has_more)
 }

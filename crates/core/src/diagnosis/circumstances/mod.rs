@@ -55,6 +55,9 @@ pub struct Circumstances {
     pub facts: Vec<String>,
     /// Recent events that may be related to the problem, the oldest first.
     pub events: Vec<Happening>,
+    /// True if further events were left out.
+    #[serde(skip)]
+    has_more_events: bool,
     /// The time of the oldest event that Docker still has. Anything earlier is known only from specs and tasks.
     pub known_since: Option<Time>,
 }
@@ -95,6 +98,7 @@ impl Circumstances {
         let began = trouble.as_ref().map(|trouble| trouble.began.at).or(recurring.map(|error| error.oldest));
         let crashed_on = trouble.as_ref().filter(|_| blamed.error.is_none()).and_then(places);
         let places = crashed_on.or_else(|| error_places(world, service, recurring?));
+        let (events, has_more_events) = events::around(world, service, &used, began, blamed);
         Self {
             recurring_error: recurring.map(LoggedError::describe),
             error_evidence: describe_evidence(world, service),
@@ -104,7 +108,8 @@ impl Circumstances {
             server_facts,
             places: places.map(|places| clean(&places)),
             facts: own.iter().map(|fact| clean(fact)).collect(),
-            events: events::around(world, service, &used, began, blamed),
+            events,
+            has_more_events,
             known_since: world.oldest_event,
         }
     }
@@ -142,6 +147,7 @@ impl Circumstances {
                 format!("{} ago: {}", age(now.since(event.at)), event.beside_cause.as_ref().unwrap_or(&event.text))
             })
             .collect();
+        lines.extend(self.has_more_events.then(|| "(the history has more events)".to_owned()));
         // Mention how far back the events reach only if something needs an explanation and there is no event.
         if self.events.is_empty() && with_cause && (self.recurring_error.is_some() || self.places.is_some()) {
             lines.extend(

@@ -7,6 +7,9 @@ use crate::planner::{Draft, Inputs};
 use crate::text::clean;
 use crate::text::command::Command;
 
+/// The maximum number of skipped releases that a plan names.
+const NAMED: usize = 3;
+
 /// Requests the group's releases (snapshots of working specs) if the plan needs them. A rollback may use a release as
 /// its target. Any other plan for a failing group must say whether a release is available for a rollback.
 pub(super) fn require_releases(input: &Inputs<'_>, draft: &mut Draft<'_>) {
@@ -19,7 +22,9 @@ pub(super) fn require_releases(input: &Inputs<'_>, draft: &mut Draft<'_>) {
     }
     let releases = input.world.releases(input.group);
     let failure = releases.failure.iter().map(|why| format!("the releases cannot be read: {why}"));
-    for message in failure.chain(releases.skipped.iter().take(3).map(ToString::to_string)) {
+    let more = releases.skipped.len().saturating_sub(NAMED);
+    let more = (more > 0).then(|| format!("{} skipped", crate::text::name_list::counted(more, "more release")));
+    for message in failure.chain(releases.skipped.iter().take(NAMED).map(ToString::to_string)).chain(more) {
         let hint = Command::Releases(Some(input.group.to_string())).lists("all releases");
         draft.findings.push(input.finding(Severity::Info, Code::ReleaseSkipped, message).hint(hint));
     }

@@ -82,6 +82,10 @@ pub enum LogNews {
         /// True for lines that already existed when the reading began.
         is_past: bool,
     },
+    /// Only one task has lines in the requested range, so the lines will arrive in time order.
+    InOrder,
+    /// The existing lines of some task were limited to this many, so older lines are left out.
+    OnlyLast(u32),
     /// All lines that existed when the reading began have been sent.
     Complete,
     /// The nodes and services whose lines are currently missing. This list replaces any earlier list.

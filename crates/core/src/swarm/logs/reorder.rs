@@ -55,6 +55,10 @@ impl<T> ReorderBuffer<T> {
         self.take(due)
     }
 
+    pub fn count(&self) -> usize {
+        self.waiting.len()
+    }
+
     pub fn release_all(&mut self) -> Vec<(T, bool)> {
         self.take(self.waiting.len())
     }

@@ -25,6 +25,8 @@ pub struct LogBuffer {
     lines: VecDeque<BufferedLine>,
     first: LineNumber,
     bytes: usize,
+    /// True if the reader left out older lines, or if the buffer has dropped some.
+    lacks_older_lines: bool,
     filter: TextFilter,
     /// If set, only the lines of the task with this id are shown.
     only: Option<String>,
@@ -84,6 +86,14 @@ impl LogBuffer {
         self.drop_oldest(marks);
     }
 
+    pub(crate) fn set_lacks_older_lines(&mut self, lacks: bool) {
+        self.lacks_older_lines = lacks;
+    }
+
+    pub(crate) fn lacks_older_lines(&self) -> bool {
+        self.lacks_older_lines
+    }
+
     /// Merges the sorted `added` lines into the existing lines from index `place` on.
     fn merge(&mut self, place: usize, added: Vec<BufferedLine>, marks: &mut [&mut LineNumber]) {
         let mut added = added.into_iter().peekable();
@@ -106,6 +116,7 @@ impl LogBuffer {
             let Some(line) = self.lines.pop_front() else { return };
             self.bytes -= line.entry.text.bytes();
             self.first += 1;
+            self.lacks_older_lines = true;
         }
         let first = self.first;
         let is_gone = |number: Option<&LineNumber>| number.is_some_and(|number| *number < first);

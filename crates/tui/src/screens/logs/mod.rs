@@ -153,7 +153,12 @@ impl LogsState {
 
     /// True if the screen needs a line above the log to report missing parts or the end of the stream.
     pub(crate) fn has_notes(&self) -> bool {
-        !self.gaps.is_empty() || !self.unreadable.is_empty() || self.ended.is_some()
+        !self.gaps.is_empty() || !self.unreadable.is_empty() || self.ended.is_some() || self.lacks_start_of_period()
+    }
+
+    /// True if the operator asked for a period, and the screen does not have the period's oldest lines.
+    fn lacks_start_of_period(&self) -> bool {
+        self.since.is_some() && self.lines.lacks_older_lines()
     }
 
     /// Opens and follows the logs of some services. If `task` is set, only one task's lines are shown.
@@ -388,6 +393,7 @@ fn read(model: &mut Model, logs: &mut LogsState, effects: &mut Vec<Effect>) {
     let log = model.logs_read;
     (logs.log, logs.is_complete, logs.ended, logs.top, logs.current) = (log, false, None, None, None);
     logs.gaps.clear();
+    logs.lines.set_lacks_older_lines(false);
     let (cluster, services) = (logs.cluster, logs.subject.services.clone());
     effects.push(Effect::FollowLogs { cluster, log, services, since: logs.since.as_ref().map(|(at, _)| *at) });
 }
@@ -397,6 +403,8 @@ pub(crate) fn take(model: &Model, logs: &mut LogsState, news: LogNews) {
     let known = logs.tasks.len();
     match news {
         LogNews::Complete => logs.is_complete = true,
+        LogNews::OnlyLast(_) => logs.lines.set_lacks_older_lines(true),
+        LogNews::InOrder => {}
         LogNews::Gaps(gaps) => logs.gaps = gaps,
         LogNews::Lines { lines, is_past } => {
             for line in &lines {

@@ -95,7 +95,12 @@ impl<'a> LogView<'a> {
 
         // If only the task filter hides lines, do not show a count such as "3 of 90".
         let is_whole = shown == all || (screen.lines.task().is_some() && screen.lines.filter().is_empty());
-        let count = if is_whole { counted(shown, "line") } else { format!("{shown} of {}", counted(all, "line")) };
+        let last = if screen.lines.lacks_older_lines() { "last " } else { "" };
+        let count = if is_whole {
+            format!("{last}{}", counted(shown, "line"))
+        } else {
+            format!("{shown} of {last}{}", counted(all, "line"))
+        };
         let since = screen.since.as_ref().map_or_default(|(_, since)| format!(" since {since}"));
         parts.push((StyleRole::Dim, count + &since));
         if !screen.lines.filter().is_empty() {
@@ -150,7 +155,9 @@ impl<'a> LogView<'a> {
         let again = again.filter(|_| self.screen.ended.is_some()).map(|key| {
             format!("press {key}, then {} to reload", self.model.key(KeyContext::FooterInput, Action::Open))
         });
-        let text: Vec<String> = self.screen.ended.iter().cloned().chain(missing).chain(again).collect();
+        let cut = "the oldest lines do not fit; `pinnace logs --since` prints all of them";
+        let cut = self.screen.lacks_start_of_period().then(|| cut.to_owned());
+        let text: Vec<String> = self.screen.ended.iter().cloned().chain(missing).chain(cut).chain(again).collect();
         text.join(" · ")
     }
 

@@ -164,7 +164,8 @@ impl ChangeView<'_> {
         // Tasks that ended before the step began are unrelated to the step.
         let is_old = |task: &&TaskLine| task.is_over() && task.since.zip(began).is_some_and(|(end, began)| end < began);
         let marks = self.unit_of(at).map_or(TaskWords::REPLACED, |step| step.task_words(unit.direction));
-        for task in unit.tasks.iter().filter(|task| !is_old(task)).take(MOST_TASKS) {
+        let mut tasks = unit.tasks.iter().filter(|task| !is_old(task));
+        for task in tasks.by_ref().take(MOST_TASKS) {
             // A rollback keeps the tasks that the update had not reached. The two times come from different clocks.
             let before = task.since.zip(began).map(|(since, began)| began.since(since));
             let is_kept = !task.is_over() && before.is_some_and(|before| before > CLOCK_DIFFERENCE);
@@ -172,6 +173,9 @@ impl ChangeView<'_> {
                 Some(lost) => self.task(&lost, TaskWords { target: "", other: "" }),
                 None => self.task(task, if is_kept { TaskWords { target: "stays", ..marks } } else { marks }),
             });
+        }
+        if tasks.next().is_some() {
+            self.say(StyleRole::Dim, "and more tasks", &mut lines);
         }
         lines
     }
