@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use pinnace_core::image::registry::tags::{CandidateInput, CommitTags, DateReach, TagCandidate, candidates};
-use pinnace_core::image::registry::{FEW_PULLS, Fact, FactQuery, Facts};
+use pinnace_core::image::registry::{Build, FEW_PULLS, Fact, FactQuery, Facts};
 use pinnace_core::reference::ImageRef;
 use pinnace_core::time::age;
 use pinnace_core::wire::v1::{TagEntry, TagsOutput};
@@ -33,12 +33,14 @@ pub(super) async fn run(session: &Session, image: &ImageRef, asked: &InspectArgs
         tags_of(image, &facts).into_iter().take(FEW_PULLS).map(|candidate| candidate.tag).collect();
     cluster
         .learn_all(&mut facts, |facts| {
-            queries(tags_of(image, facts).into_iter().filter(|candidate| first.contains(&candidate.tag)), facts)
+            queries(image, tags_of(image, facts).into_iter().filter(|candidate| first.contains(&candidate.tag)), facts)
         })
         .await;
     let is_spared = facts.counts_pulls(&image.text) && !asked.details;
     if !is_spared {
-        cluster.learn_all(&mut facts, |facts| queries(tags_of(image, facts).into_iter().take(LOOKED_UP), facts)).await;
+        cluster
+            .learn_all(&mut facts, |facts| queries(image, tags_of(image, facts).into_iter().take(LOOKED_UP), facts))
+            .await;
     }
     let commits =
         facts.tags(image.repository()).known().map_or_default(|tags| CommitTags::of(image, &tags.names, &facts));
@@ -75,8 +77,15 @@ pub(super) async fn run(session: &Session, image: &ImageRef, asked: &InspectArgs
             coverage.listed
         ));
     }
+    let mut failures = all.iter().filter_map(|tag| facts.date(&tag.text).failed());
+    if let Some(why) = failures.next().filter(|_| facts.retains_by_pulls(image)) {
+        session.out.remark(&format!("some dates are missing: {}", why.text()));
+    }
     if is_cut {
-        session.out.remark("the registry has more tags than are listed here");
+        session.out.remark("the repository has more tags than are listed here");
+    }
+    if !is_spared && all.iter().skip(LOOKED_UP).any(|tag| tag.digest.is_none()) {
+        session.out.remark(&format!("the tags after the first {LOOKED_UP} may lack an age and a digest"));
     }
     if is_spared && all.len() > FEW_PULLS {
         session.out.remark(&format!(
@@ -103,7 +112,10 @@ fn tags_of(image: &ImageRef, facts: &Facts) -> Vec<TagCandidate> {
 }
 
 /// Returns the registry queries that are still needed to show the digest and the age of these tags.
-fn queries(tags: impl Iterator<Item = TagCandidate>, facts: &Facts) -> BTreeSet<FactQuery> {
+fn queries(image: &ImageRef, tags: impl Iterator<Item = TagCandidate>, facts: &Facts) -> BTreeSet<FactQuery> {
+    if facts.retains_by_pulls(image) {
+        return tags.flat_map(|candidate| Build::queries([candidate.text.as_str()], facts)).collect();
+    }
     tags.filter_map(|candidate| match candidate.by_digest() {
         None if !facts.image(&candidate.text).answered() => Some(FactQuery::Image(candidate.text)),
         Some(text) if !facts.image_info(&text).answered() => Some(FactQuery::ImageInfo(text)),

@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 
 use pinnace_core::history::{
-    CandidateSource, ImageRunOutcome, ListedRevision, Pullable, RollbackCandidate, date_queries, earlier, newest_first,
-    queries, revision_list, wants_of,
+    CandidateSource, ImageRunOutcome, ListedRevision, OFFERED_TAGS, Pullable, RollbackCandidate, date_queries, earlier,
+    newest_first, queries, revision_list, wants_of,
 };
 use pinnace_core::image::registry::{Build, FEW_PULLS, Facts, builds_without_shared_commits};
 use pinnace_core::plan::SpecImage;
@@ -141,6 +141,12 @@ impl Candidates {
                 "",
                 Tone::Quiet.prose(format!("`--verbose` also lists {} of this image.", counted(more, "other tag"))),
             );
+        }
+        if self.rows.iter().filter(is_listed).filter(|row| row.source == CandidateSource::Registry).count()
+            >= OFFERED_TAGS
+        {
+            let note = format!("Only {OFFERED_TAGS} other tags are listed; `inspect --tags` lists all of them.");
+            document.paragraph("", Tone::Quiet.prose(note));
         }
         if self.rows.iter().any(|row| !row.is_now) {
             let target = if has_revisions { "REVISION" } else { "IMAGE" };

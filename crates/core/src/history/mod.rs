@@ -61,8 +61,8 @@ pub(crate) use past::{Deploy, Past, last_deploy};
 pub(crate) use tag_versions::{compared_versions, tag_versions};
 pub(crate) use targets::before_last_deploy::{before_last_deploy, before_last_edit, widen_to_last_deploy};
 pub use targets::candidates::{
-    EngineCopy, ImageRunOutcome, ListedRevision, Pullable, RollbackCandidate, date_queries, earlier, images_had, known,
-    queries, wants_of,
+    EngineCopy, ImageRunOutcome, ListedRevision, OFFERED_TAGS, Pullable, RollbackCandidate, date_queries, earlier,
+    images_had, known, queries, wants_of,
 };
 pub use targets::default::{TargetSearch, undoes_rollback};
 pub(crate) use targets::default::{

@@ -274,6 +274,7 @@ impl RegistryClientInner {
                 return Ok(answer);
             }
             let challenge = Challenge::of(&answer.headers);
+            self.note_challenge(&image.host, challenge.as_ref());
             let _ = answer.whole(MOST).await;
             if attempt == 0 {
                 grant = self.renew(image, &uri, &cell, grant.turn, challenge).await?;

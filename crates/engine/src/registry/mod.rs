@@ -13,7 +13,7 @@
 //! - Content: `tags.rs`, `image_info.rs`, and `attachments.rs` for signatures. `layers.rs`, `decompress.rs` and
 //!   `rootfs.rs` list an image's files.
 //! - Saving requests: `single_flight.rs` merges concurrent lookups, `disk_cache.rs` and `dates.rs` cache results, and
-//!   `background.rs` queues the reads of build dates.
+//!   `background.rs` queues the reads of build dates. `harbor.rs` reads those dates without a pull.
 //! - `engine_fallback_resolver.rs` asks the Docker Engine when a registry cannot be reached from this machine.
 //! - `url_downloader.rs` downloads other small files over the same transport.
 
@@ -26,6 +26,7 @@ mod decompress;
 mod disk_cache;
 mod engine_fallback_resolver;
 mod error;
+mod harbor;
 mod host_schemes;
 mod http;
 mod image_info;
@@ -102,6 +103,7 @@ struct RegistryClientInner {
     /// For each host, the last credentials that the registry refused, and when.
     refused: Mutex<HashMap<String, (Instant, RegistryCredential)>>,
     pauses: retry_after::Pauses,
+    harbors: Mutex<harbor::Harbors>,
     background: background::BackgroundReads,
 }
 
@@ -135,6 +137,7 @@ impl RegistryClient {
             grants: Mutex::default(),
             refused: Mutex::default(),
             pauses: retry_after::Pauses::default(),
+            harbors: Mutex::default(),
             background: background::BackgroundReads::default(),
         }))
     }
@@ -187,7 +190,13 @@ impl RegistryClient {
         if let Some(build) = self.0.disk.build(image).await {
             return Ok(build);
         }
-        let describe = |image: ImageRef| async move { self.0.in_time(&image.host, self.0.describe(&image)).await };
+        let describe = |image: ImageRef| async move {
+            if self.0.is_harbor(&image.host) {
+                self.0.in_time(&image.host, Box::pin(self.0.describe_without_pull(&image))).await
+            } else {
+                self.0.in_time(&image.host, self.0.describe(&image)).await
+            }
+        };
         let about =
             self.0.background.run(&image.host, self.0.policy.limits.at_once, self.mirrored(image, describe)).await?;
         let build = Build::stated_by(&about);
@@ -262,6 +271,7 @@ impl RegistryClient {
             self.0.lists.join(format!("{}/{}", image.host, image.path), async move { inner.list(&image).await })
         };
         let tags = self.mirrored(image, list).await?;
+        let tags = Tags { retains_by_pulls: self.0.is_harbor(&image.host), ..tags };
         Ok(self.0.disk.with_dates(image, tags).await)
     }
 
@@ -301,6 +311,7 @@ impl RegistryClient {
         self.0.credentials.login(host, secret);
         lock(&self.0.grants).retain(|(at, _), _| at != host);
         lock(&self.0.refused).remove(host);
+        lock(&self.0.harbors).forget_refusals();
         self.0.pauses.end(host);
     }
 

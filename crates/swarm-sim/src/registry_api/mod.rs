@@ -2,8 +2,9 @@
 //!
 //! Start at [`answer`], which selects the host, applies the active faults and routes the request. `manifests` serves
 //! manifests and referrers, `tokens` issues and verifies bearer tokens, and `static_files` serves blob stores and plain
-//! files.
+//! files. `harbor` serves Harbor's own API.
 
+mod harbor;
 mod manifests;
 mod static_files;
 mod tokens;
@@ -160,8 +161,13 @@ fn basic(asked: &HttpRequest) -> Option<(String, String)> {
 /// Returns a 401 response with an authentication challenge if the registry credentials are missing or wrong. Returns
 /// `None` if the request may proceed.
 fn refused(registry: &Registry, host: &str, asked: &HttpRequest, now: Nanos) -> Option<Response<Body>> {
-    let login = registry.login.as_ref()?;
-    let how = if registry.tokens {
+    let service = if registry.harbor.is_some() { "harbor-registry" } else { host };
+    let how = if registry.harbor.is_some() && asked.header("authorization").is_none() {
+        // Harbor asks for a token even in a public project.
+        let scope = repository(&asked.parts).map_or_default(|(name, ..)| format!(",scope=\"repository:{name}:pull\""));
+        format!("Bearer realm=\"http://{host}/token\",service=\"{service}\"{scope}")
+    } else if registry.tokens {
+        let login = registry.login.as_ref()?;
         let wanted = repository(&asked.parts).map(|(name, ..)| name);
         let bearer = asked.header("authorization").and_then(|value| value.strip_prefix("Bearer "));
         let why = match bearer.map(|given| tokens::judge(given, login, wanted.as_deref(), now)) {
@@ -170,9 +176,9 @@ fn refused(registry: &Registry, host: &str, asked: &HttpRequest, now: Nanos) -> 
             None => String::new(),
         };
         let scope = wanted.map_or_default(|name| format!(",scope=\"repository:{name}:pull\""));
-        format!("Bearer realm=\"http://{host}/token\",service=\"{host}\"{scope}{why}")
+        format!("Bearer realm=\"http://{host}/token\",service=\"{service}\"{scope}{why}")
     } else {
-        if basic(asked).as_ref() == Some(login) {
+        if registry.login.is_none() || basic(asked) == registry.login {
             return None;
         }
         "Basic realm=\"registry\"".to_owned()
@@ -199,6 +205,9 @@ fn serve(world: &mut World, name: &str, host: &str, asked: &HttpRequest) -> Resp
     };
     if asked.path == "/token" {
         return tokens::hand_out(registry, asked, now);
+    }
+    if registry.harbor.is_some() && asked.path.starts_with("/api/") {
+        return harbor::artifact(registry, asked);
     }
     let mut response = match refused(registry, host, asked, now) {
         Some(refused) => refused,

@@ -8,8 +8,8 @@ use serde::Deserialize;
 use super::step_times::{MomentText, StepTime};
 use super::wrong;
 use crate::world::images::{
-    AnnotationTarget, Behaviour, Compression, FileContent, ImageReference, LayerFiles, RateLimit, Recipe, RecipeConfig,
-    base, fits, reference,
+    AnnotationTarget, Behaviour, Compression, FileContent, HarborApi, ImageReference, LayerFiles, RateLimit, Recipe,
+    RecipeConfig, base, fits, reference,
 };
 use crate::world::model::ServedFile;
 use crate::world::time::Nanos;
@@ -27,6 +27,7 @@ pub(super) struct RegistryText {
     allowance: Option<String>,
     /// The host that the registry redirects to for blobs.
     blobs_at: Option<String>,
+    harbor: Option<HarborApi>,
 }
 
 impl RegistryText {
@@ -37,7 +38,8 @@ impl RegistryText {
         });
         let registry = world.registries.entry(self.name.clone()).or_default();
         registry.insecure = self.insecure;
-        registry.tokens = self.tokens;
+        registry.tokens = self.tokens || self.harbor.is_some();
+        registry.harbor = self.harbor;
         registry.login = self.user.clone().zip(self.password.clone());
         registry.allowance = allowance.transpose()?;
         registry.blobs_at.clone_from(&self.blobs_at);

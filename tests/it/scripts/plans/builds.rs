@@ -228,6 +228,37 @@ async fn a_registry_that_counts_pulls_is_asked_only_for_the_rows_in_sight() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn looking_through_the_commits_of_a_harbor_pulls_none_of_them() {
+    for api in ["open", "closed"] {
+        let harbor = format!("insecure = true\nharbor = '{api}'");
+        let swarm = Swarm::of(&commits(60).replace("insecure = true", &harbor).replace("/api:", "/shop/web/api:"));
+        let (operator, requests) = RegistryRequests::of(&swarm);
+        let tags = operator.run(&["inspect", &format!("{HUB}/shop/web/api"), "--tags", "--details", "--json"]).await;
+        let newest = tags.exit(0).json()["tags"][0].clone();
+        assert_eq!(newest["tag"] == commit(60) && newest["created"].is_string(), api == "open", "{newest}");
+        assert_eq!(requests.take_pulls(), 0);
+
+        operator.run(&["history", "shop_api", "--verbose"]).await.exit(0);
+        let mut desk = console(&operator).await;
+        desk.press("I");
+        let expected = if api == "open" { short(60) } else { "Harbor".to_owned() };
+        desk.wait("the list", 60, |text| text.contains(&expected)).await;
+        for _ in 0..20 {
+            desk.press("down");
+            desk.idle(2).await;
+        }
+        let running = swarm.image(&format!("shop/web/api:{}", commit(59))).1;
+        let pulls = requests.take().into_iter().filter(|line| line.starts_with("GET") && line.contains("/manifests/"));
+        let others: Vec<String> = pulls.filter(|line| !running.ends_with(line.rsplit('/').next().unwrap())).collect();
+        assert!(others.len() <= 1, "only the running image's own platform may be read: {others:#?}");
+
+        let said = operator.run(&["outdated"]).await;
+        says(&said, &if api == "open" { short(60) } else { "1 could not be checked".to_owned() });
+        assert!(requests.take_pulls() <= 2, "only the update that is offered may be read");
+    }
+}
+
+#[tokio::test(start_paused = true)]
 async fn a_429_ends_the_reading() {
     let swarm = Swarm::of(&commits(1100));
     let (operator, requests) = RegistryRequests::of(&swarm);

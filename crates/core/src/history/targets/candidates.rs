@@ -21,7 +21,7 @@ use crate::timeline::RunVerdict;
 use crate::world::World;
 
 /// The maximum number of registry tags that are offered as rollback candidates.
-const TAGS: usize = 50;
+pub const OFFERED_TAGS: usize = 50;
 
 /// An image that a service could be rolled back to, with what is known about its earlier runs.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -111,6 +111,9 @@ pub fn queries(world: &World, group: &GroupKey, service: &Service, facts: &Facts
 pub fn wants_of(candidate: &RollbackCandidate, facts: &Facts) -> BTreeSet<FactQuery> {
     let mut wants = BTreeSet::new();
     let Ok(image) = ImageRef::parse(&candidate.editable_fields.image) else { return wants };
+    if candidate.source == CandidateSource::Registry && facts.retains_by_pulls(&image) {
+        return Build::queries([image.text.as_str()], facts);
+    }
     if !facts.image(&image.text).answered() {
         wants.insert(FactQuery::Image(image.text.clone()));
     }
@@ -229,7 +232,7 @@ fn offered(service: &Service, facts: &Facts, known: &[RollbackCandidate]) -> Vec
     };
     // In a rollback, an older version is more likely to be wanted than a newer one.
     let present = runs.tag.as_deref().unwrap_or_default();
-    let mut rows: Vec<_> = tags::candidates(&source).into_iter().filter_map(row).take(TAGS).collect();
+    let mut rows: Vec<_> = tags::candidates(&source).into_iter().filter_map(row).take(OFFERED_TAGS).collect();
     rows.sort_by_key(|row| form.is_none() && is_newer(&row.editable_fields.image, present));
     rows
 }

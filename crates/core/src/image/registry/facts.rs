@@ -125,7 +125,7 @@ impl Facts {
         references.filter(move |text| self.head(text).known() == Some(digest)).map(move |text| &text[tag_start..])
     }
 
-    pub(in crate::image) fn date(&self, reference: &str) -> &Fact<Build> {
+    pub fn date(&self, reference: &str) -> &Fact<Build> {
         fact!(self, FactQuery::Date(reference.into()), FactUpdate::Date(_, fact) => fact)
     }
 

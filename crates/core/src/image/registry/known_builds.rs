@@ -29,7 +29,7 @@ impl Build {
         let unread = references.filter(|text| !facts.date(text).answered() && Self::of(text, facts).is_none());
         let mut wants: BTreeSet<FactQuery> = if first.is_id() || facts.is_listed_locally(first.repository()) {
             unread.map(|text| FactQuery::Local(text.to_owned())).collect()
-        } else if facts.has_free_lookups(&first.host) {
+        } else if facts.has_free_lookups(&first.host) || facts.retains_by_pulls(&first) {
             let by_digest =
                 |text: &str| ImageRef::parse(text).ok().and_then(|image| Some(image.by_digest(image.digest.as_ref()?)));
             unread.map(|text| FactQuery::Date(by_digest(text).unwrap_or_else(|| text.to_owned()))).collect()
@@ -90,6 +90,12 @@ impl Facts {
     /// repository.
     pub fn is_listed_locally(&self, repository: &str) -> bool {
         matches!(self.tags(repository), Fact::Known { via: super::FactSource::Engine, .. })
+    }
+
+    /// True if reading many images of this repository could make the registry delete the images that run. A list of
+    /// such images must ask only for [`FactQuery::Date`], which needs no pull there.
+    pub fn retains_by_pulls(&self, image: &ImageRef) -> bool {
+        self.tags(image.repository()).known().is_some_and(|tags| tags.retains_by_pulls)
     }
 }
 

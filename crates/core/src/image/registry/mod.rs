@@ -164,6 +164,9 @@ pub struct Tags {
     pub names: Vec<String>,
     /// True if the registry has more tags than were read.
     pub cut: bool,
+    /// True if the registry may keep only the images that were pulled last, and counts reading an image as a pull.
+    #[serde(skip)]
+    pub retains_by_pulls: bool,
     /// The commit tags whose build metadata this machine has read before, each with that metadata.
     #[serde(skip)]
     pub dated: Vec<(String, Build)>,

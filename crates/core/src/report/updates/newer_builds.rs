@@ -25,7 +25,8 @@ impl Outdated {
 
         let read = commits.read(facts);
         let coverage = commits.coverage(facts);
-        if coverage.is_some() && reach == DateReach::Usual && facts.has_free_lookups(&image.host) {
+        let is_refused = read.is_empty() && facts.retains_by_pulls(image);
+        if coverage.is_some() && reach == DateReach::Usual && facts.has_free_lookups(&image.host) && !is_refused {
             self.unread.insert(UnreadRegistryData::Dates);
         }
         let running = Build::of(&image.text, facts).filter(|build| build.time.is_some());

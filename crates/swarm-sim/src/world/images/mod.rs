@@ -71,6 +71,16 @@ pub struct Registry {
     pub allowance: Option<RateLimit>,
     /// The host that blob requests are redirected to, or `None` if the registry serves blobs itself.
     pub blobs_at: Option<String>,
+    /// Set if the registry is a Harbor.
+    pub harbor: Option<HarborApi>,
+}
+
+/// Whether the accounts of a Harbor may read artifacts through its API. A robot account may be allowed only to pull.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, serde::Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub enum HarborApi {
+    Open,
+    Closed,
 }
 
 /// Registries by `host[:port]`.

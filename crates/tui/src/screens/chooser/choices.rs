@@ -282,12 +282,12 @@ impl ImageChoices {
         matches!(choice.source, ChoiceSource::Typed) && self.rows.iter().any(begins_so)
     }
 
-    /// True if the row's image should be checked with its registry. False for incomplete text, and once the registry's
-    /// rate limit is exhausted.
+    /// True if the row's image should be checked with its registry. False for incomplete text, once the registry's
+    /// rate limit is exhausted, and where moving through the list would change which images the registry keeps.
     pub(super) fn is_worth_checking(&self, choice: &ImageChoice, facts: &Facts) -> bool {
         let is_complete = !matches!(choice.source, ChoiceSource::Typed) || matches!(self.typed, Some(Completed::Is(_)));
         let is_limited = ImageRef::parse(&choice.image).is_ok_and(|image| facts.is_exhausted(&image.host));
-        is_complete && !is_limited && !self.is_unfinished(choice)
+        is_complete && !is_limited && !must_not_pull(choice, facts) && !self.is_unfinished(choice)
     }
 
     /// Returns the registry queries for the tag list and the visible rows. If the registry's rate limit is nearly
@@ -313,6 +313,7 @@ impl ImageChoices {
         for choice in shown {
             match (&choice.source, facts.image(&choice.image)) {
                 (ChoiceSource::Revision(revision), _) => wants.extend(wants_of(revision, facts)),
+                _ if must_not_pull(choice, facts) => wants.extend(Build::queries([choice.image.as_str()], facts)),
                 (ChoiceSource::Tag(_), _) if is_spared(choice) => {}
                 (ChoiceSource::Tag(_), Fact::Unknown | Fact::Pending) => {
                     wants.extend([FactQuery::Image(choice.image.clone())]);
@@ -325,6 +326,16 @@ impl ImageChoices {
         }
         wants
     }
+}
+
+/// True if the row is merely listed by a registry that keeps the images that were pulled last.
+fn must_not_pull(choice: &ImageChoice, facts: &Facts) -> bool {
+    let is_listed = match &choice.source {
+        ChoiceSource::Tag(_) => true,
+        ChoiceSource::Revision(revision) => revision.source == CandidateSource::Registry,
+        _ => false,
+    };
+    is_listed && ImageRef::parse(&choice.image).is_ok_and(|image| facts.retains_by_pulls(&image))
 }
 
 /// Splits typed text into the repository whose tags to list, and the filter for those tags.

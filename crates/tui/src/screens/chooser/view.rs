@@ -91,7 +91,7 @@ fn title(model: &Model, screen: &ChooserState) -> Title {
         Fact::Known { .. } if others > 0 => {
             format!("{} in all {} repositories", counted(tags.all.len(), "tag"), others + 1)
         }
-        Fact::Known { value, .. } if value.cut => format!("the first {} tags of {repository}", value.names.len()),
+        Fact::Known { value, .. } if value.cut => format!("only {} of the tags of {repository}", value.names.len()),
         Fact::Known { value, .. } => format!("{} of {repository}", counted(value.names.len(), "tag")),
         Fact::Unknown | Fact::Pending => format!("loading the tags of {repository} …"),
         Fact::Failed { .. } => format!("cannot list the tags of {repository}"),
@@ -382,12 +382,15 @@ fn source(model: &Model, cluster: &ClusterState) -> String {
 fn undated(model: &Model, screen: &ChooserState) -> Option<String> {
     let (facts, tags) = (&screen.cluster(model).facts, &screen.choices.tags);
     let coverage = tags.coverage?;
-    let host = ImageRef::parse(tags.repository.as_ref()?).ok()?.host;
+    let image = ImageRef::parse(tags.repository.as_ref()?).ok()?;
+    let host = &image.host;
     let why = if !tags.date_queries.is_empty() {
         "still loading".to_owned()
-    } else if facts.is_exhausted(&host) {
+    } else if facts.is_exhausted(host) {
         format!("{host} is rate-limiting requests")
-    } else if facts.allowance(&host).is_some() {
+    } else if facts.retains_by_pulls(&image) && coverage.read == 0 {
+        "Harbor's API does not provide them".to_owned()
+    } else if facts.allowance(host).is_some() {
         format!("{host} counts each lookup as a pull")
     } else if tags.reads_dates && screen.reach != DateReach::All {
         format!("press {} to load the dates", model.config.keymap.keys_for(screen.context(), Action::Refresh)?)

@@ -109,7 +109,10 @@ impl CommitTags {
     /// whose image is damaged is not left to read, because its build time will never arrive.
     pub fn coverage(&self, facts: &Facts) -> Option<CommitTagCoverage> {
         let (read, listed) = (self.read(facts).len(), self.references.len());
-        let is_damaged = |text: &&String| facts.date(text).failed().is_some_and(|why| !why.may_succeed_later());
+        // Without a pull, a failure says nothing about the image itself.
+        let reads_images = !facts.tags(&self.repository).known().is_some_and(|tags| tags.retains_by_pulls);
+        let is_damaged =
+            |text: &&String| reads_images && facts.date(text).failed().is_some_and(|why| !why.may_succeed_later());
         (read < listed && read + self.references.iter().filter(is_damaged).count() < listed)
             .then_some(CommitTagCoverage { read, listed })
     }
