@@ -51,5 +51,9 @@ async fn the_token_in_a_probe_label_stays_out_of_the_plan() {
     for format in ["--verbose", "--json"] {
         let said = operator.run(&["restart", "api", "--dry-run", format]).await.exit(0);
         assert!(said.out.contains("/health?token=***") && !said.out.contains("s3same"), "{said:?}");
+        let typed = ["restart", "api", "--probe", "http://:80/up?token=s3same", format];
+        let said = operator.run(&typed).await.exit(1);
+        assert!(said.out.contains("contains a secret") && !said.out.contains("s3same"), "{said:?}");
     }
+    assert!(operator.writes().is_empty());
 }

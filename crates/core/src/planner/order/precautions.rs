@@ -134,9 +134,13 @@ pub(crate) fn probe(input: &Inputs<'_>, step: &Step, service: &Service, findings
         Ok(None) => return None,
         Ok(_) if service.mode.is_job() || step.expects.workload != Workload::Server => return None,
         Ok(_) if step.effect.restarts + step.effect.starts == 0 && !step.only_watches() => return None,
+        Ok(Some(probe)) if chosen.is_some() && probe.masked() != probe => (
+            format!("{probe} contains a secret, which the journal would store"),
+            "put the URL in the service's label `pinnace.probe` instead",
+        ),
         Ok(Some(probe)) if probe.host_port(service).is_some() || !service.names.networks.is_empty() => {
             // The secrets in a label stay in the label, where the gate reads them again.
-            let probe = if chosen.is_some() { probe } else { probe.masked() };
+            let probe = probe.masked();
             return Some(Probe { published: probe.host_port(service).and_then(|port| port.published), ..probe });
         }
         Ok(Some(probe)) => (
