@@ -82,6 +82,11 @@ impl<'a> ChangeResult<'a> {
         if let Some((_, effect)) =
             judged.broken_service().filter(|(_, effect)| plan.deploys_file() && !effect.crashes())
         {
+            if let Some(job) = judged.started_job(plan).filter(|_| effect.is_outage() && session.on_errors.is_none()) {
+                let name = naming.choose(&plan.group, &job.member, &job.name);
+                let why = format!("the new version was kept, because the old one may not fit the data after {name}");
+                outcome.next.insert(0, why.into());
+            }
             // A job may have broken a service that the deploy did not change.
             if effect.culprits.is_empty() {
                 outcome.next.push("`--on-errors report` lets a deploy pass despite new errors".into());

@@ -22,7 +22,8 @@ use crate::cli::{Exit, Failure, usage};
 /// first.
 const TICK: Duration = Duration::from_millis(200);
 
-/// Prints the target's log lines to stdout, and warnings about missing lines to stderr.
+/// Prints the target's log lines to stdout, and warnings about missing lines to stderr. Fails if a period's lines are
+/// incomplete.
 pub async fn run(cli: &CliContext, args: &LogsArgs) -> Result<Exit, Failure> {
     let session = Session::open(cli)?;
     let world = session.world().await?;
@@ -57,7 +58,7 @@ pub async fn run(cli: &CliContext, args: &LogsArgs) -> Result<Exit, Failure> {
     printer.print_rest()?;
     read?;
     printer.summarize();
-    Ok(Exit::Done)
+    Ok(if since.is_some() && printer.has_gaps() { Exit::Trouble } else { Exit::Done })
 }
 
 /// Resolves the target of `logs`, which may also be `SERVICE.SLOT`. The third value is the slot, if one was given.

@@ -11,8 +11,12 @@ impl Progress {
     /// A job may have migrated the data, so that the previous version no longer works. The decision is then left to the
     /// operator.
     pub fn undoes_outage(&self, plan: &Plan) -> bool {
-        let has_run_job = plan.active().any(|(at, step)| step.is_job() && self.carries(at));
-        plan.replaces_version() && !has_run_job && !self.has_started_irreversible_step(plan)
+        plan.replaces_version() && self.started_job(plan).is_none() && !self.has_started_irreversible_step(plan)
+    }
+
+    /// Returns the first job of the plan that has run, or is still running.
+    pub fn started_job<'a>(&self, plan: &'a Plan) -> Option<&'a Step> {
+        plan.active().find(|(at, step)| step.is_job() && self.carries(*at)).map(|(_, step)| step)
     }
 
     /// True if one of the services that are being updated has no running task, old or new, although it was not failing

@@ -219,7 +219,7 @@ fn limits(world: &World, service: &Service) -> Vec<Concern> {
 fn errors(world: &World, service: &Service) -> Option<Concern> {
     let attribution = Attribution::of_errors(world, service)?;
     let text = attribution.with_origin(&format!("logs errors: {}", attribution.error?.describe()));
-    let needs_attention = world.running_log(&service.id)?.fails_most_requests || attribution.came_with_deploy();
+    let needs_attention = world.running_log(&service.id)?.outage.fails_most || attribution.came_with_deploy();
     let next = attribution.remedy?.step(world, service)?;
     Some(Concern { needs_attention, ..Concern::new(ConcernKind::LogsErrors, &text, next) })
 }
@@ -230,7 +230,7 @@ fn lost_work(world: &World, service: &Service) -> Option<Concern> {
         StoppedWork::Refused { .. } => ConcernKind::RefusesRequests,
         StoppedWork::Silent { .. } => ConcernKind::Silent,
     };
-    let needs_attention = world.running_log(&service.id)?.refuses_all_requests;
+    let needs_attention = world.running_log(&service.id)?.outage.refuses_all;
     let next = step("read the log", Command::Logs(service.name.clone()));
     Some(Concern { needs_attention, ..Concern::new(kind, &describe_stopped(stopped), next) })
 }

@@ -42,8 +42,8 @@ pub(super) fn keys_in(text: &str) -> impl Iterator<Item = Range<usize>> {
         .map(|place| with_padding(text, place))
 }
 
-/// Finds every word in `text` that could be a generated secret: hexadecimal, base64, a UUID, or mixed letters and
-/// digits. A swarm's ids are left out, and so is a word that follows a name such as `commit` or `sha256`.
+/// Finds every word in `text` that could be a generated secret: hexadecimal, base64, a UUID, or mixed letters,
+/// digits and signs. A swarm's ids are left out, and so is a word that follows a name such as `commit` or `sha256`.
 pub(super) fn possible_keys_in(text: &str) -> Vec<Range<usize>> {
     let mut found = Vec::new();
     for run in runs(text.as_bytes(), b"_+-/") {
@@ -63,8 +63,19 @@ pub(super) fn possible_keys_in(text: &str) -> Vec<Range<usize>> {
         });
         found.extend(words.map(|place| run.start + place.start..run.start + place.end));
     }
+    found.extend(runs(text.as_bytes(), b"!#$%&*+/^~").filter(|place| is_like_password(text, place.clone())));
     found.retain(|place| !names_identifier(&text[..place.start]));
     found
+}
+
+/// True if the word at `place` mixes upper case, lower case, digits and signs, as password rules demand. Paths, query
+/// strings and the names of inner classes do not count.
+fn is_like_password(text: &str, place: Range<usize>) -> bool {
+    let word = &text[place.clone()];
+    let is_mixed = has_both_cases(word)
+        && word.contains(|c: char| c.is_ascii_digit())
+        && word.contains(['!', '%', '&', '*', '^', '~']);
+    word.len() >= 8 && is_mixed && !word.starts_with('/') && !text[place.end..].starts_with('=')
 }
 
 /// True for a long hexadecimal text, which is either a key or a hash.
@@ -120,6 +131,8 @@ mod tests {
             "ohgh4eiquae7shoo2aeb",
             "Xk29vLq7mZab",
             "JBSWY3DPEHPK3PXP",
+            "Tr0ub4dor&3/x",
+            "Summer2024!",
         ] {
             let line = format!("invalid value b'{key}\\n'");
             assert_eq!(possible_keys_in(&line).into_iter().map(|place| &line[place]).collect::<Vec<_>>(), [key]);
@@ -134,6 +147,7 @@ mod tests {
             "shop_api.1.k3f9x0q2m7w1z8r5t4y6u2i9o on 4f2a8c6b1d0e cannot locate 'ae1027a6acf3'",
             r#"{"requestId": "550e8400-e29b-41d4-a716-446655440000", "trace_id": "3f9a1c0b7e5d4f2a"}"#,
             "at OAuth2AuthorizationCodeGrantFilter.getElementById (/usr/lib/x86_64-linux-gnu/libssl.so.3)",
+            "GET /Files/a%20B?id=12345&userName=ann at Checkout$1.run(Checkout.java:12)",
             "SIGSEGV at 0x00007f3a1c0b7e5d, 2027-01-08T11:56:58.123456789Z, 1799409418123456789",
         ] {
             assert!(possible_keys_in(line).is_empty(), "{line}: {:?}", possible_keys_in(line));

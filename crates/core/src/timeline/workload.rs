@@ -156,7 +156,11 @@ pub(super) fn long_running_reason(
         return Some("the service's command starts a server or a worker".to_owned());
     }
     if ran_too_long(service, ended, life, setting) {
-        return Some(format!("the task had been up for {}", span(life)));
+        return Some(if ended.is_end_doubtful && has_ended_at_return(ended, setting) {
+            "a restart of the node has stopped the task, or has hidden when a job ended".to_owned()
+        } else {
+            format!("the task had been up for {}", span(life))
+        });
     }
     // The remaining signs depend on task lifetimes, which would include the restart delay.
     if is_restarted {
@@ -239,6 +243,8 @@ mod tests {
             let task = Task { is_end_doubtful: true, ..sample::story(&service, "exited:900000").remove(0) };
             let written = task.since.map(|end| end.after(Duration::from_secs(edited_after)));
             let nodes = crate::swarm::nodes_by_id(vec![crate::swarm::Node { written, ..sample::node("a") }]);
+            let reason = long_running_reason(&service, &task, &[], TimelineContext::at(sample::NOW, &nodes));
+            assert_eq!(reason.is_some_and(|reason| reason.contains("had been up")), name == "shop_consumer", "{name}");
             let health = sample::health(&service, &[task], &nodes);
             assert_eq!(health.state.label(), state, "{name}");
         }

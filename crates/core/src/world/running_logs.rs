@@ -39,6 +39,15 @@ impl RunningLogs {
     }
 }
 
+/// The ways in which a running service can be down for its visitors.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct RequestOutage {
+    /// True if most requests have failed since the ongoing error began.
+    pub fails_most: bool,
+    /// True if no request has been served since the service began to refuse requests.
+    pub refuses_all: bool,
+}
+
 /// What the running tasks of one revision of a service have logged.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct RunningLog {
@@ -57,10 +66,7 @@ pub(crate) struct RunningLog {
     /// The errors in the log, the most important first.
     pub errors: Vec<LoggedError>,
     pub stopped_work: Option<StoppedWork>,
-    /// True if most requests have failed since the ongoing error began.
-    pub fails_most_requests: bool,
-    /// True if no request has been served since the service began to refuse requests.
-    pub refuses_all_requests: bool,
+    pub outage: RequestOutage,
     /// The requests that the service logged within the last `SPAN`, and the part of that time window for which the log
     /// was read.
     pub visits: (Requests, Duration),
@@ -175,8 +181,8 @@ impl RunningLog {
         self.is_of_proxy = sum.is_of_proxy;
         self.stopped_work = sum.stopped_work(self.baseline.as_deref(), now);
         let since_error = self.ongoing().map(|error| sum.visits(Period::since(error.first.before(SLACK))));
-        self.fails_most_requests = since_error.is_some_and(|requests| 2 * requests.failed > requests.all);
-        self.refuses_all_requests = matches!(
+        self.outage.fails_most = since_error.is_some_and(|requests| 2 * requests.failed > requests.all);
+        self.outage.refuses_all = matches!(
             self.stopped_work,
             Some(StoppedWork::Refused { since, .. }) if !sum.has_served(Period::since(since.after(SLACK)))
         );

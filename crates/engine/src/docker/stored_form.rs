@@ -29,9 +29,11 @@ const DEFAULTS: [(&str, &str, &str); 11] = [
 const LENIENT: [(&str, &[&str]); 3] =
     [("Isolation", &["process", "hyperv"]), ("Protocol", &["udp", "sctp"]), ("PublishMode", &["host"])];
 
-/// The fields that the engine drops silently, as the object's path and the field. If a newer engine keeps the field,
-/// the first such API version and the stack file's key follow.
-const DROPPED: [(&str, &str, Option<(&str, &str)>); 7] = [
+/// The first API version that keeps a field, and the field's key in a stack file. `None` if no engine keeps the field.
+type KeptSince = Option<(&'static str, &'static str)>;
+
+/// The fields that the engine drops silently, each after the path of its object.
+const DROPPED: [(&str, &str, KeptSince); 7] = [
     ("/TaskTemplate/ContainerSpec/Mounts", "Consistency", None),
     ("/TaskTemplate/ContainerSpec/Mounts", "ImageOptions", None),
     ("/TaskTemplate/ContainerSpec/Healthcheck", "StartInterval", Some(("1.44", "healthcheck.start_interval"))),

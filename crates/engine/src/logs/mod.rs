@@ -1,4 +1,5 @@
-//! Reads the logs of services, with one stream per service, and labels each line with its task.
+//! Reads the logs of services, and labels each line with its task. Each service has one stream, unless a whole period
+//! is read.
 //!
 //! Docker does not report a node that stops answering: its lines are missing, and the stream does not end. So silent
 //! nodes are checked separately, and reported as gaps.
@@ -162,7 +163,7 @@ struct LogReader<'a, F> {
     began: Time,
 }
 
-struct ServiceProgress {
+struct StreamProgress {
     /// True once the lines that existed at the start have been read.
     is_settled: bool,
     /// The timestamp of the newest line read so far.
@@ -170,6 +171,17 @@ struct ServiceProgress {
     repeats: RepeatFilter,
     /// Kept when the stream is reopened, because a stream can break in the middle of a line.
     joiner: LineJoiner,
+}
+
+impl StreamProgress {
+    fn new() -> Self {
+        Self {
+            is_settled: false,
+            newest: None,
+            repeats: RepeatFilter::default(),
+            joiner: LineJoiner::new(LONGEST_LINE),
+        }
+    }
 }
 
 impl<F: Fn(LogNews) + Send + Sync> LogReader<'_, F> {
@@ -188,13 +200,16 @@ impl<F: Fn(LogNews) + Send + Sync> LogReader<'_, F> {
 
     /// Reads a service's log to its end. When following, reopens the stream until the service is removed.
     async fn read_service(&self, service: &ServiceId) -> Result<(), DockerError> {
-        let (repeats, joiner) = (RepeatFilter::default(), LineJoiner::new(LONGEST_LINE));
-        let mut progress = ServiceProgress { is_settled: false, newest: None, repeats, joiner };
+        let mut progress = StreamProgress::new();
+        if !self.request.follow && self.range(false, &progress).tail.is_none() {
+            return self.read_tasks(service).await;
+        }
         let permit =
             if self.request.follow { self.streams.try_acquire().ok() } else { self.streams.acquire().await.ok() };
         loop {
             let poll = if permit.is_none() { self.polls.acquire().await.ok() } else { None };
-            let done = self.read_stream(service, self.request.follow && permit.is_some(), &mut progress).await;
+            let follow = self.request.follow && permit.is_some();
+            let done = self.read_stream(service, LogTarget::Service(service), follow, &mut progress).await;
             drop(poll);
             let is_last = !self.request.follow || done.as_ref().is_err_and(DockerError::is_not_found);
             if is_last {
@@ -216,17 +231,41 @@ impl<F: Fn(LogNews) + Send + Sync> LogReader<'_, F> {
         }
     }
 
+    /// Reads the log of each of a service's tasks through a stream of its own. If a node has several tasks with long logs,
+    /// the stream of the whole service stalls or ends early (seen on Docker 28.5).
+    async fn read_tasks(&self, service: &ServiceId) -> Result<(), DockerError> {
+        let tasks = self.directory().started_tasks(service);
+        let read = async |task: &String| {
+            let _permit = self.streams.acquire().await;
+            let mut progress = StreamProgress::new();
+            let done = self.read_stream(service, LogTarget::Task(task), false, &mut progress).await;
+            self.report_lines(service, progress.joiner.release(Instant::now()), &progress).await;
+            done
+        };
+        let mut faults = join_all(tasks.iter().map(read)).await.into_iter().filter_map(Result::err);
+        // Docker may have deleted an old task in the meantime.
+        match faults.find(|fault| !fault.is_not_found()) {
+            Some(fault) if self.request.services.len() == 1 => return Err(fault),
+            Some(fault) => self.set_gap(service, Some(&fault.to_string())),
+            None => {}
+        }
+        Ok(())
+    }
+
     /// Reads one log stream of a service until it ends or must be reopened. When not following, a stream that stays
     /// silent is given up, and reported as a gap.
     async fn read_stream(
         &self,
         service: &ServiceId,
+        target: LogTarget<'_>,
         follow: bool,
-        progress: &mut ServiceProgress,
+        progress: &mut StreamProgress,
     ) -> Result<(), DockerError> {
         let (range, is_reopened) = (self.range(follow, progress), progress.newest.is_some());
-        let mut stream = self.docker.logs(LogTarget::Service(service), range).await?;
-        self.set_gap(service, None);
+        let mut stream = self.docker.logs(target, range).await?;
+        if self.request.follow {
+            self.set_gap(service, None);
+        }
         progress.repeats.reopen();
         let (opened, began) = (self.docker.clock().now(), Instant::now());
         let mut tail_watch = TailWatch::new(range.tail, follow.then(|| opened.after(SETTLED * 4)));
@@ -286,7 +325,7 @@ impl<F: Fn(LogNews) + Send + Sync> LogReader<'_, F> {
 
     /// Returns the part of the log to request. The first stream uses the user's range. A reopened stream overlaps with
     /// the lines already read, so that no line is missed.
-    fn range(&self, follow: bool, progress: &ServiceProgress) -> LogRange {
+    fn range(&self, follow: bool, progress: &StreamProgress) -> LogRange {
         if let Some(newest) = progress.newest {
             // Go back a minute, because the nodes' clocks differ. With a short `tail`, do not: the earlier lines were
             // left out on purpose.
@@ -311,7 +350,7 @@ impl<F: Fn(LogNews) + Send + Sync> LogReader<'_, F> {
         &self,
         service: &ServiceId,
         pieces: Vec<LogPiece>,
-        progress: &mut ServiceProgress,
+        progress: &mut StreamProgress,
         tail_watch: &mut TailWatch,
     ) -> Vec<LogLine> {
         let mut lines = Vec::with_capacity(pieces.len());
@@ -335,7 +374,7 @@ impl<F: Fn(LogNews) + Send + Sync> LogReader<'_, F> {
         lines
     }
 
-    async fn report_lines(&self, service: &ServiceId, lines: Vec<LogLine>, progress: &ServiceProgress) {
+    async fn report_lines(&self, service: &ServiceId, lines: Vec<LogLine>, progress: &StreamProgress) {
         let mut entries = Vec::with_capacity(lines.len());
         let mut is_refreshed = false;
         for line in lines {
@@ -360,7 +399,7 @@ impl<F: Fn(LogNews) + Send + Sync> LogReader<'_, F> {
 
     /// Marks a service's existing lines as read. When following, reports `LogNews::Complete` once this is true of all
     /// services.
-    fn settle(&self, progress: &mut ServiceProgress) {
+    fn settle(&self, progress: &mut StreamProgress) {
         if !std::mem::replace(&mut progress.is_settled, true)
             && self.unread.fetch_sub(1, Ordering::Relaxed) == 1
             && self.request.follow

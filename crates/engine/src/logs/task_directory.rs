@@ -78,6 +78,12 @@ impl TaskDirectory {
         self.tasks.iter().filter(|task| !ended_before(task)).count()
     }
 
+    /// Returns the ids of the service's tasks that have had a container, and so may have a log.
+    pub(super) fn started_tasks(&self, service: &ServiceId) -> Vec<String> {
+        let tasks = self.tasks.iter().filter(|task| task.service == *service && task.container.is_some());
+        tasks.map(|task| task.id.clone()).collect()
+    }
+
     /// Returns the service's name, or its id if the service is unknown.
     pub(super) fn service_name(&self, id: &ServiceId) -> String {
         self.services.get(id).map_or_else(|| id.to_string(), |service| service.name.clone())

@@ -54,7 +54,7 @@ impl RegistryClientInner {
 
     /// Describes an image in a Harbor. The result has no layers and no build steps.
     pub(super) async fn describe_without_pull(&self, image: &ImageRef) -> Result<ImageInfo, LookupError> {
-        let top = self.artifact(image, &image.wanted()).await?;
+        let top = self.artifact(image, image.wanted()).await?;
         let digest = digest_of(&top["digest"]).ok_or_else(unreadable)?;
         let entries: Vec<IndexEntry> = top["references"].as_array().into_iter().flatten().filter_map(entry).collect();
         let usual = Some(Platform::new("linux", "amd64"));

@@ -87,7 +87,7 @@ impl<'a> LogPrinter<'a> {
                     self.out.remark(&format!("only the last {count} lines of each task were read; {how}"));
                 }
             }
-            LogNews::OnlyLast(count) => self.limit = Some(count).filter(|_| self.args.tail.is_none()),
+            LogNews::OnlyLast(count) => self.limit = self.args.tail.is_none().then_some(count),
             LogNews::Gaps(gaps) => {
                 for gap in gaps.iter().filter(|gap| !self.gaps.contains(gap)) {
                     self.out.warn(&format!("lines missing from {} ({})", gap.source, gap.reason), "");
@@ -95,6 +95,10 @@ impl<'a> LogPrinter<'a> {
                 self.gaps = gaps;
             }
         }
+    }
+
+    pub fn has_gaps(&self) -> bool {
+        !self.gaps.is_empty()
     }
 
     fn add(&mut self, line: LogEntry) {

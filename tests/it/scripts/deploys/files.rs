@@ -76,6 +76,7 @@ async fn a_failure_takes_the_rest_back_and_removes_nothing() {
         file[name][key] = value;
         let said = deploy(&operator, &file, &["--prune", "--ack"]).await.exit(1);
         says(&said, &[&format!("✖ shop_{name}: "), "shop_mailer: stopping"]);
+        assert!(name != "api" || said.has("resources (memory none → 512 MiB)"), "{said:?}");
         let mut after = specs(&swarm).await;
         assert_eq!(after.remove("shop_mailer").unwrap()["Mode"]["Replicated"]["Replicas"], 0);
         assert_eq!(after, before);

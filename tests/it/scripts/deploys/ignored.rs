@@ -35,8 +35,9 @@ async fn a_volume_keeps_its_options_and_is_no_match() {
         let said = deploy_file(&operator, &with_volume(node, new), &[]).await.exit(3);
         says(&said, &["warning not-applied", "the volume shop_data", key]);
         deploy_file(&operator, &with_volume(node, new), &["--ack=not-applied"]).await.exit(0);
-        // A manager can read only its own volumes.
-        deploy_file(&operator.wire.swarm.at(node), &with_volume(node, new), &COMPARE).await.exit(7);
+        for manager in ["node-1", "node-2"] {
+            deploy_file(&operator.wire.swarm.at(manager), &with_volume(node, new), &COMPARE).await.exit(7);
+        }
     }
 }
 

@@ -54,9 +54,9 @@ async fn a_version_that_leaves_no_task_running_is_rolled_back() {
 #[tokio::test(start_paused = true)]
 #[ignore = "needs docker"]
 async fn an_outage_is_kept_after_a_migration() {
-    for web in [site("2", 500), never_ready("2")] {
+    for (web, text) in [(site("2", 500), "may not fit the data after shop_migrate"), (never_ready("2"), "stuck")] {
         let (swarm, operator) = deployed(&json!({ "migrate": job("1", 5, 0), "web": site("1", 200) })).await;
-        deploy(&operator, &json!({ "migrate": job("2", 5, 0), "web": web }), &[]).await.exit(5);
+        says(&deploy(&operator, &json!({ "migrate": job("2", 5, 0), "web": web }), &[]).await.exit(5), &[text]);
         assert_eq!(tag(&swarm, "web").await, "2");
     }
 }

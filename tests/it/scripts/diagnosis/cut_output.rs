@@ -30,3 +30,14 @@ async fn the_history_says_that_older_changes_were_dropped() {
     }
     assert_eq!(operator.run(&["events", "shop", "--since", "10s"]).await.exit(0).err, "");
 }
+
+/// On a real engine, the stream of a whole service stalls if one node has several tasks with long logs.
+#[tokio::test(start_paused = true)]
+async fn a_period_does_not_depend_on_the_stream_of_the_whole_service() {
+    let swarm = Swarm::of(CHATTY);
+    let operator = swarm.filtered("node-1", |call| {
+        (call.path.contains("/services/") && call.path.ends_with("/logs")).then_some((200, ""))
+    });
+    let said = operator.run(&["logs", "shop_web", "--since", "30s"]).await.exit(0);
+    assert!(["@node-1 ", "@node-2 ", "@node-3 "].iter().all(|node| said.out.contains(node)), "{said:?}");
+}

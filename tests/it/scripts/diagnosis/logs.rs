@@ -89,7 +89,7 @@ async fn a_node_that_hangs_does_not_hold_up_the_others() {
     let swarm = Swarm::of(CHATTY);
     swarm.fault(Fault::Node { name: "node-3".into(), to: "frozen".into() });
     let operator = swarm.at("node-1");
-    let said = operator.run(&["logs", "shop_web", "--since", "30s"]).await;
+    let said = operator.run(&["logs", "shop_web", "--since", "30s"]).await.exit(1);
     assert!(said.took < Duration::from_secs(15), "{:?}", said.took);
     assert_eq!(said.err, "warning: lines missing from node-3 (does not answer)\n");
     assert!(said.out.contains("@node-1 ") && said.out.contains("@node-2 ") && !said.out.contains("@node-3 "));

@@ -141,8 +141,9 @@ async fn old_failures_of_a_path_excuse_only_the_same_error() {
     ] {
         let swarm = shop("", "");
         set_variables(&swarm, STORE, &old.iter().map(String::as_str).collect::<Vec<_>>());
-        pass(280).await;
-        let new = failing("0..", new);
+        // A deploy of the last hour would still be blamed for the old error.
+        pass(if exit == 0 { 4000 } else { 280 }).await;
+        let new = [failing("0..", new), vec!["BUILD=2".to_owned()]].concat();
         let over = json!({ "TaskTemplate": { "ContainerSpec": { "Env": new } } });
         swarm.sim.with(|world| merge_spec(world, STORE, &over)).unwrap();
         let said = swarm.at("node-1").run(&["wait", STORE]).await;

@@ -205,7 +205,7 @@ impl<'a> Look<'a> {
             is_compared: error.past.is_some_and(|past| past.before.read().is_some_and(|log| log.errors == 0)),
             is_of_new_tasks: self.has_new_tasks,
             requests: error.requests.map(|requests| requests.all),
-            fails_most_requests: self.log().is_some_and(|log| log.fails_most_requests),
+            fails_most_requests: self.log().is_some_and(|log| log.outage.fails_most),
             job: attribution.blamed_job().map(|job| job.name.clone()),
         }
     }
@@ -215,7 +215,7 @@ impl<'a> Look<'a> {
         let stopped = stopped_work(self.world, self.service)?;
         let StoppedWork::Refused { since, is_since_deploy, .. } = *stopped else { return None };
         let is_new = if self.has_new_tasks { is_since_deploy } else { Some(since) >= self.change.began };
-        let serves_others = !self.log()?.refuses_all_requests;
+        let serves_others = !self.log()?.outage.refuses_all;
         is_new.then(|| Harm::Refusals { text: format!("the service {}", describe_stopped(stopped)), serves_others })
     }
 

@@ -50,7 +50,7 @@ impl RecentEvent<'_> {
             Happened::JobRun(verb, task) => {
                 let image =
                     ImageRef::parse(&task.image).map_or_else(|_| task.image.to_string(), |image| image.short(false));
-                format!("{verb} with {image}")
+                format!("{verb} with image {image}")
             }
             Happened::NodeOutage(length) => format!("was down for {}", span(*length)),
         })

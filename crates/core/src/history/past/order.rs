@@ -253,7 +253,7 @@ fn link<'a>(before: &mut Deploy<'a>, deploy: &mut Deploy<'a>, copies: &[Revision
         && deploy.edits.is_empty()
         && !changed_only_image
     {
-        deploy.edits = copies[new].revision.template.differences(&copies[old].revision.template);
+        deploy.edits = copies[old].revision.template.differences(&copies[new].revision.template);
     }
 }
 

@@ -1,14 +1,15 @@
 //! Finds what a stack file states, and Docker accepts without applying it: the options of an existing volume, secret or
 //! config, and keys that the engine is too old for. `network_options` does the same for networks.
 
+use futures_util::future::join_all;
 use pinnace_core::plan::Resource;
-use pinnace_core::swarm::{MOUNTS, STACK, Service, candidates};
+use pinnace_core::swarm::{MOUNTS, Node, STACK, Service, candidates};
 use pinnace_core::text::problem::Problem;
 use serde_json::{Map, Value};
 
 use crate::docker::client::encoded;
 use crate::docker::stored_form::too_new;
-use crate::docker::{Docker, DockerError};
+use crate::docker::{Docker, DockerError, ServiceRevision};
 
 /// Compares the request `wanted` with the secret or config that exists. Docker only ever updates their labels.
 pub(super) fn of_resource(resource: Resource, wanted: &Value, found: &Value) -> Option<Problem> {
@@ -89,33 +90,38 @@ fn named_volumes(spec: &Value) -> impl Iterator<Item = (&str, &Value)> {
 impl Docker {
     /// Reports the volumes that exist with other options than in `spec`, which describes `service`.
     ///
-    /// Only the connected node's volumes can be read. On other nodes, a volume is assumed to have the options in the
-    /// service's current spec, `now`.
+    /// A node's volumes can be read only through its own engine. Without `node_host`, a volume on another node is
+    /// assumed to have the options in the service's current or previous spec. Nobody can have recreated the volume
+    /// without stopping the service, which overwrites the previous spec.
     pub(super) async fn differing_volumes(
         &self,
         service: &Service,
         spec: &Value,
-        now: &Value,
+        now: Option<&ServiceRevision>,
     ) -> Result<Vec<Problem>, DockerError> {
+        let previous: Option<Value> = now.and_then(|now| serde_json::from_str(now.previous.as_deref()?).ok());
         let mut problems = Vec::new();
         for (name, mount) in named_volumes(spec) {
             let wanted = VolumeOptions::of_mount(mount);
-            let earlier = named_volumes(now).find(|(own, _)| *own == name);
-            let earlier = earlier.map(|(_, mount)| VolumeOptions::of_mount(mount));
-            let elsewhere = earlier.map_or_default(|earlier| wanted.differences(&earlier));
-            let here = match self.get::<Value>("reading a volume", &format!("/volumes/{}", encoded(name))).await {
-                Err(fault) if fault.is_not_found() => Some(Vec::new()),
-                // A proxy may refuse the call.
-                read => read.ok().and_then(|volume| wanted.comparable(&volume)).map(|found| wanted.differences(&found)),
-            };
-            let here = here.unwrap_or_else(|| elsewhere.clone());
-            if here.is_empty() && elsewhere.is_empty() {
+            let earlier = now.map(|now| &now.spec).into_iter().chain(&previous).flat_map(named_volumes);
+            let mut earlier = earlier.filter(|(own, _)| *own == name).map(|(_, mount)| VolumeOptions::of_mount(mount));
+            let assumed =
+                earlier.find_map(|earlier| Some(wanted.differences(&earlier)).filter(|keys| !keys.is_empty()));
+            let assumed = assumed.unwrap_or_default();
+            let here = self.volume_differences(name, &wanted).await.unwrap_or_else(|| assumed.clone());
+            if here.is_empty() && assumed.is_empty() && wanted.options.is_empty() {
                 continue;
             }
 
             let (info, nodes) = tokio::try_join!(self.info(), self.nodes())?;
-            let nodes = candidates(service, nodes.iter()).into_iter();
-            let mut keys = nodes.map(|node| if node.id == info.engine.node { &here } else { &elsewhere });
+            let on_node = async |node: &Node| {
+                if node.id == info.engine.node {
+                    return Some(here.clone());
+                }
+                self.engine_of(&node.id).await?.ok()?.volume_differences(name, &wanted).await
+            };
+            let found = join_all(candidates(service, nodes.iter()).into_iter().map(on_node)).await;
+            let mut keys = found.iter().map(|keys| keys.as_ref().unwrap_or(&assumed));
             problems.extend(keys.find(|keys| !keys.is_empty()).map(|keys| {
                 let why = format!(
                     "the volume {name} differs from the file in {}, and Docker cannot change a volume",
@@ -125,6 +131,15 @@ impl Docker {
             }));
         }
         Ok(problems)
+    }
+
+    /// Lists the keys in which this engine's volume `name` differs from `wanted`. Returns `None` if that is not known.
+    async fn volume_differences(&self, name: &str, wanted: &VolumeOptions) -> Option<Vec<&'static str>> {
+        match self.get::<Value>("reading a volume", &format!("/volumes/{}", encoded(name))).await {
+            Err(fault) if fault.is_not_found() => Some(Vec::new()),
+            // A proxy may refuse the call.
+            read => Some(wanted.differences(&wanted.comparable(&read.ok()?)?)),
+        }
     }
 }
 

@@ -139,7 +139,7 @@ impl Docker {
             let current = now.as_ref().map_or(&Value::Null, |now| &now.spec);
             let emptied = command.input.emptied(member, current, &spec);
             let mut problems =
-                Box::pin(self.differing_volumes(&self.decode(now.as_ref(), &spec)?, &spec, current)).await?;
+                Box::pin(self.differing_volumes(&self.decode(now.as_ref(), &spec)?, &spec, now.as_ref())).await?;
             problems.extend(ignored::by_old_engine(posted, &api));
             proposal.ignored.extend(problems.into_iter().map(|problem| (name.clone(), problem)));
             proposal.refusals.extend(refusals::of_service(&spec, now.as_ref(), &networks));

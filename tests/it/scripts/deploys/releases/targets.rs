@@ -150,10 +150,10 @@ async fn a_replaced_password_counts_wherever_it_stands() {
     let arguments = |text: &str| json!(["serve", "--requirepass", text]);
     let label =
         |text: &str| json!({ "com.docker.stack.namespace": "shop", "backup.url": format!("s3://app:{text}@store") });
-    let places: [(&[&str], &dyn Fn(&str) -> Value); 3] = [
-        (&["TaskTemplate", "ContainerSpec", "Args"], &arguments),
-        (&["TaskTemplate", "ContainerSpec", "Labels"], &label),
-        (&["Labels"], &label),
+    let places = [
+        (&["TaskTemplate", "ContainerSpec", "Args"][..], arguments as fn(&str) -> Value),
+        (&["TaskTemplate", "ContainerSpec", "Labels"], label),
+        (&["Labels"], label),
     ];
     for (path, value) in places {
         let (swarm, operator) = enabled().await;
