@@ -232,6 +232,11 @@ fn a_later_build_takes_nothing_away(stack: &Stack) {
     assert_eq!((stack.running_id(), stack.kept()), (third, 4));
 
     for day in 5..8 {
+        // A release keeps its images too.
+        let listed = stack.program.run(&["releases", &stack.name, "--json"]).exit(0).json();
+        for release in listed["releases"].as_array().unwrap() {
+            stack.program.run(&["releases", "drop", &stack.name, &release["number"].to_string(), "--ack"]).exit(0);
+        }
         // An image cannot be removed while a container uses it, even a stopped container.
         stack.docker(&format!("docker ps -aq -f name={} -f status=exited | xargs -r docker rm", stack.service()));
         stack.build(&image, day);

@@ -36,11 +36,14 @@ impl SpareLab {
         spare
     }
 
-    /// Removes all services, and waits until their tasks are gone.
+    /// Removes all services, and waits until their tasks are gone. The releases go too, because their key is a service.
     pub fn remove_services(&self) {
         let engine = self.lab.engine(1);
         for service in engine.list("services", &[]) {
             engine.ask("DELETE", &format!("/services/{}", service["ID"].as_str().unwrap()), "");
+        }
+        for config in engine.list("configs", &[("name", "pinnace.release")]) {
+            engine.ask("DELETE", &format!("/configs/{}", config["ID"].as_str().unwrap()), "");
         }
         wait_for("the end of all tasks", 60, || engine.list("tasks", &[]).is_empty().then_some(()));
     }

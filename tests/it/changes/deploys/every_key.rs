@@ -51,7 +51,11 @@ fn equals_dockers(lab: &Lab, cli: u32) {
     let stack = Stack::with_cli(lab, cli);
     for round in 0..3 {
         let (file, before, ran) = (file(cli, round), stack.specs(), stack.tasks());
-        let said = stack.deploy(&file, &["--ack", "--json"]).exit(0);
+        let members = file["services"].as_object().unwrap().keys();
+        let mounting = members.filter(|name| name.starts_with("volumes") || *name == "all");
+        let losses: Vec<String> = mounting.map(|name| format!("database-mounts:{name}")).collect();
+        let moved_data = format!("--ack={}", losses.join(","));
+        let said = stack.deploy(&file, &["--ack", &moved_data, "--json"]).exit(0);
         assert!(!format!("{said:?}").contains("hunter2"));
         let (after, running, plan) = (stack.specs(), stack.tasks(), said.json()["plan"].take());
         let steps: BTreeMap<&str, &Value> =
