@@ -28,7 +28,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        part: [lab, lab-more, clients, docs, exhaustive, cost, kills, crowd, incidents, causes, month, nights, proxy, mesh, patroni, engines, mutations, release, install]
+        part: [lab, lab-more, clients, docs, exhaustive, cost, kills, crowd, incidents, causes, repairs, month, nights, proxy, mesh, patroni, engines, mutations, release, install]
     runs-on: ubuntu-24.04
     timeout-minutes: 75
     # The lab needs root on Debian 12. Its engines keep their data in /tmp, which must not be an overlay.

@@ -96,6 +96,16 @@ impl Document {
         self.table(table);
     }
 
+    /// Adds the blocks of another document at the end.
+    pub fn append(&mut self, other: Self) {
+        self.0.extend(other.0);
+    }
+
+    /// Returns how many lines the document takes at a width of `room` columns.
+    pub fn height(&self, room: Option<usize>) -> usize {
+        self.lines(room).len()
+    }
+
     /// Returns a copy of the document in which every suggested command has the user's cluster options.
     pub(super) fn completed(&self, invocation: &Invocation) -> Self {
         let mut document = self.clone();

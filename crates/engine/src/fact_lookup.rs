@@ -176,7 +176,7 @@ impl Cluster {
     /// Reads the tasks and logs for a stack's activity chart. The chart marks any part that cannot be read as unread.
     pub async fn learn_chart(&self, stack: &GroupKey, world: &mut World) {
         let mut facts = Facts::default();
-        let _ = self.learn(&chart::task_queries(world, stack), world, &mut facts).await;
+        let _ = self.learn(&chart::task_queries(world, stack, self.docker.clock().now()), world, &mut facts).await;
         let logs = chart::log_query(world, stack, self.docker.clock().now());
         let _ = self.learn(&[logs].into(), world, &mut facts).await;
     }

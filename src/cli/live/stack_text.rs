@@ -21,8 +21,37 @@ use crate::out::{Document, Stream, Text, Tone};
 const PIPE_WIDTH: usize = 100;
 /// The maximum number of events in the text output. The JSON output has all events.
 const EVENTS: usize = 10;
+/// The maximum number of log lines in the paragraph of an incident.
+const EXCERPT: usize = 3;
+/// The height that the output should not exceed: a screen of 24 rows, less the command and the next prompt.
+const SCREEN: usize = 22;
+/// The number of events that are shown even if the output is then taller than the screen.
+const LEAST_EVENTS: usize = 4;
 
-pub(super) fn add_chart(document: &mut Document, session: &Session, chart: &Chart) {
+/// Puts the chart above the `incidents`. To fit both on a screen, it first leaves out the rows of uneventful services,
+/// and then the less important events.
+pub(super) fn with_chart(session: &Session, chart: &Chart, incidents: Document) -> Document {
+    let chart = &chart.without_quiet_rows();
+    let columns = session.out.medium(Stream::Output).columns;
+    let room = SCREEN.saturating_sub(incidents.height(columns) + 1);
+    let all_lines = chart.grid(PIPE_WIDTH, usize::MAX, 0).len();
+    let fewer_rows = (chart.least_grid_lines().min(all_lines)..=all_lines).rev().map(|lines| (lines, EVENTS));
+    let fewer_events = (LEAST_EVENTS..EVENTS).rev().map(|events| (chart.least_grid_lines(), events));
+
+    let mut document = Document::default();
+    for (lines, events) in fewer_rows.chain(fewer_events) {
+        document = lay_out(session, chart, lines, events);
+        if document.height(columns) <= room {
+            break;
+        }
+    }
+    document.gap();
+    document.append(incidents);
+    document
+}
+
+fn lay_out(session: &Session, chart: &Chart, grid_lines: usize, events: usize) -> Document {
+    let mut document = Document::default();
     let medium = session.out.medium(Stream::Output);
     let width = medium.columns.unwrap_or(PIPE_WIDTH).saturating_sub(INDENT);
     let is_ascii = medium.is_ascii || session.config.settings.ascii;
@@ -35,12 +64,14 @@ pub(super) fn add_chart(document: &mut Document, session: &Session, chart: &Char
     let (tone, headline) = chart.headline(offset());
     document.paragraph("", Tone::Strong.of(&chart.stack) + ": " + toned(tone, &headline));
     document.gap();
-    for line in chart.grid(width, usize::MAX, offset()) {
+    for line in chart.grid(width, grid_lines, offset()) {
         document.paragraph(indent(), joined(&line));
     }
-    document.paragraph(indent(), toned(LineTone::Quiet, &chart.legend(width)));
+    if !chart.services.is_empty() {
+        document.paragraph(indent(), toned(LineTone::Quiet, &chart.legend(width)));
+    }
     document.gap();
-    for event in chart.event_lines(EVENTS, offset()) {
+    for event in chart.event_lines(events, offset()) {
         let lead = indent() + joined(&event.lead);
         let (text, place) = (toned(LineTone::Plain, &event.text), toned(LineTone::Quiet, &event.place));
         // `place` names both ends of a call. If it does not fit, move it to the next line as a whole.
@@ -53,12 +84,25 @@ pub(super) fn add_chart(document: &mut Document, session: &Session, chart: &Char
             document.paragraph(" ".repeat(lead.width()), place);
         }
     }
-    if chart.events.len() > EVENTS {
+    if chart.events.len() > events {
         document.paragraph(
             indent(),
-            Tone::Quiet.prose(format!("and {} more; `--json` lists all", chart.events.len() - EVENTS)),
+            Tone::Quiet.prose(format!("and {} more; `--json` lists all", chart.events.len() - events)),
         );
     }
+    document
+}
+
+/// Cuts the log excerpt of a diagnosis down to its main line and the lines just before it. `why SERVICE` has the rest.
+fn shortened(found: &Diagnosis) -> Diagnosis {
+    let end = if found.quotes_error {
+        found.excerpt.len().min((found.main_line + 1).max(EXCERPT))
+    } else {
+        found.excerpt.len()
+    };
+    let start = end.saturating_sub(EXCERPT);
+    let main_line = found.main_line.saturating_sub(start);
+    Diagnosis { excerpt: found.excerpt[start..end].to_vec(), main_line, ..found.clone() }
 }
 
 /// Builds the incident paragraphs below a stack's chart. The paragraphs omit what the chart already shows, and never
@@ -85,11 +129,8 @@ impl Paragraphs {
         let mut lines = Vec::new();
         // The chart's events already quote the main line of the error. Add the log excerpt only if it is longer, or if
         // no error was found.
-        lines.extend(
-            diagnosis
-                .filter(|found| !found.quotes_error || found.excerpt.len() > 1)
-                .map_or_default(Diagnosis::log_lines),
-        );
+        let quoted = diagnosis.filter(|found| !found.quotes_error || found.excerpt.len() > 1);
+        lines.extend(quoted.map_or_default(|found| shortened(found).log_lines()));
         lines.extend_from_slice(check);
         let unmarked = concerns.iter().filter(|concern| concern.kind.is_from_log() && attribution.error.is_none());
         lines.extend(unmarked.map(|concern| ("log", format!("the service {}", concern.text))));

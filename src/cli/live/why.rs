@@ -65,11 +65,11 @@ pub async fn run(cli: &CliContext, target: &str, all_nodes: bool, json: bool) ->
     let meant: Vec<_> =
         world.members(&group).filter(|service| is_meant(service)).map(|service| service.id.clone()).collect();
     let is_stack = scope == Scope::Group && group.kind == GroupKind::Stack;
+    // If the journal cannot be read, only the check for rolled-back revisions is lost.
+    let returned = returned::read(&session, &mut world, Some(&group)).await.unwrap_or_default();
     if is_stack {
         session.cluster.learn_chart(&group, &mut world).await;
     }
-    // If the journal cannot be read, only the check for rolled-back revisions is lost.
-    let returned = returned::read(&session, &mut world, Some(&group)).await.unwrap_or_default();
     let mut facts = diagnoses::read(&session, &mut world, &meant).await;
     // For a running service, only the task history shows whether some nodes reject its tasks.
     let piled_up =
@@ -113,9 +113,6 @@ pub async fn run(cli: &CliContext, target: &str, all_nodes: bool, json: bool) ->
     let (mut views, mut has_pending_tasks) = (Vec::new(), false);
     let (mut document, mut hinted) = (Document::default(), BTreeSet::new());
     let (chart, mut paragraphs) = (is_stack.then(|| Chart::of(&world, &group, now)), Paragraphs::default());
-    if let Some(chart) = &chart {
-        stack_text::add_chart(&mut document, &session, chart);
-    }
     let reports: Vec<_> = services.iter().map(|service| ServiceReport::of(&world, &facts, service)).collect();
     let incidents = incidents(&world, &reports);
     for (report, check) in reports.iter().zip(&checks) {
@@ -151,7 +148,11 @@ pub async fn run(cli: &CliContext, target: &str, all_nodes: bool, json: bool) ->
             let hint = hint.filter(|hint| hint.command.is_none() || hinted.insert(hint.line()));
             document.gap();
             diagnoses::add_headline(&mut document, &world, service, diagnosis.as_ref());
-            let found = Diagnosis { next: hint, ..diagnosis.clone().unwrap_or_default() };
+            let mut found = Diagnosis { next: hint, ..diagnosis.clone().unwrap_or_default() };
+            if is_stack {
+                // The chart quotes the error of a failure that is over.
+                found.excerpt.clear();
+            }
             let around = if is_stack { circumstances.lines_beside_chart() } else { circumstances.lines(now) };
             diagnoses::add(&mut document, &found, &[check.clone(), around].concat());
         }
@@ -178,6 +179,9 @@ pub async fn run(cli: &CliContext, target: &str, all_nodes: bool, json: bool) ->
         }
         for gap in running_logs::describe_unread(&unread_logs).into_iter().chain(unmeasured(&world, &meant)) {
             document.paragraph("", Tone::Quiet.prose(statement(&gap)));
+        }
+        if let Some(chart) = &chart {
+            document = stack_text::with_chart(&session, chart, document);
         }
         session.out.print(&document);
     }

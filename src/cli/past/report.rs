@@ -7,8 +7,8 @@ use pinnace_core::diagnosis::cause::witness;
 use pinnace_core::image::registry::{FactQuery, Facts};
 use pinnace_core::plan::Scope;
 use pinnace_core::report::handover::{
-    Handover, ReportPeriod, charted_stacks, last_crash, restarted, services, services_needing_attention,
-    services_with_concerns,
+    Handover, ReportPeriod, charted_stacks, deploy_queries, last_crash, restarted, services,
+    services_needing_attention, services_with_concerns,
 };
 use pinnace_core::swarm::databases::Effort;
 use pinnace_core::swarm::logs::parse_since;
@@ -52,6 +52,7 @@ pub async fn run(cli: &CliContext, args: &ReportArgs) -> Result<Exit, Failure> {
         session.cluster.learn_chart(&stack, &mut world).await;
     }
     let period = ReportPeriod::until(clock.now(), since, offset());
+    session.cluster.learn(&deploy_queries(&world, only, period), &mut world, &mut Facts::default()).await?;
     let invocation = if args.json { &session.out.invocation.for_json() } else { &*session.out.invocation };
     let mut report = Handover::new(&session.name, &world, &facts, only, period, args.logs, invocation);
     if args.logs {

@@ -3,15 +3,15 @@
 
 use std::time::Duration;
 
-use crate::diagnosis::running_logs::TASKS;
+use super::calls::tasks_by_error;
 use crate::history::last_deploy;
-use crate::swarm::{Database, Service};
+use crate::swarm::{Database, Service, Task};
 use crate::text::clean;
 use crate::text::name_list::counted;
 use crate::time::span;
 use crate::timeline::Workload;
-use crate::timeline::activity::{LoggedError, PreviousLog, Requests, SPAN, StoppedWork, Stretch, Unread, Weight};
-use crate::timeline::limits::{NEW_REVISION, SLACK};
+use crate::timeline::activity::{LoggedError, Period, PreviousLog, SPAN, StoppedWork, Stretch, Tally, Unread, Weight};
+use crate::timeline::limits::{NEW_REVISION, SETTLED, SLACK};
 use crate::world::{RunningLog, World};
 
 /// Describes how many requests fail with a service's recurring error, and whether the previous revision logged that
@@ -31,6 +31,9 @@ pub fn describe_evidence(world: &World, service: &Service) -> Option<String> {
             let how = if 2 * errors < then.failed { ", but with a different error" } else { "" };
             format!("Before the deploy, {} of {} failed{how}.", then.failed, then.all)
         }
+        PreviousLog::Read(Stretch { errors: 0, duration, .. }) if duration < SETTLED => {
+            "The log from before the deploy is too short to compare.".to_owned()
+        }
         PreviousLog::Read(Stretch { errors: 0, duration, .. }) => {
             format!("Before the deploy, the error did not occur in {}.", span(duration))
         }
@@ -39,6 +42,12 @@ pub fn describe_evidence(world: &World, service: &Service) -> Option<String> {
         }
     });
     [now, before].into_iter().flatten().reduce(|now, before| format!("{now} {before}"))
+}
+
+/// Lists the running tasks that are known to log the service's recurring error.
+pub fn tasks_logging_error<'a>(world: &'a World, service: &Service) -> Vec<&'a Task> {
+    let [with, _] = world.recurring_error(&service.id).map_or_default(|error| tasks_by_error(world, service, error));
+    with
 }
 
 /// Lists what a service's log shows besides its recurring error. Each line is written to follow the label "log".
@@ -82,25 +91,44 @@ fn describe_requests(world: &World, service: &Service) -> Option<String> {
     if world.recurring_error(&service.id).is_some_and(|error| error.requests.is_some()) {
         return None;
     }
-    let (requests, read) = log.visits;
-    let running = world.running_tasks(&service.id).count();
-    let sample = if running > TASKS { format!(" by {} of {running} tasks", log.tasks.len()) } else { String::new() };
-    let time = if read + SLACK < SPAN && log.has_gaps {
-        format!("in {} of the last {}", span(read), span(SPAN))
+    let tally = |period: Period| log.tasks.values().map(|task| task.tally(period)).sum::<Tally>();
+    let mut period = Period::ending(log.read, SPAN);
+    let unread_until = world.end_of_unread_tasks(service, &log.tasks, log.read);
+    // A task that has ended may have failed requests, so "none" is true only of the time since then.
+    let is_of_all_tasks = unread_until <= period.from || tally(period).failed == 0;
+    if is_of_all_tasks {
+        period.from = period.from.max(unread_until);
+    }
+
+    let read_times: Vec<Duration> = log.tasks.values().map(|task| task.covered(period)).collect();
+    let (running, tasks) =
+        (world.running_tasks(&service.id).count(), read_times.iter().filter(|read| !read.is_zero()).count());
+    let by = match is_of_all_tasks {
+        _ if tasks < running => format!(" by {tasks} of {running} tasks"),
+        true => String::new(),
+        false => " by the running tasks".to_owned(),
+    };
+    let read = read_times.into_iter().max()?;
+    let length = period.to.since(period.from);
+    let time = if read + SLACK < length && log.has_gaps {
+        format!("in {} of the last {}", span(read), span(length))
     } else {
         format!("in the last {}", span(read))
     };
-    (requests.all > 0)
-        .then(|| format!("{} answered{sample} {time}, {}", counted(requests.all, "request"), failed(requests, log)))
+    let requests = tally(period);
+    (requests.requests > 0)
+        .then(|| format!("{} answered{by} {time}, {}", counted(requests.requests, "request"), failed(requests, log)))
 }
 
-/// Describes how many of the `requests` failed. If the failures do not count as a problem, the text includes the
-/// reason.
-pub(super) fn failed(requests: Requests, log: &RunningLog) -> String {
+/// Describes how many of the `requests` failed, and how many were refused if that is a large share. If the failures do
+/// not count as a problem, the text includes the reason.
+pub(super) fn failed(requests: Tally, log: &RunningLog) -> String {
+    let refused =
+        if requests.is_often_refused() { format!("{} with a 4xx, ", requests.refused) } else { String::new() };
     match (requests.failed, why_failures_are_ignored(log)) {
-        (0, _) => "none with a 5xx".to_owned(),
-        (failed, Some(why)) => format!("{failed} with a 5xx ({why})"),
-        (failed, None) => format!("{failed} with a 5xx"),
+        (0, _) => format!("{refused}none with a 5xx"),
+        (failed, Some(why)) => format!("{refused}{failed} with a 5xx ({why})"),
+        (failed, None) => format!("{refused}{failed} with a 5xx"),
     }
 }
 

@@ -4,7 +4,8 @@
 //! remedy into a [`NextStep`], which is an instruction with a command for the user.
 
 use crate::finding::diagnosis::NextStep;
-use crate::history::last_deploy;
+use crate::history::{Past, last_deploy};
+use crate::reference::apart;
 use crate::swarm::{GroupKey, Service, ServiceId};
 use crate::text::clean;
 use crate::text::command::{Command, Flag};
@@ -79,6 +80,16 @@ fn rollback(world: &World, service: &Service, subject: &Service) -> NextStep {
     } else {
         step(format!("roll back {}", service.name), command)
     }
+}
+
+/// Advises undoing the rollback that a service has been failing since. Returns `None` if the newer version failed too.
+pub(super) fn go_forward(world: &World, service: &Service) -> Option<NextStep> {
+    let way = Past::of(world, service).way_forward()?;
+    let (newer, _) = apart(way.image, service.image());
+    Some(step(
+        format!("go forward to {newer} again"),
+        Command::Rollback(service.name.clone(), vec![Flag::To(way.target)]),
+    ))
 }
 
 pub(super) fn advice(text: impl AsRef<str>) -> NextStep {

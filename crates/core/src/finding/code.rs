@@ -191,7 +191,7 @@ codes! {
     Downgrade = "downgrade", "warning; info for a rollback that does not affect the data":
         "The version, prerelease or build is older than the last one that ran healthy in the service. If one tag is a \
          date and the other a version number, pinnace compares the years of the two builds.";
-        "17.9 is older than 17.10, which ran healthy here";
+        "17.9 is older than 17.10, which has run here";
         "Pin the newer version, or acknowledge the warning.";
         "PostgreSQL release notes: minor releases may need steps that an older one does not know";
     FamilyChange = "family-change", "warning":

@@ -97,6 +97,7 @@ fn plan_as_asked(goal: &Goal, options: &PlanOptions, world: &World, facts: &Fact
         concurrent.extend(checked.concurrent);
     }
     draft.findings = findings;
+    check::failed_rollback::drop_doubts(input, &mut draft);
     conclusion::conclude(input, &mut draft);
     goal::releases::announce_start(input, &mut draft);
 

@@ -18,13 +18,16 @@ use crate::diagnosis::cause::{blame, causes, diagnose_node};
 use crate::diagnosis::circumstances::{Circumstances, absences};
 use crate::diagnosis::concerns::{self, Concern, ConcernKind};
 use crate::diagnosis::running_logs;
-use crate::history::{Episode, HistoryEntry, episodes, incident_entries, node_conditions, returned, unread};
+use crate::history::recent::{self, Happened, RecentEvent};
+use crate::history::{
+    Episode, HistoryEntry, describe_edits, episodes, incident_entries, node_conditions, returned, unread,
+};
 use crate::image::registry::{FactQuery, Facts};
 use crate::journal::{ChangeEntry, ExternalEventKind, operator_name};
 use crate::pinning::export;
 use crate::plan::Scope;
 use crate::reference::apart;
-use crate::swarm::{GroupKey, GroupKind, Node, NodeState, Service, ServiceMode, Task};
+use crate::swarm::{GroupKey, GroupKind, Node, NodeState, Service, ServiceMode, Task, member_of};
 use crate::text::command::Command;
 use crate::text::grouped_as_met;
 use crate::text::hint::{Hint, HintPiece};
@@ -42,6 +45,8 @@ const SHIFT: Duration = Duration::from_secs(12 * 3600);
 /// The maximum number of items in a Markdown section.
 const ITEMS: usize = 20;
 const LENGTH: usize = 640;
+/// The maximum number of services whose tasks are searched for deploys.
+const SEARCHED: usize = 50;
 /// The maximum number of stacks that get a chart in a report.
 const CHARTS: usize = 3;
 const CHART_WIDTH: usize = 80;
@@ -123,6 +128,20 @@ pub fn services<'a>(world: &'a World, only: Only<'a>) -> impl Iterator<Item = &'
 pub fn queries(world: &World, period: ReportPeriod) -> BTreeSet<FactQuery> {
     let is_recent = |entry: &&ChangeEntry| HistoryEntry::Change(entry).at() >= Some(period.since);
     world.histories().flat_map(|history| unread(history, history.newest_first().filter(is_recent))).collect()
+}
+
+/// Returns the queries that reveal the deploys of `period` that neither the journal nor the local log has.
+pub fn deploy_queries(world: &World, only: Only<'_>, period: ReportPeriod) -> BTreeSet<FactQuery> {
+    let mut updated: Vec<&Service> = updated_in(world, only, period).collect();
+    updated.sort_by_key(|service| std::cmp::Reverse(service.last_update()));
+    let events = (!updated.is_empty() && !world.knows_service_events()).then_some(FactQuery::EngineEvents);
+    let unread = updated.into_iter().take(SEARCHED).filter(|service| !world.knows_history(&service.id));
+    unread.map(|service| FactQuery::Tasks(service.id.clone())).chain(events).collect()
+}
+
+fn updated_in<'a>(world: &'a World, only: Only<'a>, period: ReportPeriod) -> impl Iterator<Item = &'a Service> {
+    let was_updated = |service: &Service| service.previous.is_some() || service.rollback().is_some();
+    services(world, only).filter(move |service| was_updated(service) && service.updated >= Some(period.since))
 }
 
 /// Lists the services whose state needs attention, worst first.
@@ -250,14 +269,14 @@ impl Handover {
         // The engine may remember node outages that no console recorded.
         let has_event =
             |node: &Node| entries.iter().any(|entry| entry.change().is_none() && entry.group_name() == node.hostname);
-        for node in world.nodes.values().filter(|node| only.is_none() && !has_event(node)) {
-            for absence in absences(world, node).into_iter().filter(|absence| absence.at >= period.since) {
-                let line = format!("{} {}", period.clock(absence.at), absence.text);
-                let place = times.partition_point(|at| *at <= Some(absence.at));
-                times.insert(place, Some(absence.at));
-                all.changed.insert(place, line);
-                all.weights.insert(place, Some(Importance::Event));
-            }
+        let nodes = world.nodes.values().filter(|node| only.is_none() && !has_event(node));
+        let outages = nodes.flat_map(|node| absences(world, node)).map(|absence| (absence.at, absence.text));
+        let deploys = updated_in(world, only, period).flat_map(|service| unrecorded_deploys(world, service));
+        for (at, text) in outages.chain(deploys).filter(|(at, _)| *at >= period.since) {
+            let place = times.partition_point(|other| *other <= Some(at));
+            times.insert(place, Some(at));
+            all.changed.insert(place, format!("{} {text}", period.clock(at)));
+            all.weights.insert(place, Some(Importance::Event));
         }
         all
     }
@@ -328,8 +347,23 @@ impl Handover {
     }
 }
 
+/// Describes the deploys that only a service's tasks or Docker's events still show, each with its time.
+fn unrecorded_deploys(world: &World, service: &Service) -> Vec<(Time, String)> {
+    let describe = |event: RecentEvent<'_>| {
+        let Happened::Deploy(deploy) = event.what else { return None };
+        let images = deploy.images().map(|(from, to)| apart(from, to)).map(|(from, to)| format!("{to} (was {from})"));
+        let edits = Some(describe_edits(&deploy.edits)).filter(|edits| !edits.is_empty());
+        let what = images.into_iter().chain(edits).collect::<Vec<_>>().join("; ");
+        let verb = if deploy.rollback.is_some() { "rolled-back" } else { "deployed" };
+        let text = format!("{} ({verb}) {}: {what}", GroupKey::of(service).name, member_of(service));
+        (!deploy.is_recorded()).then(|| (event.at, clean(&text)))
+    };
+    recent::deploys(world, service).into_iter().filter_map(describe).collect()
+}
+
 /// Formats a chart as an indented code block, so that no character is interpreted as markup.
 fn chart_section(chart: &Chart, offset: i32) -> String {
+    let chart = &chart.without_quiet_rows();
     let joined = |line: &[(_, String)]| line.iter().map(|(_, text)| text.as_str()).collect::<String>();
     let mut lines: Vec<String> = chart.grid(CHART_WIDTH, usize::MAX, offset).iter().map(|line| joined(line)).collect();
     lines.extend([chart.legend(CHART_WIDTH), String::new()]);

@@ -9,13 +9,14 @@
 //! - `incidents` groups the reports of failing services (`diagnosis::service_report`) by their cause.
 //! - `handover` builds the report that `pinnace report` prints.
 //! - `chart` builds the activity chart of a stack.
-//! - `outcome` describes how a change ended.
+//! - `fixes` decides whether a plan addresses a failure, and `outcome` describes how a change ended.
 //! - `updates` finds newer images.
 //! - `needed_images` and `old_images` decide which images must be kept, and which `pinnace prune` may remove.
 //! - `image_search` finds the services that use an image, and `inspect` describes one image.
 //! - `node_report` describes a node before maintenance, and `usage` lists CPU, memory and disk usage.
 
 pub mod chart;
+pub mod fixes;
 pub mod handover;
 pub mod image_search;
 pub mod incidents;

@@ -70,6 +70,16 @@ impl SpecDifference {
         Self { path: path.to_owned(), ..Self::default() }
     }
 
+    /// Returns the difference of the opposite update. Whether that update lowered a limit is not known.
+    #[must_use]
+    pub(crate) fn reversed(&self) -> Self {
+        let mut reversed = Self { before: self.after, after: self.before, lowers_limit: false, ..self.clone() };
+        for SettingChange { before, after, .. } in &mut reversed.values {
+            std::mem::swap(before, after);
+        }
+        reversed
+    }
+
     /// True if the only difference is the label in which `docker stack deploy` repeats the image.
     pub(crate) fn is_stack_image_label(&self) -> bool {
         self.path == "/Labels" && self.names == [super::STACK_IMAGE]

@@ -86,8 +86,7 @@ pub(super) const SHORTEST_PAUSE: Duration = Duration::from_secs(5);
 /// An error that has not been logged for this long counts as stopped, even if nothing else was logged either. A shorter
 /// silence could be explained by an error in the node's clock.
 pub(super) const CLOCK_ERROR: Duration = Duration::from_secs(60);
-/// A pause ends a series of errors if the pause exceeds both this time and ten times the usual interval between the
-/// errors.
+/// An unusually long pause ends a series of errors if the pause also exceeds this time.
 pub(super) const END_OF_SERIES: Duration = Duration::from_secs(60);
 /// An error counts as a small share if it affects fewer than one in this many requests or lines.
 pub(super) const SMALL_SHARE: usize = 20;

@@ -176,6 +176,11 @@ impl<'a> Timeline<'a> {
         wanted.filter_map(|task| task.created).min().filter(|at| at.since(self.service.created.unwrap_or(*at)) > SLACK)
     }
 
+    /// Iterates over the oldest run of each slot in which Docker may have forgotten earlier tasks.
+    pub(crate) fn oldest_after_forgotten(&self) -> impl Iterator<Item = &Run<'a>> {
+        self.slots().filter_map(|slot| slot.last().filter(|run| !run::is_first(self.service, run.task, slot.len())))
+    }
+
     /// True if updating the service could run a job again. That applies to jobs and periodic services, and to a service
     /// that is never restarted and has not yet behaved like a long-running service.
     pub(crate) fn may_be_job(&self) -> bool {

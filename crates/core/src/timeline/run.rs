@@ -101,7 +101,7 @@ impl<'a> Run<'a> {
         matches!(self.state, RunState::Displaced(_))
     }
 
-    pub(super) fn shares_revision(&self, other: &Self) -> bool {
+    pub(crate) fn shares_revision(&self, other: &Self) -> bool {
         (self.is_current && other.is_current)
             || (&self.task.image, &self.task.rest) == (&other.task.image, &other.task.rest)
     }

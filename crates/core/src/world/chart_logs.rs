@@ -8,7 +8,9 @@ use std::time::Duration;
 use super::World;
 use crate::swarm::{GroupKey, ServiceId};
 use crate::time::Time;
-use crate::timeline::activity::{Activity, ChartReading, LoggedError, Period, Tally, chart_start, slices};
+use crate::timeline::activity::{
+    Activity, ChartReading, LoggedError, Period, RefusalSeries, Tally, chart_start, slices,
+};
 
 /// The maximum number of stacks whose chart readings are kept. The least recently read stack is dropped first.
 const KEPT_STACKS: usize = 4;
@@ -31,12 +33,13 @@ pub(crate) struct ChartedLog {
     pub slices: Vec<(Tally, Duration)>,
     /// For each kind of error, its latest series of occurrences.
     pub errors: Vec<LoggedError>,
+    pub refusals: Option<RefusalSeries>,
     /// True if the logs were too large to be read back to the start of the chart.
     pub is_cut: bool,
 }
 
 impl ChartedLog {
-    fn sum_up(&mut self, now: Time) {
+    fn sum_up(&mut self, restarts: &[Time], now: Time) {
         let from = chart_start(now);
         self.tasks.retain(|_, task| task.end() >= Some(from));
         for task in self.tasks.values_mut() {
@@ -46,13 +49,10 @@ impl ChartedLog {
             task.forget(Period::ending(Time(oldest.0 - 1), Duration::MAX));
         }
         let sum = Activity::sum(self.tasks.values());
-        let slice = |period| {
-            let mut tally = Tally::default();
-            self.tasks.values().for_each(|task| tally += task.tally(period));
-            (tally, sum.covered(period))
-        };
+        let slice = |period| (self.tasks.values().map(|task| task.tally(period)).sum(), sum.covered(period));
         self.slices = slices(from).map(slice).collect();
-        self.errors = sum.errors(now);
+        self.refusals = sum.refusal_series(now);
+        self.errors = sum.errors_between(restarts, now);
         for error in &mut self.errors {
             error.count_silence(&sum, now);
         }
@@ -62,8 +62,7 @@ impl ChartedLog {
 impl World {
     pub(super) fn take_chart_reading(&mut self, reading: ChartReading, now: Time) {
         let ChartReading { query, tasks, cut } = reading;
-        let all = &mut self.chart_logs.0;
-        let mut stack = all.remove(&query.group).unwrap_or_default();
+        let mut stack = self.chart_logs.0.remove(&query.group).unwrap_or_default();
         for (asked, read) in query.tasks.into_iter().zip(tasks) {
             let log = stack.services.entry(asked.service.clone()).or_default();
             log.is_cut |= cut.contains(&asked.service);
@@ -72,9 +71,12 @@ impl World {
             }
         }
         stack.services.retain(|id, _| self.services.contains_key(id));
-        stack.services.values_mut().for_each(|log| log.sum_up(now));
+        let tasks = stack.services.keys().flat_map(|id| self.tasks(id));
+        let restarts: Vec<Time> = tasks.filter_map(|task| task.created).filter(|at| *at >= query.from).collect();
+        stack.services.values_mut().for_each(|log| log.sum_up(&restarts, now));
         stack.read = now;
 
+        let all = &mut self.chart_logs.0;
         if let Some((oldest, _)) =
             all.iter().min_by_key(|(group, stack)| (stack.read, *group)).filter(|_| all.len() >= KEPT_STACKS)
         {

@@ -30,10 +30,12 @@ impl Histories {
         self.open.iter().filter_map(|hash| self.all.get(hash))
     }
 
-    /// Returns the newest change of any refresh, unless its group has been changed again since.
+    /// Returns the newest change of any refresh, unless its group has since been rolled back, as `--undo` does.
     pub(super) fn last_refresh(&self) -> Option<&ChangeEntry> {
         let (_, hash) = self.last_refresh.as_ref()?;
-        self.get(hash)?.newest().filter(|entry| entry.ticket.labels.is_of_refresh())
+        let is_of_refresh = |entry: &&ChangeEntry| entry.ticket.labels.is_of_refresh();
+        let mut changes = self.get(hash)?.newest_first();
+        changes.find(|entry| is_of_refresh(entry) || entry.ticket.may_be_rollback()).filter(is_of_refresh)
     }
 
     /// Edits a group's history, creating it if needed, and keeps the index of open histories up to date.

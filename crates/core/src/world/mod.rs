@@ -35,6 +35,7 @@ mod running_logs;
 pub mod selector;
 mod service_events;
 mod services;
+mod unread_logs;
 mod usage;
 mod vanished_groups;
 

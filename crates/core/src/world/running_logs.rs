@@ -14,8 +14,7 @@ use crate::journal::ChangeTicket;
 use crate::swarm::{GroupKey, NodeId, Service, ServiceId, Task};
 use crate::time::Time;
 use crate::timeline::activity::{
-    Activity, Baseline, EarlierRun, ErrorOnset, LogReading, LoggedError, Period, Requests, SPAN, StoppedWork, Unread,
-    Weight,
+    Activity, Baseline, EarlierRun, ErrorOnset, LogReading, LoggedError, Period, SPAN, StoppedWork, Unread, Weight,
 };
 use crate::timeline::limits::{NEW_REVISION, RECENT, SLACK, UNATTENDED};
 
@@ -67,9 +66,6 @@ pub(crate) struct RunningLog {
     pub errors: Vec<LoggedError>,
     pub stopped_work: Option<StoppedWork>,
     pub outage: RequestOutage,
-    /// The requests that the service logged within the last `SPAN`, and the part of that time window for which the log
-    /// was read.
-    pub visits: (Requests, Duration),
     pub is_of_proxy: bool,
     /// An error that was ongoing when the log was read earlier, possibly from another revision of the service.
     earlier: Option<Box<LoggedError>>,
@@ -177,7 +173,6 @@ impl RunningLog {
             )
         });
         self.errors = errors;
-        self.visits = (sum.visits(Period::ending(now, SPAN)), sum.covered(Period::ending(now, SPAN)));
         self.is_of_proxy = sum.is_of_proxy;
         self.stopped_work = sum.stopped_work(self.baseline.as_deref(), now);
         let since_error = self.ongoing().map(|error| sum.visits(Period::since(error.first.before(SLACK))));
@@ -359,6 +354,8 @@ impl World {
         let tasks = self.running_tasks(&service.id).filter(|task| log.tasks.contains_key(&task.id));
         let started = tasks.filter_map(|task| task.since).min();
         let any_error = log.errors.iter().filter(|own| own.weight != Weight::Warning).map(|own| own.last).max();
-        Some(StoppedError { error, quiet: log.read.since(started.max(any_error).unwrap_or_default().max(error.last)) })
+        let unread = self.end_of_unread_tasks(service, &log.tasks, log.read);
+        let since = started.max(any_error).unwrap_or_default().max(error.last).max(unread);
+        Some(StoppedError { error, quiet: log.read.since(since) })
     }
 }

@@ -51,6 +51,17 @@ impl World {
         Ok(())
     }
 
+    /// Stops the container of a service's oldest running task, as `docker stop` does. The program exits with code 0.
+    pub fn stop_container(&mut self, name: &str) -> Result<(), ApiError> {
+        let running = self.tasks_of(&self.find_service(name)?.id).filter(|task| task.state == TaskState::Running);
+        if let Some(id) = running.min_by_key(|task| task.created).map(|task| Id::clone(&task.id)) {
+            self.exits(&id, 0);
+            self.set_state(&id, TaskState::Complete, "finished", "");
+        }
+        self.settle();
+        Ok(())
+    }
+
     pub(super) fn defect_under(&self, task: &Task) -> Option<NodeDefect> {
         self.nodes.get(task.node.as_ref()?)?.defect
     }

@@ -43,6 +43,7 @@ pub(super) fn queries(state: &State, cluster: ClusterId) -> BTreeSet<FactQuery> 
     }
     let cluster_state = &state.model.clusters[cluster];
     let mut wants = handover::queries(&cluster_state.world, period(state));
+    wants.extend(handover::deploy_queries(&cluster_state.world, None, period(state)));
     if let Some(stack) = stack_without_chart(state, cluster) {
         wants.extend(chart::watch_queries(&cluster_state.world, &cluster_state.facts, &stack, state.model.now));
     }

@@ -18,6 +18,8 @@ use crate::screens::fleet;
 /// The usage of all visible services is measured for this long after a key press. Later, only services with a concern
 /// are measured, to detect when the concern ends.
 const WATCHED: Duration = Duration::from_secs(60);
+/// The age at which a chart is renewed if nobody presses keys. It is less than the minute for which the console sleeps.
+const UNATTENDED_CHART: Duration = Duration::from_secs(50);
 /// The maximum number of services that count as visible only because their group is visible.
 const MEMBERS: usize = 48;
 /// The maximum number of tasks whose resource usage is measured while the usage screen is not open.
@@ -42,9 +44,10 @@ pub(super) fn queries(state: &State, id: ClusterId) -> BTreeSet<FactQuery> {
 
     let mut services = in_sight(state);
     let mut wants = running_logs::routine_queries(world, &cluster.facts, &services, model.now);
-    // Before the first key press, read the chart only once.
-    if let Some(stack) = charted_stack(state).filter(|stack| model.last_key.is_some() || !chart::was_read(world, stack))
-    {
+    let is_due = |stack: &GroupKey| {
+        renews_chart(state) || !chart::was_read_since(world, stack, model.now.before(UNATTENDED_CHART))
+    };
+    if let Some(stack) = charted_stack(state).filter(is_due) {
         wants.extend(chart::watch_queries(world, &cluster.facts, &stack, model.now));
     }
     if model.is_in_use() {
@@ -79,17 +82,19 @@ pub(super) fn queries(state: &State, id: ClusterId) -> BTreeSet<FactQuery> {
     wants
 }
 
-/// True if a chart is being kept up to date, which needs regular ticks.
+/// True if somebody is looking at a chart, which is then renewed every few seconds. Otherwise, a chart is renewed once
+/// a minute.
 pub(super) fn renews_chart(state: &State) -> bool {
-    state.model.last_key.is_some() && charted_stack(state).is_some()
+    let model = &state.model;
+    let is_watched = if state.screens.is_empty() { model.unused_for() < WATCHED } else { model.is_in_use() };
+    model.last_key.is_some() && is_watched && charted_stack(state).is_some()
 }
 
-/// Returns the stack whose chart must be kept up to date. The chart on the main screen stops updating when no key has
-/// been pressed for a while.
+/// Returns the stack whose chart is on the screen.
 fn charted_stack(state: &State) -> Option<GroupKey> {
     let model = &state.model;
     if state.screens.is_empty() {
-        return fleet::pane_view::charted_stack(&state.fleet).filter(|_| model.unused_for() < WATCHED).cloned();
+        return fleet::pane_view::charted_stack(&state.fleet).cloned();
     }
     let (cluster, group) = state.top().charted(model)?;
     (cluster == model.active).then_some(group)

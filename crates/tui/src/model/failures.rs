@@ -7,16 +7,22 @@ use pinnace_core::diagnosis::ServiceReport;
 use pinnace_core::diagnosis::cause::causes;
 use pinnace_core::image::registry::Facts;
 use pinnace_core::plan::{NodeAction, Plan, Step};
+use pinnace_core::report::fixes::addresses;
 use pinnace_core::swarm::id::ServiceId;
 use pinnace_core::swarm::{Naming, Service};
 use pinnace_core::text::sanitize::clean;
 use pinnace_core::world::World;
+
+/// The maximum number of failing services that are diagnosed to find one that the plan addresses.
+const JUDGED: usize = 4;
 
 #[derive(Clone, Debug, Default)]
 pub struct Failures {
     pub services: Vec<FailingService>,
     /// The first service's error. The summary has room for only one error.
     pub error: String,
+    /// True if something links the plan to the first service's failure.
+    pub is_addressed: bool,
 }
 
 #[derive(Clone, Debug)]
@@ -31,7 +37,10 @@ impl Failures {
         let mut seen = BTreeSet::new();
         let affected = plan.active().flat_map(|(_, step)| affected_by(world, step));
         let failing = affected.filter(|id| is_failing(world, id) && seen.insert(*id));
-        let failing: Vec<&Service> = failing.filter_map(|id| world.services.get(id)).collect();
+        let mut failing: Vec<&Service> = failing.filter_map(|id| world.services.get(id)).collect();
+        let is_addressed = |service: &&Service| addresses(world, plan, &ServiceReport::of(world, facts, service));
+        let addressed = failing.iter().take(JUDGED).position(is_addressed);
+        failing[..addressed.map_or(0, |at| at + 1)].reverse();
         let named = |service: &&Service| FailingService {
             id: service.id.clone(),
             name: plan.name_service(&service.name, Naming::Short),
@@ -39,6 +48,7 @@ impl Failures {
         Self {
             services: failing.iter().map(named).collect(),
             error: failing.first().map_or_default(|service| error_of(world, facts, service)),
+            is_addressed: addressed.is_some(),
         }
     }
 

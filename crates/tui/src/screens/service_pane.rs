@@ -9,13 +9,12 @@ use std::time::Duration;
 use pinnace_core::diagnosis::cause::postmortem;
 use pinnace_core::diagnosis::circumstances::Circumstances;
 use pinnace_core::diagnosis::concerns;
-use pinnace_core::diagnosis::log_facts::{describe_evidence, describe_log};
+use pinnace_core::diagnosis::log_facts::{describe_evidence, describe_log, tasks_logging_error};
 use pinnace_core::diagnosis::{Diagnosis, ServiceReport, SuspectKind, health_check};
 use pinnace_core::history::{drift, returned};
 use pinnace_core::pins;
 use pinnace_core::reference::{apart, digest_of, short, without_digest};
 use pinnace_core::report::summary::{Status, old_version};
-use pinnace_core::swarm::id::ServiceId;
 use pinnace_core::swarm::postmortem::{OutputLine, Postmortem};
 use pinnace_core::swarm::reason::reports_exit;
 use pinnace_core::swarm::{GroupKey, HealthState, Service, Task};
@@ -25,7 +24,8 @@ use pinnace_core::world::{Membership, World};
 
 use crate::config::StyleRole;
 use crate::model::badges::image_badges;
-use crate::model::clusters::{ClusterId, ClusterState};
+use crate::model::clusters::ClusterState;
+use crate::model::selection::Selection;
 use crate::model::{Model, ago_in_words};
 use crate::prompts::TextDialog;
 use crate::screens::Screen;
@@ -42,22 +42,33 @@ const FOLLOWED_TASKS: usize = 2;
 /// How long the pane keeps following logs after the last key press.
 const FOLLOWED_FOR: Duration = Duration::from_secs(300);
 
-/// Returns the newest running tasks of a service, or no tasks if the pane shows the log of a failed task instead.
-fn live_tasks<'a>(world: &'a World, service: &'a Service) -> Vec<&'a Task> {
-    if failed_log(world, service).is_some() {
-        return Vec::new();
+/// Returns the tasks whose logs the pane follows, or no tasks if it shows the log of the last failed task instead.
+///
+/// That is the `chosen` task if it has a log. Otherwise, the tasks that log the service's error come first, and then the
+/// newest tasks.
+fn live_tasks<'a>(world: &'a World, service: &'a Service, chosen: Option<&str>) -> Vec<&'a Task> {
+    let failed = failed_log(world, service);
+    let chosen = world.tasks(&service.id).iter().find(|task| Some(&*task.id) == chosen && task.container.is_some());
+    match chosen {
+        Some(task) if failed.is_none_or(|failed| failed.task != task.id) => return vec![task],
+        _ if failed.is_some() => return Vec::new(),
+        _ => {}
     }
+    let erring = tasks_logging_error(world, service);
     let mut tasks: Vec<&Task> = world.running_tasks(&service.id).collect();
-    tasks.sort_by_key(|task| Reverse(task.created));
+    tasks.sort_by_key(|task| (erring.iter().all(|other| other.id != task.id), Reverse(task.created)));
     tasks.truncate(FOLLOWED_TASKS);
     tasks
 }
 
-/// Returns the ids of the tasks whose logs the service's pane follows. The list is empty while the console is idle.
-pub(crate) fn followed_tasks(model: &Model, cluster: ClusterId, service: &ServiceId) -> Vec<String> {
-    let world = &model.clusters[cluster].world;
-    let service = world.services.get(service).filter(|_| model.unused_for() < FOLLOWED_FOR);
-    service.into_iter().flat_map(|service| live_tasks(world, service)).map(|task| task.id.clone()).collect()
+/// Returns the ids of the tasks whose logs the pane follows for the selected service. The list is empty while the
+/// console is idle.
+pub(crate) fn followed_tasks(model: &Model, selection: &Selection<'_>) -> Vec<String> {
+    let world = &model.clusters[selection.cluster].world;
+    let service = selection.service_id().ok().and_then(|id| world.services.get(id));
+    let service = service.filter(|_| model.unused_for() < FOLLOWED_FOR);
+    let tasks = service.into_iter().flat_map(|service| live_tasks(world, service, selection.task.as_deref()));
+    tasks.map(|task| task.id.clone()).collect()
 }
 
 fn failed_log<'a>(world: &'a World, service: &'a Service) -> Option<&'a Postmortem> {
@@ -83,6 +94,8 @@ struct ServiceFacts {
     conclusion: Vec<LabelledText>,
     /// An excerpt from a failed task's log, for the details dialog. The pane shows the log itself instead.
     quoted: Vec<LabelledText>,
+    /// The error with which tasks keep failing, for when the pane shows the log of another task.
+    error: Option<LabelledText>,
     evidence: Vec<LabelledText>,
 }
 
@@ -107,7 +120,8 @@ impl ServiceFacts {
         }
         let role = if found.quotes_error { StyleRole::Failing } else { StyleRole::Text };
         let quoted = found.log_lines().into_iter().map(|(label, text)| LabelledText::new(label, role, text)).collect();
-        Self { conclusion, quoted, evidence }
+        let error = found.last_words.filter(|_| found.is_wrong && found.quotes_error);
+        Self { conclusion, quoted, error: error.map(|text| LabelledText::new("error", role, text)), evidence }
     }
 }
 
@@ -119,9 +133,11 @@ pub(crate) fn pane<'a>(
     title: Title,
     lines: usize,
 ) -> Pane<'a> {
-    let cluster = &model.clusters[screen.selection(model).cluster];
-    let ServiceFacts { conclusion, evidence, .. } = ServiceFacts::of(model, screen, cluster, service);
-    let log = ShownLog::of(model, &cluster.world, service);
+    let selection = screen.selection(model);
+    let cluster = &model.clusters[selection.cluster];
+    let ServiceFacts { mut conclusion, error, evidence, .. } = ServiceFacts::of(model, screen, cluster, service);
+    let log = ShownLog::of(model, &cluster.world, service, selection.task.as_deref());
+    conclusion.extend(error.filter(|_| matches!(log, ShownLog::Live(_))));
 
     let mut pane = Pane::new(model, title);
     let most = lines - log.wanted_lines().min(lines / 2);
@@ -140,7 +156,7 @@ pub(crate) fn pane<'a>(
 /// Builds a dialog with all facts about a service, including those that do not fit into the pane.
 pub(crate) fn details(model: &Model, screen: &dyn Screen, service: &Service) -> TextDialog {
     let cluster = &model.clusters[screen.selection(model).cluster];
-    let ServiceFacts { conclusion, quoted, evidence } = ServiceFacts::of(model, screen, cluster, service);
+    let ServiceFacts { conclusion, quoted, evidence, .. } = ServiceFacts::of(model, screen, cluster, service);
     let digest = digest_of(service.image()).map(|digest| LabelledText::new("digest", StyleRole::Dim, digest.as_str()));
 
     let facts = conclusion.into_iter().chain(quoted).chain(evidence).chain(digest);
@@ -295,9 +311,15 @@ enum ShownLog<'a> {
 }
 
 impl<'a> ShownLog<'a> {
-    fn of(model: &'a Model, world: &'a World, service: &'a Service) -> Self {
-        let tasks = live_tasks(world, service).into_iter().map(|task| task.id.as_str());
-        failed_log(world, service).map_or_else(|| Self::Live(LiveLog::of(model, tasks)), Self::Failed)
+    fn of(model: &'a Model, world: &'a World, service: &'a Service, chosen: Option<&str>) -> Self {
+        let tasks = live_tasks(world, service, chosen);
+        if let Some(found) = failed_log(world, service).filter(|_| tasks.is_empty()) {
+            return Self::Failed(found);
+        }
+        let running = world.running_tasks(&service.id).count();
+        let is_sample = tasks.len() < running && tasks.iter().all(|task| Some(&*task.id) != chosen);
+        let log = LiveLog::of(model, tasks.iter().map(|task| task.id.as_str()));
+        Self::Live(log.titled(is_sample.then(|| format!("The log of {} of {running} tasks:", tasks.len()))))
     }
 
     fn wanted_lines(&self) -> usize {

@@ -88,13 +88,15 @@ pub(crate) fn with_verb(names: &[String], [singular, plural]: [&str; 2]) -> Stri
     format!("{} {}", join_names(names, NAMED), if names.len() == 1 { singular } else { plural })
 }
 
-/// Names the failing services with a verb such as `is failing`, and quotes the error.
+/// Names the failing services with a verb such as `is failing`, and quotes the error. Unless something links the plan
+/// to the failure, the text first says that a fix is not known.
 pub(crate) fn failing(model: &Model, failures: &Failures, verb: [&str; 2]) -> StyledText {
     if failures.services.is_empty() {
         return styled(StyleRole::Dim, "no known failure");
     }
     let names: Vec<String> = failures.services.iter().map(|service| service.name.clone()).collect();
-    quoting(model, (StyleRole::Text, with_verb(&names, verb)), &failures.error)
+    let doubt = if failures.is_addressed { "" } else { "not known; " };
+    quoting(model, (StyleRole::Text, format!("{doubt}{}", with_verb(&names, verb))), &failures.error)
 }
 
 /// Appends an error to a text, truncating the error to fit into a summary row.

@@ -3,6 +3,7 @@
 mod advice;
 mod answers;
 mod chart;
+mod chart_facts;
 mod circumstances;
 mod clocks;
 mod console;
@@ -16,6 +17,7 @@ mod ranking;
 mod repairs;
 mod running;
 mod thresholds;
+mod truth;
 mod usage;
 mod verbs;
 mod verdicts;

@@ -221,9 +221,9 @@ async fn a_repair_has_helped_once_the_error_could_have_come_five_times() {
     for (error, fixed, verdict) in [
         (FAILED_ORDERS, "1000@1..6 POST /orders 201", helped),
         (FAILED_ORDERS, "1000@1..5 POST /orders 201", too_early),
-        // The settle time and the watch together last about 40 s.
-        ("7000 ERROR no table", "1000 INFO job done", helped),
-        ("10000 ERROR no table", "1000 INFO job done", too_early),
+        // The watch lasts at most 90 s.
+        ("14000 ERROR no table", "1000 INFO job done", helped),
+        ("16000 ERROR no table", "1000 INFO job done", too_early),
     ] {
         let incident = Incident::of_revisions(&[(&[error], 200)]).await;
         let said = incident.swarm.at("node-1").run(&["set", DOCS, "--env-add", &logging(&[fixed])[0]]).await.exit(0);

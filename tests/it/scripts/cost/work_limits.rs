@@ -49,9 +49,10 @@ async fn a_console_that_nobody_uses_asks_twice_a_minute_and_for_a_fixed_number_o
     desk.idle(300).await;
     let calls = operator.calls();
     assert!(calls.len() - before <= 10, "in five minutes: {:?}", &calls[before..]);
-    // A round may exceed 120 logs, because its last service may have up to eight.
+    // A round may exceed 120 logs, because its last service may have up to eight. The open chart adds eight logs for
+    // each of its rows.
     let logs = logs.load(Ordering::Relaxed);
-    assert!((5 * 120..=6 * 127).contains(&logs), "{logs} logs in five or six rounds");
+    assert!((5 * 120..=6 * (127 + 16 * 8)).contains(&logs), "{logs} logs in five or six rounds");
     desk.press("down");
     assert!(desk.lines()[0].contains("live"), "{}", desk.text());
     desk.idle(11).await;
@@ -65,12 +66,17 @@ async fn lists_without_news_change_no_cell() {
     let mut desk = Desk::open(&operator, SIZE);
     desk.wait("the services", 10, |text| text.contains("stack-0")).await;
     desk.idle(30).await;
-    let (then, shown, calls) = (desk.state().model.now, desk.buffer(), operator.calls().len());
+    // The chart follows the clock, so only the rows above it are compared.
+    let list = |desk: &Desk| {
+        let rows = desk.lines().iter().position(|line| line.contains("LAST MINUTE")).unwrap();
+        desk.buffer().content[..rows * usize::from(SIZE.0)].to_vec()
+    };
+    let (then, shown, calls) = (desk.state().model.now, list(&desk), operator.calls().len());
     desk.idle(30).await;
     assert!(operator.calls().len() > calls);
     // Turn the clock back, because the displayed time and ages are allowed to change.
     let mut state = desk.state();
     state.model.now = then;
     desk.go_back_to(&state);
-    assert_eq!(desk.buffer(), shown);
+    assert!(list(&desk) == shown, "{}", desk.text());
 }

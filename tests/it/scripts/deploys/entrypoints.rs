@@ -90,7 +90,7 @@ async fn an_old_version_that_refuses_the_new_schema_leads_forward() {
     let said = deploy(&operator, &file("2", "exit-after:5:137"), &[]).await.exit(5);
     says(
         &said,
-        &["and so did the rollback of shop_web, which runs the newer version again", "may have converted the data"],
+        &["and so did the rollback of shop_web, which runs the newer version again", "has a migration that this"],
     );
     deploy(&operator, &file("3", "run"), &[]).await.exit(0);
 }

@@ -8,6 +8,12 @@ pub(super) const CONVERTS: &str = "env = ['SIM_DATA_FORMAT=2']";
 pub(super) const CONVERTS_AND_LOGS_ERRORS: &str = "env = ['SIM_DATA_FORMAT=2']\nbehaviour = 'erring'";
 pub(super) const CONVERTS_AND_CRASHES: &str = "env = ['SIM_DATA_FORMAT=2']\nbehaviour = 'exit-after:2:1'";
 
+fn shop_with_volume(old: &str, new: &str) -> Swarm {
+    let store = "name = 'shop_store'\nconstraints = ['node.hostname==node-3']\n\
+                 spec.TaskTemplate.ContainerSpec.Mounts = [{ Type = 'volume', Source = 'data', Target = '/data' }]";
+    Swarm::of(&scenario(old, new, "").replace("name = 'shop_store'", store))
+}
+
 async fn serves_new_version(swarm: &Swarm) -> bool {
     pass(60).await;
     tag(swarm, STORE) == "1.0.1" && ["ok", "errors"].contains(&&*state(swarm, STORE).await)
@@ -15,7 +21,7 @@ async fn serves_new_version(swarm: &Swarm) -> bool {
 
 #[tokio::test(start_paused = true)]
 async fn an_automatic_rollback_that_crashes_returns_to_the_version_that_served() {
-    let swarm = shop(OLD, CONVERTS_AND_LOGS_ERRORS);
+    let swarm = shop_with_volume(OLD, CONVERTS_AND_LOGS_ERRORS);
     let operator = swarm.at("node-1");
     insta::assert_snapshot!(all_output(&operator.run(&REFRESH).await.exit(5)));
     assert!(serves_new_version(&swarm).await);
@@ -67,7 +73,7 @@ async fn a_client_does_not_return_because_its_server_is_slow_to_start() {
 #[tokio::test(start_paused = true)]
 async fn if_both_versions_crash_neither_is_advised() {
     for is_by_pinnace in [true, false] {
-        let swarm = shop(OLD, CONVERTS_AND_CRASHES);
+        let swarm = shop_with_volume(OLD, CONVERTS_AND_CRASHES);
         let operator = swarm.at("node-1");
         let said = if is_by_pinnace {
             operator.run(&UPDATE).await
@@ -76,13 +82,15 @@ async fn if_both_versions_crash_neither_is_advised() {
             pass(20).await;
             operator.run(&["rollback", STORE, "--ack"]).await
         };
-        says(&said.exit(5), &["may have converted the data"]);
+        // Without the journal, nothing shows that the older version worked: the crashes have pushed out its task.
+        assert_eq!(said.exit(5).has("may have converted the data"), is_by_pinnace);
 
         // After an hour, Docker has forgotten the tasks of the newer version.
         for seconds in [10, 3600] {
             pass(seconds).await;
             let why = swarm.at("node-2").run(&["why", "shop"]).await.exit(1);
-            says(&why, &["may have converted the data", "1.0.1 crashed, and 1.0.0 has crashed too"]);
+            says(&why, &["1.0.1 crashed, and 1.0.0 has crashed too"]);
+            assert_eq!(why.has("may have converted the data"), is_by_pinnace, "{}", why.out);
             assert!(!why.has("pinnace rollback"), "{}", why.out);
             let again = operator.run(&["rollback", STORE]).await;
             assert!(again.code != Some(0) && tag(&swarm, STORE) == "1.0.0", "{again:?}");

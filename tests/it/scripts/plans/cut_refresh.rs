@@ -57,3 +57,10 @@ async fn an_undo_covers_all_of_a_refresh_that_was_cut_short() {
         assert!(!operator.run(&["status"]).await.exit(0).has("ago is unfinished"));
     }
 }
+
+#[tokio::test(start_paused = true)]
+async fn a_later_change_to_the_last_stack_does_not_hide_that_a_refresh_was_cut_short() {
+    let (_swarm, operator) = cut(&three_stacks(), true).await;
+    operator.run(&["scale", "s_a=2"]).await.exit(0);
+    says(&operator.run(&["status"]).await, "ago is unfinished");
+}

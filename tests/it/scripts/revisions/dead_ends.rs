@@ -62,7 +62,7 @@ async fn a_build_that_only_outlived_the_settle_time_never_ran_healthy() {
     let older = format!("--pin={HUB}/app:1.1.0");
     says(&operator.run(&["plan", "web", &older]).await, "older than 1.2.0, which this service had");
     pass(60).await;
-    says(&operator.run(&["plan", "web", &older]).await, "older than 1.2.0, which ran healthy here");
+    says(&operator.run(&["plan", "web", &older]).await, "older than 1.2.0, which has run here");
 }
 
 #[tokio::test(start_paused = true)]

@@ -41,12 +41,13 @@ pub use attribution::Attribution;
 pub use logged_errors::has_own_errors;
 pub(super) use logged_errors::{has_proxy_image, is_passed_on, may_be_behind, points_to_deploy};
 pub use queries::{queries, watch_queries};
-pub(crate) use ranking::{breaks_others, fails_although_running, fails_for_outside_cause, may_undo_last_deploy};
+pub(crate) use ranking::{
+    breaks_others, fails_although_running, fails_for_outside_cause, image_to_go_forward_to, may_undo_last_deploy,
+};
 pub use ranking::{
     causes, console_rollback_target, default_rollback_target, is_suspect_node, outgrows_memory_limit, root_cause,
 };
 pub use symptom::{Symptom, short_error};
-pub(crate) use words::{AFTER_CONVERSION, CONVERTED_DATA};
 
 use self::suspect::{Cause, Objection};
 pub(super) use self::trouble::Trouble;

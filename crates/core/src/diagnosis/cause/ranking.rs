@@ -93,6 +93,17 @@ pub fn root_cause<'a>(world: &'a World, victim: &'a Service) -> Option<(&'a Serv
     Attribution::of_errors(world, victim)?.root()
 }
 
+/// If a rollback is blamed for a service's failure, returns the image that it replaced, unless that image failed too.
+pub(crate) fn image_to_go_forward_to<'a>(world: &'a World, service: &'a Service) -> Option<&'a str> {
+    let blamed = if world.state(&service.id).is_trouble() {
+        rank(&Trouble::of(world, service)?)
+    } else {
+        Attribution::of_errors(world, service)?
+    };
+    let is_blamed = blamed.suspects.first().is_some_and(|first| first.holds() && first.is_deploy());
+    is_blamed.then(|| Past::of(world, service).way_forward())?.map(|way| way.image)
+}
+
 /// Finds the version that a service is rolled back to if the operator names none.
 pub fn default_rollback_target(world: &World, facts: &Facts, service: &Service) -> TargetSearch {
     default_target(&Past::of(world, service), facts, fails_although_running(world, service))

@@ -65,6 +65,8 @@ pub(super) enum Objection {
     EndedInRollout,
     /// The suspected deploy was rolled back, and the errors continued.
     RolledBack,
+    /// The service has no data that a newer version could have converted, or the older version did not work before.
+    NothingConverted,
     /// There is evidence for another suspect too, and nothing shows which of the two is the cause.
     Rival,
 }
@@ -88,10 +90,7 @@ impl<'a> Suspect<'a> {
     }
 
     pub(super) fn is_deploy(&self) -> bool {
-        matches!(
-            self.cause,
-            Cause::Deploy(_) | Cause::FirstDeploy | Cause::FailedRollback { .. } | Cause::EarlierRevision
-        )
+        matches!(self.cause, Cause::Deploy(_) | Cause::FirstDeploy | Cause::FailedRollback(_) | Cause::EarlierRevision)
     }
 }
 
@@ -117,6 +116,10 @@ fn objection_by(rival: &Suspect<'_>, suspect: &Suspect<'_>) -> Option<Objection>
             DependencyEvent::Changed(_) | DependencyEvent::Restarted if !used.fails_others => Some(Objection::Rival),
             _ => Some(Objection::OtherHost),
         },
+        // Converted data is only a guess, so any other explanation is better.
+        (Cause::FailedRollback(_), _) if !rival.is_deploy() && rival.link >= Some(Link::Named) => {
+            Some(Objection::Rival)
+        }
         (Cause::Service(used), Cause::Deploy(_))
             if used.event.is_change() && (has_named_edit(rival) || !used.fails_others) =>
         {
@@ -127,17 +130,23 @@ fn objection_by(rival: &Suspect<'_>, suspect: &Suspect<'_>) -> Option<Objection>
     }
 }
 
+#[derive(Clone, Copy)]
+pub(super) struct FailedRollback<'a> {
+    pub newer: &'a str,
+    pub older: &'a str,
+    /// True if the service is down with both images.
+    pub has_newer_failed: bool,
+    /// True if the service has data, and the older image worked until the newer image was deployed.
+    pub may_be_converted: bool,
+}
+
 #[derive(Clone)]
 pub(super) enum Cause<'a> {
     Deploy(Deploy<'a>),
     /// The service has been failing ever since it was created.
     FirstDeploy,
-    /// The service was rolled back from a crashing image to an image that used to work, and the older image crashes
-    /// too.
-    FailedRollback {
-        newer: &'a str,
-        older: &'a str,
-    },
+    /// The service went back to an older image, which crashes, perhaps on data that the newer image has converted.
+    FailedRollback(FailedRollback<'a>),
     /// A revision that failed, and has since been replaced.
     EarlierRevision,
     Service(UsedService<'a>),

@@ -1,30 +1,27 @@
 //! Turns each suspect into text for the user, together with a remedy. Start at `Trouble::word`.
 
-use super::suspect::{Cause, Link, Objection, Suspect};
+use super::suspect::{Cause, FailedRollback, Link, Objection, Suspect};
 use super::trouble::Trouble;
 use super::used_service::{DependencyEvent, UsedService};
 use crate::diagnosis::cause::causes;
 use crate::diagnosis::rejoined_nodes::has_rejoined;
-use crate::diagnosis::remedy::{advice, double_memory, free_space, step};
+use crate::diagnosis::remedy::{advice, double_memory, free_space, go_forward, step};
 use crate::diagnosis::{DiagnosisSuspect, NextStep, Remedy, SuspectKind};
 use crate::history::Deploy;
 use crate::image::registry::{Fact, FactQuery, Facts, LookupError};
 use crate::reference::{ImageRef, apart, same, short};
-use crate::swarm::{Availability, Database, Node, NodeState, ServiceMode};
+use crate::swarm::postmortem::Topic;
+use crate::swarm::safety_labels::WORKLOAD_LABEL;
+use crate::swarm::{Availability, Database, HealthState, Node, NodeState, ServiceMode};
 use crate::text::command::Command;
 use crate::text::command::Flag;
 use crate::text::sentence::statement;
 use crate::text::size::memory;
 use crate::text::{clean, join_names, quoted};
 use crate::time::{Time, span};
-use crate::timeline::limits::FIRST_FAILURE;
+use crate::timeline::limits::{FIRST_FAILURE, SETTLED};
 use crate::timeline::{Surplus, Workload};
 use crate::world::exposure::{Data, Exposure};
-
-pub(crate) const CONVERTED_DATA: &str = "the newer version may have converted the data";
-/// The advice when the service still crashes after a rollback, possibly because the newer version converted the data.
-/// Both versions crash, so the advice is not simply to deploy either one again.
-pub(crate) const AFTER_CONVERSION: &str = "deploy a fixed newer version, or restore a backup for the older one";
 
 pub(super) struct Worded {
     pub suspect: DiagnosisSuspect,
@@ -75,10 +72,16 @@ pub(super) fn doubt(suspect: &Suspect<'_>) -> Option<String> {
         (Cause::Service(used), Objection::OthersUnread) => {
             format!("{} changed, but its other clients are running (their logs were not read)", used.name)
         }
-        (Cause::Service(_), _)
-        | (_, Objection::WasRepair | Objection::OthersUnread | Objection::EndedInRollout | Objection::RolledBack) => {
-            return None;
-        }
+        (Cause::FailedRollback(rollback), _) if rollback.has_newer_failed => both_crash(*rollback),
+        (Cause::Service(_) | Cause::FailedRollback(_), _)
+        | (
+            _,
+            Objection::WasRepair
+            | Objection::OthersUnread
+            | Objection::EndedInRollout
+            | Objection::RolledBack
+            | Objection::NothingConverted,
+        ) => return None,
         (_, Objection::HasEnded) => "what the failed tasks were missing is available again".to_owned(),
         (_, Objection::UnprovenImage) => {
             "the image changed shortly before the last edit, and the new image is not known to have worked".to_owned()
@@ -92,6 +95,11 @@ pub(super) fn doubt(suspect: &Suspect<'_>) -> Option<String> {
         (_, Objection::TroubleIsOlder) => "the service was already failing before the last deploy".to_owned(),
         (_, Objection::Rival) => "the service changed at the same time as a service it depends on".to_owned(),
     })
+}
+
+fn both_crash(rollback: FailedRollback<'_>) -> String {
+    let (newer, older) = apart(rollback.newer, rollback.older);
+    format!("{newer} crashed, and {older} has crashed too since the rollback")
 }
 
 impl Trouble<'_> {
@@ -108,11 +116,7 @@ impl Trouble<'_> {
                 Worded::new(SuspectKind::Deploy, name, "the service's spec or image", self.read_log())
                     .because("The service has failed since its first task.")
             }
-            Cause::FailedRollback { newer, older } => {
-                let (newer, older) = apart(newer, older);
-                Worded::new(SuspectKind::Deploy, name, CONVERTED_DATA, advice(AFTER_CONVERSION))
-                    .because(format!("{newer} crashed, and {older} has crashed too since the rollback."))
-            }
+            Cause::FailedRollback(rollback) => self.converted_data(rollback),
             Cause::EarlierRevision => {
                 let other = self.failures.first().filter(|task| !same(&task.image, self.service.image()));
                 let text = other.map_or_else(
@@ -254,8 +258,34 @@ impl Trouble<'_> {
         Worded::new(SuspectKind::Unknown, "", "unknown", next).because(reasons.join(" "))
     }
 
+    /// Returns the next step if nothing explains the failures. Only its operator knows whether a program that keeps
+    /// exiting with code 0 is meant to do so.
     fn read_log(&self) -> Remedy {
-        Remedy::ReadLog(self.service.id.clone())
+        let Self { service, health, .. } = *self;
+        let ends_cleanly = health.state == HealthState::Restarting
+            && self.topic() == Topic::NoError
+            && self.crash_times().any(|time| time >= SETTLED);
+        if !ends_cleanly || service.declared_workload().is_some() || !service.names.ports.is_empty() {
+            return Remedy::ReadLog(service.id.clone());
+        }
+        let command = format!("docker service update --label-add {WORKLOAD_LABEL}=periodic {}", quoted(&service.name));
+        step("if the program is meant to exit and start again, say so with a label", Command::Line(command)).into()
+    }
+
+    fn converted_data(&self, rollback: FailedRollback<'_>) -> Worded {
+        let (newer, older) = apart(rollback.newer, rollback.older);
+        let reason = if rollback.has_newer_failed {
+            format!("{}.", both_crash(rollback))
+        } else {
+            format!(
+                "{older} worked before {newer}, but crashed after it, and may need a backup from before the update."
+            )
+        };
+        // If both versions crash, neither is worth deploying again.
+        let next = go_forward(self.world, self.service)
+            .unwrap_or_else(|| advice("deploy a fixed newer version, or restore a backup for the older one"));
+        let text = "the newer version may have converted the data";
+        Worded::new(SuspectKind::Deploy, &self.service.name, text, next).because(reason)
     }
 
     /// Describes a program that is not built for the node's platform. The kernel gives the same error for a script
@@ -316,6 +346,8 @@ impl Trouble<'_> {
         let name = &self.service.name;
         let (what, next) = if self.is_taken_back {
             ("the update", self.read_log())
+        } else if let Some(forward) = go_forward(self.world, self.service).filter(|_| deploy.rollback.is_some()) {
+            ("the rollback", forward.into())
         } else if self.service.rollback().is_some() {
             ("the rollback", step("choose another revision", Command::Revisions(name.clone())).into())
         } else {

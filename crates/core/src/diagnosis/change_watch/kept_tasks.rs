@@ -56,9 +56,10 @@ fn new_trouble(look: &Look<'_>, error: &LoggedError, sighted: &mut Option<Logged
             !culprits.is_empty() && error.last >= look.end_of_grace()
         };
     let may_be_by_job = look.change.has_run_job && look.now.since(look.watch_began) < ERROR_PATIENCE;
+    let may_be_of_restart = look.may_be_repaired && look.former.is_some() && error.last < look.end_of_repair();
     if look.may_wait
         && !is_certain
-        && (is_by_job || !culprits.is_empty() || (may_be_by_job && attribution.error.is_none()))
+        && (is_by_job || !culprits.is_empty() || may_be_of_restart || (may_be_by_job && attribution.error.is_none()))
     {
         return Some(look.wait_for_recovery(look.end_of_grace()));
     }
@@ -88,15 +89,17 @@ fn earlier_trouble(look: &Look<'_>, former: &LoggedError, sum: &Activity) -> Wat
     let errors = look.log().into_iter().flat_map(|log| &log.errors);
     let latest = errors.filter(|error| error.is_like(former)).max_by_key(|error| error.last);
     let going_on = latest.filter(|error| look.is_current(error) && error.goes_on());
-    if !look.prompted_change {
-        let warnings = Vec::from_iter(going_on.map(|error| still_failing(&error.words.message)));
-        return ServiceEffect { warnings, ..ServiceEffect::default() }.into();
-    }
-
+    // Until the changed services are ready, an error may be the cost of their restart.
     let is_certain = going_on.is_some_and(|error| error.last >= look.end_of_repair());
-    let quiet_since = latest.map_or(look.watch_began, |error| error.last.max(look.watch_began));
-    if look.may_wait && !is_certain && look.now.since(quiet_since) < ERROR_PATIENCE {
+    let is_open = !is_certain && look.may_await_end(former, latest.map(|error| error.last));
+    if look.may_wait && look.may_be_repaired && is_open {
         return WatchVerdict::wait(WAITS_FOR_END);
+    }
+    if !look.prompted_change {
+        let failing = going_on.filter(|_| is_certain || !look.may_be_repaired);
+        let warnings = Vec::from_iter(failing.map(|error| still_failing(&error.words.message)));
+        let repair = (look.may_be_repaired && failing.is_none()).then_some(stopped);
+        return ServiceEffect { repair, warnings, ..ServiceEffect::default() }.into();
     }
     let repair = going_on.map_or(stopped, |error| unrepaired(former, error, is_certain));
     ServiceEffect { repair: Some(repair), ..ServiceEffect::default() }.into()

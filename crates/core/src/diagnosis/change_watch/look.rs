@@ -13,7 +13,7 @@ use crate::text::clean;
 use crate::text::name_list::counted;
 use crate::time::{Time, span};
 use crate::timeline::activity::{Activity, LoggedError, Period, StoppedWork, Weight};
-use crate::timeline::limits::{LONGEST_CONFIRMATION, SETTLED, USUAL_START};
+use crate::timeline::limits::{ERROR_PATIENCE, LONGEST_CONFIRMATION, LONGEST_WATCH, SETTLED, USUAL_START};
 use crate::world::{RunningLog, UnknownHost, World};
 
 pub(super) const WAITS_FOR_END: &str = "waiting to see whether the errors have stopped";
@@ -37,6 +37,7 @@ impl From<ServiceEffect> for WatchVerdict {
     }
 }
 
+#[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 pub(super) struct Look<'a> {
     pub world: &'a World,
     pub change: &'a WatchedChange,
@@ -53,6 +54,9 @@ pub(super) struct Look<'a> {
     pub may_wait: bool,
     /// True if the change is a repair or rollback that was meant to fix this service's failures.
     pub prompted_change: bool,
+    /// True if the change may have ended this service's errors, whether or not it was meant to. The watch then waits to
+    /// find out.
+    pub may_be_repaired: bool,
 }
 
 impl<'a> Look<'a> {
@@ -78,6 +82,7 @@ impl<'a> Look<'a> {
             now,
             may_wait: false,
             prompted_change: false,
+            may_be_repaired: false,
         })
     }
 
@@ -123,6 +128,27 @@ impl<'a> Look<'a> {
     pub fn is_close(&self) -> bool {
         let is_named = self.former.as_ref().is_some_and(|error| !self.named_steps(&error.words).is_empty());
         self.touched.is_some() || !self.uses.is_empty() || is_named
+    }
+
+    /// True if the change has replaced tasks that failed most of their requests.
+    pub(super) fn failed_most_requests(&self) -> bool {
+        let baseline = self.log().and_then(|log| log.baseline.as_deref()).filter(|_| self.has_new_tasks);
+        let requests = baseline.zip(self.former.as_ref()).and_then(|(baseline, former)| {
+            Some(baseline.read()?.visits(Period { from: former.first, to: baseline.first_write }))
+        });
+        requests.is_some_and(|requests| 2 * requests.failed > requests.all)
+    }
+
+    /// True if the service only passed on failed requests from another service before the change.
+    pub(super) fn passed_errors_on(&self) -> bool {
+        self.former.as_ref().is_some_and(|error| is_passed_on(self.world, self.service, error))
+    }
+
+    /// True if it is worth waiting longer for proof that `former` has stopped. The wait counts from `quiet_since`, and
+    /// is longer for a rare error, unless even the longest watch would prove nothing.
+    pub(super) fn may_await_end(&self, former: &LoggedError, quiet_since: Option<Time>) -> bool {
+        let needed = Some(former.time_to_prove_end()).filter(|needed| *needed < LONGEST_WATCH).unwrap_or_default();
+        self.now.since(quiet_since.unwrap_or_default().max(self.watch_began)) < needed.max(ERROR_PATIENCE)
     }
 
     pub(super) fn find_former_error(&self) -> Option<LoggedError> {

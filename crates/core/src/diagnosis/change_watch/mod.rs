@@ -112,7 +112,7 @@ impl ChangeWatch {
         let is_suspect = |(watch, service): &(&ServiceWatch, &Service)| {
             let error = world.recurring_error(&service.id);
             let has_new_error = error.is_some_and(|error| watch.has_new_tasks || Some(error.last) >= self.change.began);
-            let is_unrepaired = self.change.purpose != Purpose::Routine
+            let is_unrepaired = matches!(self.change.purpose, Purpose::Repair | Purpose::Rollback)
                 && world.health(&service.id).is_some_and(|health| health.is_crashing);
             has_new_error || is_unrepaired || tasks::has_begun_to_crash(world, service, &self.change)
         };
@@ -153,10 +153,12 @@ impl ChangeWatch {
             let may_wait = may_wait && !effects.values().any(ServiceEffect::is_broken);
             let prompted_change = match change.purpose {
                 Purpose::Routine => false,
+                Purpose::Update => look.failed_most_requests(),
                 Purpose::Repair => look.is_close() || (!*has_own_trouble && has_proxy_image(look.service)),
                 Purpose::Rollback => look.is_close() || !*has_own_trouble,
             };
-            let look = Look { may_wait, prompted_change, ..look };
+            let may_be_repaired = prompted_change || (*has_own_trouble && (look.is_close() || look.passed_errors_on()));
+            let look = Look { may_wait, prompted_change, may_be_repaired, ..look };
             let ruling = match tasks::judge(&look) {
                 Some(ruling) => ruling,
                 None if look.may_yet_miss_server() => {
@@ -167,7 +169,8 @@ impl ChangeWatch {
             };
             match ruling {
                 WatchVerdict::Wait(wait) => waits.push((wait, look.service.name.as_str())),
-                WatchVerdict::Done(effect) if watch.has_new_tasks || *effect != ServiceEffect::default() => {
+                WatchVerdict::Done(mut effect) if watch.has_new_tasks || *effect != ServiceEffect::default() => {
+                    tasks::add_recovery(&look, &mut effect);
                     effects.insert(look.service.name.clone(), *effect);
                     return false;
                 }

@@ -14,7 +14,7 @@ use crate::diagnosis::log_facts::{
 };
 use crate::text::name_list::counted;
 use crate::time::Time;
-use crate::timeline::activity::{Activity, EarlierRun, ErrorOnset, LoggedError, Period, SPAN, Unread, Weight};
+use crate::timeline::activity::{Activity, EarlierRun, ErrorOnset, LoggedError, Period, SPAN, Tally, Unread, Weight};
 use crate::timeline::limits::{ERROR_PATIENCE, FIRST_REQUESTS, JUST_NOW, REGULAR_REQUESTS, SETTLED};
 use crate::world::RunningLog;
 
@@ -128,12 +128,25 @@ impl NewTasks<'_> {
         if self.awaits_end_of_refusals() {
             return Some(look.wait_for_recovery(look.end_of_repair()));
         }
-        if let Some(former) = self.error_to_end() {
-            let is_proven = former.would_show(self.sum.stretch_after(former));
-            return (waited < ERROR_PATIENCE && !is_proven).then(|| WatchVerdict::wait(WAITS_FOR_END));
+        if self.awaits_end_of_error() {
+            return Some(WatchVerdict::wait(WAITS_FOR_END));
+        }
+        if self.error_to_end().is_some() {
+            return None;
         }
         let awaits_requests = look.change.patience == Patience::ForRequests && waited < FIRST_REQUESTS;
         (awaits_requests && self.lacks_requests()).then(|| WatchVerdict::wait("waiting for requests to the new tasks"))
+    }
+
+    /// True if the old tasks logged an error that the change may have ended, and the new logs do not show yet whether it
+    /// has.
+    fn awaits_end_of_error(&self) -> bool {
+        let look = self.look;
+        let may_have_ended = |former: &&LoggedError| former.weight == Weight::Firm && self.attribution.error.is_none();
+        let Some(former) = self.error_to_end().or(look.former.as_ref().filter(may_have_ended)) else { return false };
+        let last = self.log.errors.iter().filter(|error| error.is_like(former)).map(|error| error.last).max();
+        let quiet_since = last.filter(|last| *last < look.end_of_repair()).max(self.sum.first_visit());
+        !former.would_show(self.sum.stretch_after(former)) && look.may_await_end(former, quiet_since)
     }
 
     /// True if an error may still decide the verdict, so that the watch should wait to see whether it repeats.
@@ -204,7 +217,8 @@ impl NewTasks<'_> {
         effect.follows_errors = former.is_some();
         if effect.new_error.is_none() {
             let repair = former.map(|former| self.repair(former));
-            effect.repair = effect.repair.take().or(repair.filter(|repair| repair.end == RepairEnd::Helped));
+            let repair = repair.filter(|repair| repair.end == RepairEnd::Helped).or_else(|| self.end_of_refusals());
+            effect.repair = effect.repair.take().or(repair);
             self.add_requests(&mut effect);
         }
 
@@ -250,18 +264,41 @@ impl NewTasks<'_> {
     /// tasks.
     fn add_requests(&self, effect: &mut ServiceEffect) {
         let Self { look, log, .. } = *self;
-        let requests = self.sum.visits(Period::since(look.now.before(SPAN)));
+        let requests = self.sum.tally(Period::since(look.now.before(SPAN)));
         // The count includes the tasks that a drain has left in place.
-        let answered = format!("the tasks answered {}, {}", counted(requests.all, "request"), failed(requests, log));
+        let answered =
+            format!("the tasks answered {}, {}", counted(requests.requests, "request"), failed(requests, log));
         if requests.failed > 0 && why_failures_are_ignored(log).is_none() {
             let is_older =
                 log.errors.iter().any(|error| error.is_of_visits() && ErrorOnset::of(error) == ErrorOnset::Older);
             effect.warnings.push(if is_older { answered + "; requests to the old tasks failed too" } else { answered });
         } else if let Some(error) = self.attribution.error.filter(|error| ErrorOnset::of(error) == ErrorOnset::Older) {
             effect.warnings.push(still_failing(&error.words.message));
-        } else if requests.all > 0 && effect.repair.is_none() && stopped_work(look.world, look.service).is_none() {
-            effect.requests = Some(answered);
+        } else if requests.requests > 0 && stopped_work(look.world, look.service).is_none() {
+            if requests.is_often_refused() && self.old_requests().is_some_and(|old| !old.is_often_refused()) {
+                effect.warnings.push(answered + "; the old tasks refused fewer");
+            } else if effect.repair.is_none() {
+                effect.requests = Some(answered);
+            }
         }
+    }
+
+    /// Counts the requests of the old tasks just before the change, if they had any.
+    fn old_requests(&self) -> Option<Tally> {
+        let (old, end) = self.old_log()?;
+        Some(old.tally(Period::ending(end, SPAN))).filter(|tally| tally.requests > 0)
+    }
+
+    /// Reports that the new tasks serve a path on which the old tasks refused every request.
+    fn end_of_refusals(&self) -> Option<Repair> {
+        let (before, (old, _)) = (self.old_requests().filter(|old| old.is_often_refused())?, self.old_log()?);
+        let now = self.sum.tally(Period::since(self.look.now.before(SPAN)));
+        let (Tally { refused, requests, .. }, is_served) = (now, old.refuses_former_route(&self.sum, self.look.now));
+        let text = format!(
+            "the refusals have stopped: {refused} of {requests} requests get a 4xx now; {} of {} did before",
+            before.refused, before.requests
+        );
+        (is_served && !now.is_often_refused()).then_some(Repair { end: RepairEnd::Helped, text })
     }
 
     fn repair(&self, former: &LoggedError) -> Repair {

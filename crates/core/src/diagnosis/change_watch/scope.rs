@@ -35,6 +35,8 @@ pub enum Patience {
 pub(super) enum Purpose {
     #[default]
     Routine,
+    /// An update of chosen services whose tasks run. It is expected to fix a changed service that failed most requests.
+    Update,
     /// A restart, a hotfix, or an update of a failing service. The change is expected to fix the changed services and
     /// their clients. If none of those was failing, the change is expected to fix a proxy.
     Repair,
@@ -68,6 +70,7 @@ pub struct WatchedChange {
 }
 
 #[derive(Clone, Copy, Debug)]
+#[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 pub(super) struct TouchedService {
     /// The index of the plan's step for this service, or `None` if another tool made the change.
     pub step: Option<usize>,
@@ -78,6 +81,8 @@ pub(super) struct TouchedService {
     /// True if the service worked before the change, and its step has finished. If the service crashes afterwards, the
     /// change is blamed.
     pub may_relapse: bool,
+    /// True if the service's tasks were failing before the change, and its step has shown that the new tasks stay up.
+    pub has_recovered: bool,
     pub done_at: Option<Time>,
 }
 
@@ -90,8 +95,14 @@ pub(super) struct WatchedService<'a> {
 impl WatchedChange {
     /// Creates the scope for watching a deploy that another tool made to the named services.
     pub fn by_other_tool<S: AsRef<str>>(services: &[S]) -> Self {
-        let touched =
-            TouchedService { step: None, disturbs: true, has_new_tasks: true, may_relapse: false, done_at: None };
+        let touched = TouchedService {
+            step: None,
+            disturbs: true,
+            has_new_tasks: true,
+            may_relapse: false,
+            has_recovered: false,
+            done_at: None,
+        };
         let touched = services.iter().map(|name| (name.as_ref().to_owned(), touched)).collect();
         Self { touched, grace: USUAL_START, ..Self::default() }
     }
@@ -115,6 +126,7 @@ impl WatchedChange {
                 disturbs: step.changes_service() && !step.is_job(),
                 has_new_tasks: is_done && has_new_tasks && !progress.effects.contains_key(name),
                 may_relapse: is_done && is_server && !plan.before.failing.contains(name),
+                has_recovered: is_done && plan.before.failing.contains(name) && !own.is_too_early(),
                 done_at: own.ended,
             };
             if step.node().is_none() {
@@ -201,7 +213,7 @@ fn replaces_tasks(step: &Step) -> bool {
     step.settles() && step.rolls_out() && !only_scales && step.effect.restarts + step.effect.starts > 0
 }
 
-/// Classifies a plan as routine, a repair or a rollback. A stack deploy or a refresh is applied whether or not anything
+/// Classifies a plan by what it is expected to fix. A stack deploy or a refresh is applied whether or not anything
 /// is failing, so neither counts as a repair.
 fn purpose(plan: &Plan) -> Purpose {
     let repairs = |step: &Step| {
@@ -215,6 +227,8 @@ fn purpose(plan: &Plan) -> Purpose {
         || (!is_routine && plan.active().any(|(_, step)| repairs(step)))
     {
         Purpose::Repair
+    } else if plan.is_update() && !is_routine {
+        Purpose::Update
     } else {
         Purpose::Routine
     }

@@ -3,7 +3,7 @@
 
 use super::look::{Look, WatchVerdict, still_failing};
 use super::scope::WatchedChange;
-use crate::change::{Harm, Repair, RepairEnd, ServiceEffect};
+use crate::change::{Harm, NewsKind, Repair, RepairEnd, ServiceEffect};
 use crate::diagnosis::cause::crash_error;
 use crate::swarm::{HealthState, Service};
 use crate::text::clean;
@@ -38,6 +38,17 @@ pub(super) fn judge(look: &Look<'_>) -> Option<WatchVerdict> {
         ServiceEffect { warnings: vec![format!("crashed during this change{open}: {how}")], ..ServiceEffect::default() }
     };
     Some(effect.into())
+}
+
+/// Says that a changed service works again, if its tasks were failing and nothing in `effect` speaks against the new
+/// tasks.
+pub(super) fn add_recovery(look: &Look<'_>, effect: &mut ServiceEffect) {
+    let health = look.world.health(&look.service.id).filter(|health| health.workload == Workload::Server);
+    let is_well = effect.news().iter().all(|(kind, _)| *kind == NewsKind::Good)
+        && health.is_some_and(|health| has_recovered(look, health));
+    if is_well && look.touched.is_some_and(|touched| touched.has_recovered) {
+        effect.repair.get_or_insert_with(|| Repair { end: RepairEnd::Helped, text: WORKS_AGAIN.to_owned() });
+    }
 }
 
 /// True if a service was already failing when the change began. The plan's list of failing services is not enough,
@@ -81,7 +92,7 @@ fn earlier_trouble(look: &Look<'_>, health: &Health) -> Option<WatchVerdict> {
     if has_recovered(look, health) {
         // An error in its log may have outlasted the crashes.
         let logs_errors = look.former.is_some() || look.world.recurring_error(&look.service.id).is_some();
-        return if logs_errors { None } else { repair(RepairEnd::Helped, "works again".to_owned()) };
+        return if logs_errors { None } else { repair(RepairEnd::Helped, WORKS_AGAIN.to_owned()) };
     }
     if !health.state.is_trouble() && health.restarted.is_none() {
         return None;
@@ -109,6 +120,7 @@ fn earlier_trouble(look: &Look<'_>, health: &Health) -> Option<WatchVerdict> {
     }
 }
 
+const WORKS_AGAIN: &str = "works again";
 const TOO_EARLY: &str = "too early to tell whether the crashes have stopped";
 
 fn describe_failure(look: &Look<'_>, health: &Health) -> String {

@@ -51,6 +51,9 @@ pub struct Circumstances {
     server_facts: usize,
     /// The nodes on which the service fails, and the nodes on which it works.
     pub places: Option<String>,
+    /// True if `places` says more than where the tasks failed, which the activity chart already shows.
+    #[serde(skip)]
+    works_elsewhere: bool,
     /// Other relevant facts, such as placement constraints or a full disk.
     pub facts: Vec<String>,
     /// Recent events that may be related to the problem, the oldest first.
@@ -97,7 +100,8 @@ impl Circumstances {
         }
         let began = trouble.as_ref().map(|trouble| trouble.began.at).or(recurring.map(|error| error.oldest));
         let crashed_on = trouble.as_ref().filter(|_| blamed.error.is_none()).and_then(places);
-        let places = crashed_on.or_else(|| error_places(world, service, recurring?));
+        let (places, works_elsewhere) =
+            crashed_on.or_else(|| Some((error_places(world, service, recurring?)?, true))).unzip();
         let (events, has_more_events) = events::around(world, service, &used, began, blamed);
         Self {
             recurring_error: recurring.map(LoggedError::describe),
@@ -107,6 +111,7 @@ impl Circumstances {
             hosts,
             server_facts,
             places: places.map(|places| clean(&places)),
+            works_elsewhere: works_elsewhere.unwrap_or_default(),
             facts: own.iter().map(|fact| clean(fact)).collect(),
             events,
             has_more_events,
@@ -130,7 +135,9 @@ impl Circumstances {
 
     /// Returns only the labelled lines that the stack's activity chart does not already show.
     pub fn lines_beside_chart(&self) -> Vec<(&'static str, String)> {
-        let facts = [self.error_evidence.as_slice(), &self.all_facts()[self.server_facts..]].concat();
+        let places = self.places.clone().filter(|_| self.works_elsewhere);
+        let facts =
+            [self.error_evidence.as_slice(), &self.hosts[self.server_facts..], places.as_slice(), &self.facts].concat();
         labelled("facts", facts).chain(labelled("cause", Vec::from_iter(self.error_cause.clone()))).collect()
     }
 
@@ -217,7 +224,8 @@ pub fn queries<'a>(
     wants
 }
 
-fn places(trouble: &Trouble<'_>) -> Option<String> {
+/// Describes where tasks failed, and returns with the text whether other tasks work on other nodes.
+fn places(trouble: &Trouble<'_>) -> Option<(String, bool)> {
     let world = trouble.world;
     let failing = trouble.failing_nodes();
     let mut working = trouble.survivors();
@@ -225,7 +233,8 @@ fn places(trouble: &Trouble<'_>) -> Option<String> {
 
     let works =
         if working.is_empty() { String::new() } else { format!(", but work on {}", world.host_names(&working)) };
-    (!failing.is_empty()).then(|| format!("the tasks failed on {}{works}", world.host_names(&trouble.failures)))
+    let text = format!("the tasks failed on {}{works}", world.host_names(&trouble.failures));
+    (!failing.is_empty()).then_some((text, !working.is_empty()))
 }
 
 /// Describes on which nodes a service logs an error. Returns `None` unless the error is frequent and the tasks on some

@@ -56,6 +56,11 @@ impl RecentEvent<'_> {
         })
     }
 
+    /// True if the event may have happened some time before `at`.
+    pub fn may_be_earlier(&self) -> bool {
+        matches!(&self.what, Happened::Deploy(deploy) if deploy.or_earlier && !deploy.has_task_near(SLACK))
+    }
+
     pub fn sentence(&self) -> String {
         let lead = if matches!(self.what, Happened::JobRun(..)) { "the job " } else { "" };
         format!("{lead}{} {}", clean(self.subject), self.predicate())
@@ -75,7 +80,8 @@ pub(crate) fn deploys<'a>(world: &'a World, service: &'a Service) -> Vec<RecentE
         // deploy only shows when it was observed.
         let is_apart =
             deploy.at.since(before.at) > SLACK && deploy.until.is_none_or(|until| until.since(deploy.at) > SLACK);
-        let is_dated = !deploy.or_earlier || last == Some(deploy.at) || (is_apart && deploy.has_task_near(SLACK));
+        let is_known = !deploy.or_earlier || deploy.change.is_some() || last == Some(deploy.at);
+        let is_dated = is_known || (is_apart && deploy.has_task_near(SLACK));
         if is_dated && whole.replaces_tasks() {
             all.push(RecentEvent { at: deploy.at, subject: &service.name, what: Happened::Deploy(Box::new(whole)) });
         }

@@ -131,6 +131,11 @@ impl<'a> Deploy<'a> {
         self.change.is_some_and(|change| change.state == StepState::RolledBack)
     }
 
+    /// True if the history lists the deploy, because the journal or the local log has it.
+    pub(crate) fn is_recorded(&self) -> bool {
+        self.traces.iter().any(|trace| matches!(trace, Trace::Journal | Trace::LocalLog))
+    }
+
     pub(crate) fn is_previous_spec(&self) -> bool {
         self.sources.iter().any(|source| matches!(source, Source::PreviousSpec))
     }

@@ -21,7 +21,7 @@ pub struct DockerRollback<'a> {
     /// The image that was rolled back. `None` if the image did not change, or Docker has forgotten the tasks of the
     /// update.
     pub image: Option<&'a str>,
-    /// The edits that were rolled back besides the image.
+    /// What the update that was rolled back had changed besides the image, in the direction of that update.
     pub(crate) edits: Vec<SpecDifference>,
     /// The newest task of the failed update. After an automatic rollback Docker keeps no previous spec, so only a task
     /// shows what the update contained.
@@ -42,7 +42,8 @@ impl<'a> DockerRollback<'a> {
                 return None;
             }
             found.image = service.previous.as_ref().map(|previous| previous.image.as_str());
-            found.edits = service.previous_differs.iter().filter(|part| part.replaces_tasks()).cloned().collect();
+            let undone = service.previous_differs.iter().filter(|part| part.replaces_tasks());
+            found.edits = undone.map(SpecDifference::reversed).collect();
         } else {
             let since = update.started.map(|at| at.before(SLACK));
             let tasks =

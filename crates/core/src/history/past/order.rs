@@ -26,6 +26,8 @@ pub(super) struct DeployEntry<'a> {
     /// The task template that this deploy replaced. It helps to identify the preceding deploy.
     pub replaced_template: Template,
     pub replaced_sources: Vec<Source<'a>>,
+    /// True if a change made this deploy to undo its own step. The journal then only has the end of that change.
+    pub is_dated_at_end: bool,
 }
 
 pub(super) struct Sighting<'a> {
@@ -78,6 +80,7 @@ impl<'a> DeployEntry<'a> {
             self.deploy.or_earlier = write.deploy.or_earlier;
             self.earliest = write.earliest;
             self.latest = write.latest;
+            self.is_dated_at_end = false;
         }
         if write.deploy.template != Template::Unknown {
             self.deploy.template = write.deploy.template;
@@ -94,14 +97,15 @@ impl<'a> DeployEntry<'a> {
     }
 
     fn add_sighting(&mut self, sighting: &Sighting<'a>) {
-        // The journal only dates the start of the whole change, so the first task is more precise.
+        // The journal only dates the start and the end of the whole change, so the first task is more precise.
+        let start = if self.is_dated_at_end { self.earliest.after(WRITE_TOLERANCE) } else { self.deploy.at };
         let is_first_task_of_change = self.deploy.traces == [Trace::Journal]
-            && self.deploy.rollback.is_none()
             && matches!(sighting.source, Source::Task(_))
-            && (self.deploy.at..self.latest).contains(&sighting.at);
+            && (start..self.latest).contains(&sighting.at);
         if is_first_task_of_change || (self.deploy.traces.is_empty() && sighting.at < self.deploy.at) {
             self.deploy.at = sighting.at;
             self.latest = sighting.at;
+            self.is_dated_at_end = false;
         }
         self.learn_template(sighting.template);
         self.deploy.sources.push(sighting.source);
@@ -189,7 +193,8 @@ impl<'a> Order<'a> {
         self.0.pop();
 
         let mut deploys: Vec<Deploy<'a>> = Vec::new();
-        for DeployEntry { mut deploy, .. } in self.0 {
+        for DeployEntry { mut deploy, is_dated_at_end, .. } in self.0 {
+            deploy.or_earlier |= is_dated_at_end;
             if let Some(before) = deploys.last_mut() {
                 let has_same_copy = matches!(deploy.template, Template::Copy(_)) && deploy.template == before.template;
                 if deploy.may_be_restart() && has_same_copy {

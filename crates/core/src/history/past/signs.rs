@@ -118,6 +118,7 @@ impl<'a> Signs<'a, '_> {
         entry.deploy.image = &change.image.from.image;
         entry.deploy.replaced = Some(&change.image.to.image);
         entry.deploy.at = change.entry.ticket.written.unwrap_or(entry.deploy.at);
+        entry.is_dated_at_end = true;
         entry.deploy.rollback = (!change.is_rollback()).then_some(RollbackBy::Pinnace);
         std::mem::swap(&mut entry.deploy.template, &mut entry.replaced_template);
         std::mem::swap(&mut entry.deploy.sources, &mut entry.replaced_sources);

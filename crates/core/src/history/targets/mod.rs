@@ -14,6 +14,7 @@
 pub(super) mod before_last_deploy;
 pub(super) mod candidates;
 pub(super) mod default;
+mod forward;
 pub(super) mod last_worked;
 pub(super) mod part_names;
 pub(super) mod revision_list;

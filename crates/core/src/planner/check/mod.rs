@@ -26,7 +26,8 @@
 //!   that no longer work, and `retries.rs` recognizes a failed image that is retried with other settings.
 //! - Rollbacks: `lost_images.rs` and `rollback_without_registry.rs` cover images that the registry has lost or cannot
 //!   verify. `old_passwords.rs` and `removed_secrets.rs` cover replaced passwords and removed secrets or configs.
-//!   `other_updaters.rs` reports that Shepherd or Gantry may undo a rollback.
+//!   `other_updaters.rs` reports that Shepherd or Gantry may undo a rollback. `failed_rollback.rs` drops
+//!   the warnings against undoing a rollback that has broken its service.
 //! - What a stack file would undo: `stack_file.rs`, `file_images.rs` and `newer_release.rs` compare the file's images
 //!   with pins and rollbacks. `decisions.rs` protects an operator's replica count, rollback or hotfix.
 //! - Other risks of a deploy: `docker_traps.rs` reports unset variables and unresolved digests, and `similar_stack.rs`
@@ -38,6 +39,7 @@ pub(crate) mod data_step;
 pub(crate) mod database_order;
 mod decisions;
 mod docker_traps;
+pub(super) mod failed_rollback;
 mod failures;
 mod file_images;
 pub mod image_check_input;

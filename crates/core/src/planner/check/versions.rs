@@ -120,7 +120,7 @@ fn older(case: &ImageCheckInput<'_>, service: &Service) -> Option<FindingWithout
     }
     let ran =
         evidence(case.world, service, &before.text).ran_healthy() && !case.world.logs_errors_since_deploy(&service.id);
-    let known = if ran { "which ran healthy here" } else { "which this service had before" };
+    let known = if ran { "which has run here" } else { "which this service had before" };
     let resolved = case.fact().map_or_else(|| case.image.text.clone(), |fact| case.image.pinned(&fact.digest));
     let (new, old) = apart(&resolved, &before.text);
     let message = format!("{new} is older than {old}, {known}");

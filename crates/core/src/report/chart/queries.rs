@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use crate::diagnosis::running_logs::TASKS;
+use crate::history::unread;
 use crate::image::registry::{FactQuery, Facts};
 use crate::swarm::{GroupKey, NodeState, Service, Task};
 use crate::time::Time;
@@ -30,11 +31,16 @@ pub(super) fn services<'a>(world: &'a World, group: &GroupKey) -> (Vec<&'a Servi
     (all, others)
 }
 
-/// Returns the queries for tasks and engine events, which must be answered before the chart's logs can be requested.
-pub fn task_queries(world: &World, group: &GroupKey) -> BTreeSet<FactQuery> {
+/// Returns the queries for the tasks, the engine's events and the journal. The tasks must be known before the chart's
+/// logs can be requested.
+pub fn task_queries(world: &World, group: &GroupKey, now: Time) -> BTreeSet<FactQuery> {
     let unknown = services(world, group).0.into_iter().filter(|service| !world.knows_history(&service.id));
     let tasks = unknown.map(|service| FactQuery::Tasks(service.id.clone()));
-    tasks.chain((!world.knows_service_events()).then_some(FactQuery::EngineEvents)).collect()
+    let history = world.history(group);
+    let recent = history.newest_first().take_while(|entry| entry.ticket.written >= Some(chart_start(now)));
+    let mut wants = unread(history, recent.take(ROWS));
+    wants.extend(tasks.chain((!world.knows_service_events()).then_some(FactQuery::EngineEvents)));
+    wants
 }
 
 /// Returns the query for the log lines of a stack's tasks that the chart has not read yet.
@@ -68,7 +74,7 @@ pub fn watch_queries(world: &World, facts: &Facts, group: &GroupKey, now: Time) 
     if is_busy || is_current(world, group, now) {
         return BTreeSet::new();
     }
-    let mut wants = task_queries(world, group);
+    let mut wants = task_queries(world, group, now);
     // After the first read, a service whose tasks keep changing must not delay the other services.
     if read(group).is_some() || !wants.iter().any(|want| matches!(want, FactQuery::Tasks(_))) {
         wants.insert(log_query(world, group, now));
@@ -76,12 +82,12 @@ pub fn watch_queries(world: &World, facts: &Facts, group: &GroupKey, now: Time) 
     wants
 }
 
-pub fn was_read(world: &World, group: &GroupKey) -> bool {
-    world.chart_logs(group).is_some()
+pub fn is_current(world: &World, group: &GroupKey, now: Time) -> bool {
+    was_read_since(world, group, now.before(RENEWED))
 }
 
-pub fn is_current(world: &World, group: &GroupKey, now: Time) -> bool {
-    world.chart_logs(group).is_some_and(|logs| now.since(logs.read) < RENEWED)
+pub fn was_read_since(world: &World, group: &GroupKey, time: Time) -> bool {
+    world.chart_logs(group).is_some_and(|logs| logs.read > time)
 }
 
 /// Lists the tasks whose logs a chart reads: the service's newest running tasks, and the newest tasks that ended since

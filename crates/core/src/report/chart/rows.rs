@@ -6,11 +6,10 @@ use serde::{Deserialize, Serialize};
 
 use crate::diagnosis::calls::host_names;
 use crate::report::summary::{Condition, Status};
-use crate::swarm::{HealthState, NodeState, Service, Task, TaskState, member_of};
+use crate::swarm::{HealthState, Service, member_of};
 use crate::text::clean;
 use crate::time::Time;
-use crate::timeline::activity::{Period, Tally, slices};
-use crate::timeline::limits::USUAL_START;
+use crate::timeline::activity::{Period, SLICES, Tally, slices};
 use crate::world::{ChartedLog, World};
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -33,12 +32,21 @@ pub struct ChartRow {
     pub(super) is_up: bool,
     #[serde(skip)]
     pub(super) is_changing: bool,
+    /// When the service refused requests that it used to serve.
+    #[serde(skip)]
+    pub(super) refusing: Option<Period>,
+    /// When the rollout began, if the service's first failures have paused it.
+    #[serde(skip)]
+    pub(super) paused_rollout: Option<Time>,
 }
 
 /// What a service logged in one time slice, excluding health checks.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ChartSlice {
     pub state: SliceState,
+    /// True if the log of some task was not read for this slice, so that the counts are lower bounds.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_partial: bool,
     /// How many seconds of the slice were read.
     pub seconds: u64,
     pub requests: usize,
@@ -69,6 +77,7 @@ impl ChartSlice {
     pub(super) fn sum(slices: &[Self]) -> Self {
         slices.iter().fold(Self::default(), |sum, slice| Self {
             state: sum.state.max(slice.state),
+            is_partial: sum.is_partial || slice.is_partial,
             seconds: sum.seconds + slice.seconds,
             requests: sum.requests + slice.requests,
             refused: sum.refused + slice.refused,
@@ -81,22 +90,33 @@ impl ChartSlice {
 }
 
 impl ChartRow {
-    pub(super) fn of(world: &World, service: &Service, log: Option<&ChartedLog>, from: Time, until: Time) -> Self {
-        let lives = lives(world, service, until);
+    /// Builds a service's row. `gaps` are the periods for which the service's logs are incomplete.
+    pub(super) fn of(
+        world: &World,
+        service: &Service,
+        log: &ChartedLog,
+        gaps: &[Period],
+        from: Time,
+        until: Time,
+    ) -> Self {
+        let lives: Vec<Period> = world.tasks(&service.id).iter().filter_map(|task| world.life(task, until)).collect();
         let runs = world.timeline(service).runs;
         let crashes: Vec<Time> = runs.iter().filter(|run| run.has_failed()).filter_map(|run| run.task.since).collect();
         let slice = |(place, period): (usize, Period)| {
-            let (tally, read) = log.and_then(|log| log.slices.get(place)).copied().unwrap_or_default();
+            let (tally, read) = log.slices.get(place).copied().unwrap_or_default();
             let Tally { requests, refused, failed, lines, errors } = tally;
+            let meets = |periods: &[Period]| periods.iter().any(|other| !other.overlap(period).is_zero());
+            let is_partial = meets(gaps);
             let state = if !read.is_zero() || requests + lines > 0 {
                 SliceState::Read
-            } else if lives.iter().any(|life| !life.overlap(period).is_zero()) {
+            } else if is_partial || meets(&lives) {
                 SliceState::Unread
             } else {
                 SliceState::NoTask
             };
             ChartSlice {
                 state,
+                is_partial,
                 seconds: (read + Duration::from_millis(500)).as_secs(),
                 requests,
                 refused,
@@ -116,39 +136,41 @@ impl ChartRow {
             );
         }
         let status = Status::of(world, service);
+        let health = world.health(&service.id).filter(|_| service.is_rollout_paused());
         Self {
             name: clean(&service.name),
             member: short_name(service),
             nodes: nodes.into_iter().map(clean).collect(),
             state: status.word.to_owned(),
             is_failing: status.condition <= Condition::AtRisk,
-            is_cut: log.is_some_and(|log| log.is_cut),
+            is_cut: log.is_cut,
             slices: slices(from).enumerate().map(slice).collect(),
             is_up: world.state(&service.id) == HealthState::Ok,
             is_changing: status.condition == Condition::Changing,
+            paused_rollout: health.filter(|health| !health.since_or_earlier).and_then(|health| health.since),
+            refusing: log.refusals.as_ref().map(|series| series.period),
+        }
+    }
+
+    /// True if the service is well, answered no request, and logged no error and at most a line a minute.
+    pub(super) fn is_quiet(&self) -> bool {
+        let ChartSlice { requests, lines, errors, crashes, .. } = ChartSlice::sum(&self.slices);
+        let minutes = SLICES as usize / 6;
+        !self.is_failing && !self.is_changing && requests + errors + crashes == 0 && lines <= minutes
+    }
+
+    /// Names a quiet service, and says why it is quiet if its tasks or its logs are missing.
+    pub(super) fn describe_quiet(&self) -> String {
+        if !self.is_up {
+            format!("{} ({})", self.member, self.state)
+        } else if ChartSlice::sum(&self.slices).is_partial {
+            format!("{} (log not read in full)", self.member)
+        } else {
+            self.member.clone()
         }
     }
 }
 
 pub(super) fn short_name(service: &Service) -> String {
     clean(&member_of(service))
-}
-
-/// Lists the periods in which a service may have had a running task. Docker keeps only a few tasks, so the time before
-/// the oldest known task is included.
-fn lives(world: &World, service: &Service, until: Time) -> Vec<Period> {
-    let tasks = world.tasks(&service.id);
-    let life = |task: &Task| {
-        let created = task.created.filter(|_| task.container.is_some())?;
-        let is_lost = world.node_of(task).is_some_and(|node| node.state != NodeState::Ready);
-        Some(match task.since {
-            Some(ended) if task.state.is_over() => Period { from: created, to: ended },
-            Some(started) if task.state == TaskState::Running && !is_lost => Period { from: started, to: until },
-            _ => Period { from: created, to: until },
-        })
-    };
-    let oldest = tasks.iter().filter_map(|task| task.created).min().or(service.updated).unwrap_or(until);
-    let forgotten =
-        service.created.filter(|created| oldest.since(*created) > USUAL_START).map(|from| Period { from, to: oldest });
-    tasks.iter().filter_map(life).chain(forgotten).collect()
 }

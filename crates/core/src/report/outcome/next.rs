@@ -1,7 +1,6 @@
 //! Suggests what the operator can do after a change has stopped.
 
 use super::{EndedChange, Verdict};
-use crate::diagnosis::cause::{AFTER_CONVERSION, CONVERTED_DATA};
 use crate::plan::{NodeAction, PlanKind, Target};
 use crate::text::Hint;
 use crate::text::command::{Command, Flag};
@@ -13,13 +12,9 @@ impl EndedChange<'_> {
             Verdict::Unfinished => self.finish(),
             Verdict::Undone | Verdict::TooEarly => Vec::new(),
             _ if self.is_replaced() => Vec::new(),
-            Verdict::Partial if let Some(at) = self.failed_both_ways() => {
-                vec![self.see_cause(at), format!("{CONVERTED_DATA}: {AFTER_CONVERSION}").into()]
-            }
-            Verdict::Failed | Verdict::Partial if let Some(at) = self.returned() => {
-                let backup = format!("{CONVERTED_DATA}, so the old version may need a backup from before the update");
-                vec![if self.has_old_version_crashed(at) { backup.into() } else { self.see_cause(at) }]
-            }
+            // Only the diagnosis can tell why the older version failed, and so what would help.
+            Verdict::Partial if let Some(at) = self.failed_both_ways() => vec![self.see_cause(at)],
+            Verdict::Failed | Verdict::Partial if let Some(at) = self.returned() => vec![self.see_cause(at)],
             Verdict::NeedsAttention if let Some(next) = self.after_errors() => vec![next],
             Verdict::Done | Verdict::Failed | Verdict::Partial | Verdict::NeedsAttention => self.after_end(verdict),
         }

@@ -26,6 +26,11 @@ impl Period {
         Self { from: to.before(length), to }
     }
 
+    pub(super) fn second_of(time: Time) -> Self {
+        let from = start_of_second(time);
+        Self { from, to: Time(from.0 + 999) }
+    }
+
     pub(crate) fn overlap(self, other: Self) -> Duration {
         self.to.min(other.to).since(self.from.max(other.from))
     }

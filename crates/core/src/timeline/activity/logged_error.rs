@@ -5,6 +5,7 @@
 
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
+use std::sync::Arc;
 use std::time::Duration;
 
 use super::counts::{Counts, Second, start_of_second, total};
@@ -13,8 +14,7 @@ use super::{Activity, LogRecordClass, Period, Requests, ResponseClass, Route, SP
 use crate::swarm::postmortem::{LastWords, Topic};
 use crate::time::{Time, span};
 use crate::timeline::limits::{
-    CLOCK_ERROR, END_OF_SERIES, EXPECTED, LONGEST_INTERVAL, OUTNUMBERED, RECURRING, SAME_ONSET, SETTLED,
-    SHORTEST_PAUSE, SMALL_SHARE,
+    CLOCK_ERROR, EXPECTED, LONGEST_INTERVAL, OUTNUMBERED, RECURRING, SAME_ONSET, SETTLED, SHORTEST_PAUSE, SMALL_SHARE,
 };
 
 /// The maximum number of distinct errors that are evaluated. The limit applies separately to error lines, warning lines
@@ -34,9 +34,7 @@ impl ErrorSign {
     pub(super) fn is(&self, event: LogRecordClass) -> bool {
         match self {
             Self::Line(own) => *own == event,
-            Self::Requests(_) => {
-                self.has_route_of(event) && matches!(event, LogRecordClass::Request(_, ResponseClass::Failed))
-            }
+            Self::Requests(_) => self.has_route_of(event) && event.is_failed_request(),
         }
     }
 
@@ -89,6 +87,11 @@ pub struct LoggedError {
     pub(crate) oldest: Time,
     /// True if the log shows that the series really began at `oldest`, and not earlier.
     pub(crate) is_beginning: bool,
+    /// When the line or the response in `words` first occurred in this series. Requests may have failed in another way
+    /// before that.
+    pub(crate) quoted_since: Time,
+    /// An example of the series' first occurrence.
+    pub(crate) first_quote: Option<Arc<LastWords>>,
     /// The comparison with earlier logs. `None` until those logs have been read.
     pub(crate) past: Option<ErrorPast>,
 }
@@ -101,6 +104,11 @@ impl LoggedError {
     /// Returns how long the error must be absent to count as stopped.
     pub(crate) fn pause_until_stopped(&self) -> Duration {
         (2 * self.longest_gap).max(SHORTEST_PAUSE)
+    }
+
+    /// Returns how long it takes, at the error's rate, until its absence proves that it has stopped.
+    pub(crate) fn time_to_prove_end(&self) -> Duration {
+        self.interval * u32::try_from(EXPECTED + 1).unwrap_or_default()
     }
 
     /// Sets `quiet` to the time since the last occurrence, if that time is too long to be a clock difference. Returns
@@ -183,29 +191,35 @@ impl Activity {
     /// Lists the errors as of `now`. Each failing route is a separate error, so that an old failure cannot hide a new
     /// failure. All failing routes together form one more error.
     pub(crate) fn errors(&self, now: Time) -> Vec<LoggedError> {
+        self.errors_between(&[], now)
+    }
+
+    /// Lists the errors as of `now`. If an error paused over one of the `restarts`, a new series begins after the pause.
+    pub(crate) fn errors_between(&self, restarts: &[Time], now: Time) -> Vec<LoggedError> {
         let events = self.by_frequency();
         let errors = events.iter().filter(|event| matches!(event, LogRecordClass::Error(_))).take(JUDGED);
         let warnings = events.iter().filter(|event| matches!(event, LogRecordClass::Warning(_))).take(JUDGED);
         let mut signs: Vec<ErrorSign> = errors.chain(warnings).copied().map(ErrorSign::Line).collect();
 
-        let failures = self.counts_of(|event| matches!(event, LogRecordClass::Request(_, ResponseClass::Failed)));
+        let failures = self.counts_of(LogRecordClass::is_failed_request);
         if let Some(last) = failures.all().last() {
             let routes = events.iter().filter_map(|event| match event {
-                LogRecordClass::Request(route, ResponseClass::Failed) => {
+                LogRecordClass::Request(route, ResponseClass::Failed(_)) => {
                     self.counts[event].within(Period::ending(last.at, SPAN)).first().map(|_| *route)
                 }
                 _ => None,
             });
-            let routes: Vec<Route> = routes.collect();
+            let mut seen = BTreeSet::new();
+            let routes: Vec<Route> = routes.filter(|route| seen.insert(*route)).collect();
             signs.extend((routes.len() > 1).then(|| ErrorSign::Requests(routes.iter().copied().collect())));
             signs.extend(routes.into_iter().take(JUDGED).map(|route| ErrorSign::Requests([route].into())));
         }
-        signs.into_iter().filter_map(|sign| self.error(sign, now)).collect()
+        signs.into_iter().filter_map(|sign| self.error(sign, restarts, now)).collect()
     }
 
-    fn error(&self, sign: ErrorSign, now: Time) -> Option<LoggedError> {
+    fn error(&self, sign: ErrorSign, restarts: &[Time], now: Time) -> Option<LoggedError> {
         let counts = self.counts_of(|event| sign.is(event));
-        let series = self.latest_series(counts.all());
+        let series = self.latest_series(&sign, counts.all(), restarts);
         let (oldest, last) = (series.first()?.at, series.last()?.at);
         let counted = counts.within(Period { from: oldest.max(last.before(SPAN)), to: last });
         let (first, count) = (counted.first()?.at, total(counted));
@@ -228,10 +242,17 @@ impl Activity {
 
         let own = self.newest_example(&sign);
         let explanation = requests.and_then(|_| self.explanation(counted));
-        let words = explanation.map_or(own, |(_, words)| Some(words));
+        let quoted = explanation.or(own);
+        let first_of = |event: &LogRecordClass| {
+            Some(self.counts.get(event)?.within(Period::since(start_of_second(oldest))).first()?.at)
+        };
+        let first_quote =
+            self.examples.iter().find(|(event, _)| sign.is(**event) && first_of(event).is_some_and(|at| at <= oldest));
         let mut error = LoggedError {
-            words: words.cloned().unwrap_or_else(|| LastWords::of("an error", Topic::OtherError)),
-            explained: explanation.zip(own).map(|((event, _), request)| (event, request.text.clone())),
+            words: quoted.map_or_else(|| LastWords::of("an error", Topic::OtherError), |(_, words)| words.clone()),
+            explained: explanation.zip(own).map(|((event, _), (_, request))| (event, request.text.clone())),
+            quoted_since: quoted.and_then(|(event, _)| first_of(&event)).unwrap_or(oldest),
+            first_quote: first_quote.map(|(_, words)| Arc::clone(words)),
             sign,
             weight,
             count,
@@ -258,26 +279,10 @@ impl Activity {
             >= OUTNUMBERED * self.visits(period).all
     }
 
-    /// Iterates over the pauses between consecutive entries of `seconds`, counting only the time for which the log was
-    /// read.
-    pub(super) fn gaps(&self, seconds: &[Second]) -> impl Iterator<Item = Duration> {
-        seconds.windows(2).map(|pair| self.covered(Period { from: pair[0].at, to: pair[1].at }))
-    }
-
-    /// Returns the occurrences of an error since the last long pause.
-    fn latest_series<'a>(&self, errors: &'a [Second]) -> &'a [Second] {
-        let gaps: Vec<Duration> = self.gaps(errors).collect();
-        let mut sorted = gaps.clone();
-        sorted.sort_unstable();
-        let usual = sorted.get(sorted.len().saturating_sub(1) / 2).copied().unwrap_or_default();
-        let longest = END_OF_SERIES.max(10 * usual);
-        &errors[gaps.iter().rposition(|gap| *gap > longest).map_or(0, |at| at + 1)..]
-    }
-
-    fn newest_example(&self, sign: &ErrorSign) -> Option<&LastWords> {
+    fn newest_example(&self, sign: &ErrorSign) -> Option<(LogRecordClass, &LastWords)> {
         let examples = self.examples.iter().filter(|(event, _)| sign.is(**event));
         let newest = examples.max_by_key(|(event, _)| Some(self.counts.get(event)?.all().last()?.at));
-        newest.map(|(_, words)| &**words)
+        newest.map(|(event, words)| (*event, &**words))
     }
 
     /// Lists the error lines that occur in the same seconds as `failures`, and rarely in the rest of `period`. Each

@@ -14,6 +14,7 @@
 //! - `counts` stores the counts per second.
 //! - `reading` defines the log queries and their results.
 //! - `logged_error` finds the errors, and decides whether they count against the service.
+//! - `series` decides where a series of errors begins, and `refusals` does the same for 4xx responses.
 //! - `past`, `stretch` and `onset` compare an error with earlier logs.
 //! - `stopped_work` detects work that has stopped without an error.
 //! - `slices` sums up the counts for the activity chart.
@@ -23,6 +24,8 @@ mod logged_error;
 mod onset;
 mod past;
 mod reading;
+mod refusals;
+mod series;
 mod slices;
 mod stopped_work;
 mod stretch;
@@ -40,6 +43,7 @@ pub use onset::ComparedTasks;
 pub(crate) use onset::ErrorOnset;
 pub use past::Origin;
 pub use reading::{Baseline, BaselineQuery, EarlierRun, LogQuery, LogReading, QueriedTask, Unread};
+pub(crate) use refusals::RefusalSeries;
 pub use slices::{ChartQuery, ChartReading, ChartedTask};
 pub(crate) use slices::{SLICE, SLICES, Tally, chart_start, slices};
 pub(crate) use stopped_work::StoppedWork;
@@ -67,8 +71,8 @@ pub(crate) enum ResponseClass {
     Served,
     /// The request was answered with a 4xx status.
     Refused,
-    /// The request was answered with a 5xx status.
-    Failed,
+    /// The request was answered with this 5xx status.
+    Failed(u16),
 }
 
 /// A hash that is equal for log lines that differ only in ids, numbers and times.
@@ -91,6 +95,10 @@ impl LogRecordClass {
         matches!(self, Self::Request(route, _) if !route.is_probe)
     }
 
+    fn is_failed_request(self) -> bool {
+        matches!(self, Self::Request(_, ResponseClass::Failed(_)))
+    }
+
     fn is_probe(self) -> bool {
         matches!(self, Self::Request(route, _) if route.is_probe)
     }
@@ -99,6 +107,7 @@ impl LogRecordClass {
     /// Each category has its own size limit, so that one category cannot push out another.
     pub(crate) fn sort(self) -> Self {
         match self {
+            Self::Request(_, ResponseClass::Failed(_)) => Self::Request(Route::default(), ResponseClass::Failed(0)),
             Self::Request(_, answer) => Self::Request(Route::default(), answer),
             Self::Error(_) => Self::Error(LineKind::default()),
             Self::Warning(_) => Self::Warning(LineKind::default()),
@@ -146,10 +155,16 @@ impl Activity {
         });
     }
 
-    /// Adds a later reading of the same task. If both readings cover a second, the later reading's counts are used.
-    pub fn add(&mut self, later: Self) {
-        for period in &later.covers {
-            let again = Period { from: start_of_second(period.from), to: period.to };
+    /// Adds a later reading of the same task. If both readings cover a second, the later reading's counts are used,
+    /// unless that reading began in the middle of the second.
+    pub fn add(&mut self, mut later: Self) {
+        for period in later.covers.clone() {
+            let first = Period::second_of(period.from);
+            let mut again = Period { from: first.from, to: period.to };
+            if self.records(first) > later.records(first) {
+                later.counts.values_mut().for_each(|counts| counts.forget(first));
+                again.from = Time(first.to.0 + 1);
+            }
             self.counts.values_mut().for_each(|counts| counts.forget(again));
         }
         self.include(later);
@@ -269,6 +284,15 @@ impl Activity {
         self.covers.iter().map(|own| own.overlap(period)).sum()
     }
 
+    /// Lists the parts of `period` that have not been read, although the task may have logged something then.
+    pub(crate) fn unread(&self, period: Period) -> Vec<Period> {
+        let ends = [period.from].into_iter().chain(self.covers.iter().map(|read| read.to));
+        let starts = self.covers.iter().map(|read| read.from).chain([period.to]);
+        let gaps = ends.zip(starts).skip(usize::from(self.has_start));
+        let gaps = gaps.map(|(from, to)| Period { from: from.max(period.from), to: to.min(period.to) });
+        gaps.filter(|gap| gap.from < gap.to).collect()
+    }
+
     /// Lists the classes of log records, most frequent first. The count in the last [`SPAN`] of the log takes
     /// precedence over the total count, so that old records cannot hide a new one.
     pub(crate) fn by_frequency(&self) -> Vec<LogRecordClass> {
@@ -296,9 +320,7 @@ impl Activity {
 
     /// Counts the requests in `period`, excluding health checks.
     pub(crate) fn visits(&self, period: Period) -> Requests {
-        let has_failed = |event: LogRecordClass| {
-            event.is_visit() && matches!(event, LogRecordClass::Request(_, ResponseClass::Failed))
-        };
+        let has_failed = |event: LogRecordClass| event.is_visit() && event.is_failed_request();
         Requests { failed: self.total_of(period, has_failed), all: self.total_of(period, LogRecordClass::is_visit) }
     }
 

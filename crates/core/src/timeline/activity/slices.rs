@@ -1,12 +1,13 @@
 //! Divides the last minutes of a stack's logs into time slices of equal length, for the activity chart. Defines the
 //! chart's log query, and sums up each slice.
 
-use std::ops::AddAssign;
+use std::iter::Sum;
 use std::time::Duration;
 
 use super::{Activity, LogRecordClass, Period, QueriedTask, ResponseClass, Unread};
 use crate::swarm::{GroupKey, ServiceId};
 use crate::time::Time;
+use crate::timeline::limits::RECURRING;
 
 /// The length of one time slice, which is the shortest possible bar in a chart.
 pub(crate) const SLICE: Duration = Duration::from_secs(10);
@@ -52,17 +53,24 @@ pub(crate) struct Tally {
     pub errors: usize,
 }
 
-impl AddAssign for Tally {
-    fn add_assign(&mut self, other: Self) {
-        self.requests += other.requests;
-        self.refused += other.refused;
-        self.failed += other.failed;
-        self.lines += other.lines;
-        self.errors += other.errors;
+impl Sum for Tally {
+    fn sum<I: Iterator<Item = Self>>(all: I) -> Self {
+        all.fold(Self::default(), |sum, other| Self {
+            requests: sum.requests + other.requests,
+            refused: sum.refused + other.refused,
+            failed: sum.failed + other.failed,
+            lines: sum.lines + other.lines,
+            errors: sum.errors + other.errors,
+        })
     }
 }
 
 impl Tally {
+    /// True if so many requests were refused that it is worth saying. Every site refuses some.
+    pub(crate) fn is_often_refused(self) -> bool {
+        self.refused >= RECURRING && 3 * self.refused >= self.requests
+    }
+
     fn of(event: LogRecordClass, count: usize) -> Self {
         let count_if = |is_meant: bool| if is_meant { count } else { 0 };
         match event {
@@ -70,7 +78,7 @@ impl Tally {
             LogRecordClass::Request(_, answer) => Self {
                 requests: count,
                 refused: count_if(answer == ResponseClass::Refused),
-                failed: count_if(answer == ResponseClass::Failed),
+                failed: count_if(event.is_failed_request()),
                 ..Self::default()
             },
             line => {
@@ -95,10 +103,6 @@ pub(crate) fn slices(from: Time) -> impl Iterator<Item = Period> {
 
 impl Activity {
     pub(crate) fn tally(&self, period: Period) -> Tally {
-        let mut sum = Tally::default();
-        for (event, counts) in &self.counts {
-            sum += Tally::of(*event, super::total(counts.within(period)));
-        }
-        sum
+        self.counts.iter().map(|(event, counts)| Tally::of(*event, super::total(counts.within(period)))).sum()
     }
 }

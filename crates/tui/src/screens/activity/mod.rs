@@ -97,8 +97,8 @@ impl Screen for ActivityState {
         vec![Action::Logs, Action::Rollback, Action::History]
     }
 
-    fn charted(&self, model: &Model) -> Option<(ClusterId, GroupKey)> {
-        model.is_in_use().then(|| (self.cluster, self.group.clone()))
+    fn charted(&self, _: &Model) -> Option<(ClusterId, GroupKey)> {
+        Some((self.cluster, self.group.clone()))
     }
 
     fn in_view(&self, model: &Model, _: ClusterId) -> Vec<ServiceId> {

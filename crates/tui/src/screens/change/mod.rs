@@ -570,7 +570,7 @@ impl Screen for ChangeScreenState {
     }
 
     fn charted(&self, model: &Model) -> Option<(ClusterId, GroupKey)> {
-        let seen = shown(model, self).filter(|seen| model.is_in_use() || seen.is_running())?;
+        let seen = shown(model, self)?;
         Some((self.cluster, charted_group(&model.clusters[self.cluster].world, seen.plan?)?))
     }
 

@@ -424,8 +424,7 @@ impl Screen for FleetState {
     }
 
     fn followed_tasks(&self, model: &Model) -> Vec<String> {
-        let service = self.selection(model).service.and_then(|service| service.id).filter(|_| !model.is_pane_hidden);
-        service.map_or_default(|id| service_pane::followed_tasks(model, model.active, &id))
+        if model.is_pane_hidden { Vec::new() } else { service_pane::followed_tasks(model, &self.selection(model)) }
     }
 
     fn shown_clusters(&self, _: &Model) -> Vec<ClusterId> {

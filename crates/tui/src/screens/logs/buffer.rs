@@ -27,6 +27,8 @@ pub struct LogBuffer {
     bytes: usize,
     /// True if the reader left out older lines, or if the buffer has dropped some.
     lacks_older_lines: bool,
+    /// True if JSON lines are shown in full, rather than only their message.
+    is_raw: bool,
     filter: TextFilter,
     /// If set, only the lines of the task with this id are shown.
     only: Option<String>,
@@ -140,10 +142,13 @@ impl LogBuffer {
             return;
         }
         for (number, line) in (from..).zip(self.lines.range(place..)) {
-            // The filter and the search also match the service and node names in front of a line.
-            let parts = [line.entry.text.as_str(), &line.entry.task.member, &line.entry.task.node];
+            if self.only.as_ref().is_some_and(|only| *only != line.entry.task.id) {
+                continue;
+            }
+            // The filter and the search match what is shown, which includes the task's label in front of a line.
+            let parts = [line.text(self.is_raw).as_str(), &line.entry.task.member, &line.entry.task.short_name()];
             if let Some(shown) = &mut self.shown {
-                if self.only.as_ref().is_some_and(|only| *only != line.entry.task.id) || !self.filter.passes(parts) {
+                if !self.filter.passes(parts) {
                     continue;
                 }
                 shown.push_back(number);
@@ -157,6 +162,16 @@ impl LogBuffer {
     /// Shows only the lines that match this filter text. An empty text shows all lines.
     pub(crate) fn set_filter(&mut self, text: &str) {
         self.filter = TextFilter::read(text);
+        self.select_all();
+    }
+
+    pub(crate) fn is_raw(&self) -> bool {
+        self.is_raw
+    }
+
+    /// Switches between whole JSON lines and their messages.
+    pub(crate) fn toggle_raw(&mut self) {
+        self.is_raw = !self.is_raw;
         self.select_all();
     }
 

@@ -60,8 +60,6 @@ pub struct LogsState {
     pub top: Option<LogPosition>,
     /// True if long lines continue on the next row.
     pub is_wrapped: bool,
-    /// True if JSON lines are shown in full, rather than only their message.
-    pub is_raw: bool,
     /// The horizontal scroll position, in cells.
     pub column: usize,
     /// The scroll position before the operator began typing a search. The search starts from there.
@@ -148,7 +146,7 @@ impl LogsState {
     pub(crate) fn page(&self, rows: usize, room: usize, time_cells: usize) -> LogPage {
         // Subtract a space, the time, the task label, and the mark for stderr.
         let cells = room.saturating_sub(1 + time_cells + self.label_cells(room) + 2);
-        LogPage { rows, cells, is_wrapped: self.is_wrapped, is_raw: self.is_raw }
+        LogPage { rows, cells, is_wrapped: self.is_wrapped, is_raw: self.lines.is_raw() }
     }
 
     /// True if the screen needs a line above the log to report missing parts or the end of the stream.
@@ -185,7 +183,6 @@ impl LogsState {
             lines,
             top: None,
             is_wrapped: false,
-            is_raw: false,
             column: 0,
             searched_from: None,
             current: None,
@@ -261,7 +258,7 @@ impl Screen for LogsState {
             Action::Follow => self.top = if self.top.is_none() { page.held(&self.lines, None) } else { None },
             Action::Left => self.column = self.column.saturating_sub(SIDEWAYS),
             Action::Right if !self.is_wrapped => self.column = (self.column + SIDEWAYS).min(WIDEST),
-            Action::RawLines => self.is_raw = !self.is_raw,
+            Action::RawLines => self.lines.toggle_raw(),
             Action::Wrap => (self.is_wrapped, self.column) = (!self.is_wrapped, 0),
             Action::NextMatch | Action::PreviousMatch => move_to_match(model, self, page, action),
             Action::EarlierTask | Action::LaterTask => show_task(model, self, action, effects),

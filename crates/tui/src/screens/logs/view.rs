@@ -40,7 +40,7 @@ pub(super) fn view(frame: &mut Frame<'_>, model: &Model, screen: &LogsState) {
     let mut note = view.note(rows.last());
     let mut in_sight = rows.iter().filter_map(|row| screen.lines.line(screen.lines.nth_shown(row.0)?));
     if in_sight.any(|line| line.text(false).as_str().len() != line.text(true).as_str().len()) {
-        let other = if screen.is_raw { "messages" } else { "raw JSON" };
+        let other = if screen.lines.is_raw() { "messages" } else { "raw JSON" };
         note.push((StyleRole::Dim, format!("press {} for {other}", model.key(KeyContext::Logs, Action::RawLines))));
     }
     let title = Title::new(format!("Log of {}", clean(&screen.subject.name))).with_note(dotted(note));
@@ -209,7 +209,7 @@ impl<'a> LogView<'a> {
         } else {
             pen.gap(self.time_cells + cells + 2);
         }
-        let styled = line.text(self.screen.is_raw);
+        let styled = line.text(self.screen.lines.is_raw());
         let text = styled.as_str();
         // Skip the line's own timestamp, because the row already shows the time.
         let time = if part.start == 0 && line.entry.at.is_some() { timestamp_length(text).min(part.end) } else { 0 };

@@ -620,7 +620,7 @@ impl Screen for PlanState {
 
     fn charted(&self, model: &Model) -> Option<(ClusterId, GroupKey)> {
         // The chart must not hold up the answers that the plan waits for.
-        let is_wanted = model.is_in_use() && self.fresh != Freshness::Incomplete;
+        let is_wanted = self.fresh != Freshness::Incomplete;
         let group = is_wanted.then(|| charted_group(&model.clusters[self.cluster].world, &self.shown.plan))??;
         Some((self.cluster, group))
     }

@@ -269,7 +269,7 @@ impl Screen for ServiceState {
     }
 
     fn followed_tasks(&self, model: &Model) -> Vec<String> {
-        service_pane::followed_tasks(model, self.cluster, &self.service)
+        service_pane::followed_tasks(model, &self.selection(model))
     }
 
     fn receive(&mut self, _: &mut Model, msg: &mut Msg) {

@@ -14,7 +14,7 @@ use super::rules::logged_error::ErrorFacts;
 use super::suspect::{Cause, Link, Objection};
 use super::used_service::{DependencyEvent, UsedService};
 use crate::diagnosis::calls::{FailingCall, callees, listed, tasks_by_error, to_unused_addresses};
-use crate::diagnosis::remedy::{advice, step};
+use crate::diagnosis::remedy::{advice, go_forward, step};
 use crate::diagnosis::{NEIGHBOURS, NextStep, Remedy};
 use crate::history::{Deploy, Past};
 use crate::swarm::postmortem::{LastWords, Topic};
@@ -56,9 +56,9 @@ impl<'a> Attribution<'a> {
         let remedy = remedy.unwrap_or_else(|| match attribution.cause() {
             Some(Cause::Service(used)) => used.remedy(),
             Some(Cause::Job(job)) => Remedy::ReadLog(job.id.clone()),
-            Some(_) if Past::of(world, service).has_gone_back() => {
-                step("choose an earlier revision", Command::Revisions(service.name.clone())).into()
-            }
+            Some(_) if Past::of(world, service).has_gone_back() => go_forward(world, service)
+                .unwrap_or_else(|| step("choose an earlier revision", Command::Revisions(service.name.clone())))
+                .into(),
             Some(_) => Remedy::RollBack(service.id.clone()),
             None => where_to_look(world, service, error),
         });
@@ -114,8 +114,8 @@ fn compared_deploy<'a>(world: &World, service: &Service, past: &Past<'a>, error:
     let read = &world.running_log(&service.id)?.tasks;
     let task =
         world.running_tasks(&service.id).filter(|task| read.contains_key(&task.id)).max_by_key(|task| task.created)?;
-    // After Docker's own rollback, the previous revision is the failed one, so it is no rollback target.
-    if !service.is_revision_of(task) || service.rollback().is_some() {
+    // After Docker's own rollback, the previous revision is usually the failed one, and then no rollback target.
+    if !service.is_revision_of(task) || (service.rollback().is_some() && past.way_forward().is_none()) {
         return None;
     }
     // The baseline has no date if the service's earlier tasks could not be listed.

@@ -4,13 +4,16 @@
 use crate::diagnosis::cause::rules::deploy::{DeployFacts, Fate, Pointer, Start};
 use crate::diagnosis::cause::rules::placement::PlacementFacts;
 use crate::diagnosis::cause::rules::resource::FailureFacts;
+use crate::diagnosis::cause::suspect::FailedRollback;
 use crate::diagnosis::cause::trouble::{Trouble, was_failing};
-use crate::history::{Past, failed_here, fails_since_new_image, ran_here};
+use crate::history::{Past, evidence, failed_here, fails_since_new_image, ran_here};
+use crate::reference::same;
 use crate::swarm::postmortem::Topic;
 use crate::swarm::{HealthState, TaskState, UpdateState};
 use crate::time::Time;
-use crate::timeline::RunState;
 use crate::timeline::limits::{FIRST_FAILURE, SLACK, USUAL_START, time_to_outlive};
+use crate::timeline::{RunState, RunVerdict};
+use crate::world::exposure::Data;
 
 pub(in crate::diagnosis::cause) fn placement<'a>(trouble: &Trouble<'a>) -> PlacementFacts<'a> {
     let Trouble { world, service, health, .. } = *trouble;
@@ -88,21 +91,36 @@ pub(in crate::diagnosis::cause) fn deploy<'a>(trouble: &Trouble<'a>, lacks_memor
     })
 }
 
-fn failed_rollback<'a>(trouble: &Trouble<'a>) -> Option<(&'a str, &'a str)> {
+fn failed_rollback<'a>(trouble: &Trouble<'a>) -> Option<FailedRollback<'a>> {
     let Trouble { world, service, .. } = *trouble;
-    let crashes = trouble.failures.first().is_some_and(|task| task.exited_with_error() && service.is_revision_of(task));
-    if !crashes || !trouble.health.state.is_trouble() || service.previous.is_none() {
+    let crashed = trouble.failures.first().filter(|task| task.exited_with_error() && service.previous.is_some())?;
+    let past = Past::of(world, service);
+    let is_down = trouble.health.state.is_trouble() && service.is_revision_of(crashed);
+    let back = if is_down { past.deploys.first() } else { past.deploy_of(crashed).filter(|_| trouble.is_replaced) }?;
+    let (newer, older) = past.step_back(back)?;
+
+    let of_older = trouble.timeline.runs.iter().filter(|run| same(&run.task.image, older));
+    let has_lasted = of_older.filter(|run| run.has_lasted).any(|run| run.task.created >= Some(back.at.before(SLACK)));
+    let is_from_start = !has_lasted && (trouble.began.is_forgotten || trouble.began.at.since(back.at) < FIRST_FAILURE);
+    if !is_from_start || (is_down && trouble.passed_monitor() && trouble.fails_within_monitor()) {
         return None;
     }
-    let past = Past::of(world, service);
-    let rollback = past.deploys.first().filter(|deploy| deploy.rollback.is_some())?;
-    let (newer, older) = rollback.images()?;
-    let has_lasted =
-        trouble.timeline.runs.iter().any(|run| run.has_lasted && run.task.created >= Some(rollback.at.before(SLACK)));
-    let is_from_start =
-        !has_lasted && (trouble.began.is_forgotten || trouble.began.at.since(rollback.at) < FIRST_FAILURE);
-    let may_have_worked = trouble.passed_monitor() && trouble.fails_within_monitor();
-    (is_from_start && !may_have_worked && failed_here(world, service, newer)).then_some((newer, older))
+
+    let update = past.deploys.iter().filter(|deploy| deploy.at <= back.at).find(|deploy| same(deploy.image, newer));
+    let was_failing_before = update.is_some_and(|update| {
+        update.change.is_some_and(|change| change.plan.before.failing.contains(&service.name))
+            || was_failing(world, &trouble.timeline, update)
+    });
+    let earlier = evidence(world, service, older);
+    // The journal still knows that the older image worked after its crashes have pushed that task out of the history.
+    let is_recorded = update.and_then(|update| update.change).is_some_and(|change| change.image.track_record.ran);
+    let had_worked = (earlier.verdict == RunVerdict::Ran || earlier.likely_ran || is_recorded) && !was_failing_before;
+    Some(FailedRollback {
+        newer,
+        older,
+        has_newer_failed: is_down && failed_here(world, service, newer),
+        may_be_converted: had_worked && Data::of(service).is_mounted(),
+    })
 }
 
 /// If the last deploy only edited settings, returns when the service got its current image. Returns `None` if that
@@ -138,7 +156,8 @@ fn fate(trouble: &Trouble<'_>) -> Fate {
 /// clearly longer than the crashed tasks.
 fn had_recovered(trouble: &Trouble<'_>) -> bool {
     let Some(last) = trouble.failures.first() else { return false };
-    let lives = trouble.failures.iter().filter_map(|task| Some(trouble.run_of(task)?.uptime.at_most));
+    let early = trouble.failures.iter().filter_map(|task| trouble.run_of(task)).filter(|run| !run.has_lasted);
+    let lives = early.map(|run| run.uptime.at_most);
     let needed = time_to_outlive(lives.max().unwrap_or_default()) + USUAL_START;
     let later =
         trouble.timeline.runs.iter().filter(|run| run.task.created > last.created && run.task.image == last.image);

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use super::Beginning;
-use crate::diagnosis::cause::suspect::{Cause, Link, Objection, Suspect};
+use crate::diagnosis::cause::suspect::{Cause, FailedRollback, Link, Objection, Suspect};
 use crate::history::Deploy;
 use crate::swarm::postmortem::Topic;
 use crate::time::Time;
@@ -53,8 +53,8 @@ pub(in crate::diagnosis::cause) enum Pointer {
 pub(in crate::diagnosis::cause) struct DeployFacts<'a> {
     /// `None` if the service has had no deploy since it was created.
     pub deploy: Option<Deploy<'a>>,
-    /// The images before and after a rollback, if the newer image crashed and the older image has not worked since.
-    pub failed_rollback: Option<(&'a str, &'a str)>,
+    /// Set if the service went back to an older image, which has not worked since.
+    pub failed_rollback: Option<FailedRollback<'a>>,
     pub fate: Fate,
     pub start: Start,
     pub began: Beginning,
@@ -74,10 +74,13 @@ pub(in crate::diagnosis::cause) struct DeployFacts<'a> {
 
 impl<'a> DeployFacts<'a> {
     pub fn suspect(&self) -> Option<Suspect<'a>> {
-        if let Some((newer, older)) =
-            self.failed_rollback.filter(|_| !self.topic.is_about_peer() && !self.has_survivors)
+        if let Some(rollback) = self.failed_rollback.filter(|_| !self.topic.is_about_peer() && !self.has_survivors)
+            && (rollback.may_be_converted || rollback.has_newer_failed)
         {
-            return Some(Suspect::new(Cause::FailedRollback { newer, older }, Link::FailedFromFirstTask));
+            return Some(Suspect {
+                objection: (!rollback.may_be_converted).then_some(Objection::NothingConverted),
+                ..Suspect::new(Cause::FailedRollback(rollback), Link::FailedFromFirstTask)
+            });
         }
         match &self.deploy {
             None if self.has_survivors || !self.failed_from_first_task() => None,

@@ -68,7 +68,7 @@ fn kind_of(text: &str) -> LineKind {
 
 fn answer_to(request: &AccessLogRequest) -> ResponseClass {
     match request.status {
-        _ if request.has_failed() => ResponseClass::Failed,
+        _ if request.has_failed() => ResponseClass::Failed(request.status),
         400.. => ResponseClass::Refused,
         _ => ResponseClass::Served,
     }

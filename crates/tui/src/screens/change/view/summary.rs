@@ -140,6 +140,9 @@ impl ChangeView<'_> {
             for FailingService { id, name } in &change.failures.services {
                 let Some(service) = cluster.world.services.get(id) else { continue };
                 let repair = change.progress.effects.get(&service.name).and_then(|effect| effect.repair.as_ref());
+                let ended = change.progress.steps.iter().filter_map(|step| step.ended).max();
+                let has_logged_error_since_end =
+                    cluster.world.recurring_error(id).is_some_and(|error| Some(error.last) > ended);
                 let recovery = match (repair.map(|repair| repair.end), Status::of(&cluster.world, service).condition) {
                     (Some(RepairEnd::Unknown), _) => RepairState::Unknown,
                     (_, Condition::Stopped) => RepairState::Stopped,
@@ -149,7 +152,7 @@ impl ChangeView<'_> {
                     (Some(RepairEnd::Helped), _) => RepairState::Works,
                     _ if change.progress.is_too_early() => RepairState::Unknown,
                     (_, Condition::Ok | Condition::Finished) if !is_failing(&cluster.world, id) => RepairState::Works,
-                    _ if cluster.world.recurring_error(id).is_some() => RepairState::StillFailing,
+                    _ if has_logged_error_since_end => RepairState::StillFailing,
                     _ => RepairState::Unknown,
                 };
                 services.push((recovery, name.clone(), (cluster, service), &change.failures));

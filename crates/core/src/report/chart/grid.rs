@@ -1,4 +1,4 @@
-//! Lays out a chart as lines of text, for commands, the console and the report. All symbols can be distinguished
+//! Lays out a chart's rows as lines of text, for commands, the console and the report. All symbols can be distinguished
 //! without colour.
 //!
 //! Start at [`Chart::grid`].
@@ -9,9 +9,9 @@ use unicode_width::UnicodeWidthStr as _;
 
 use super::{Chart, ChartEvent, ChartEventKind, ChartRow, ChartSlice, SliceState};
 use crate::report::inspect::LineTone;
-use crate::text::name_list::{counted, join_names};
-use crate::time::{Time, span};
-use crate::timeline::activity::{SLICE, SLICES};
+use crate::text::name_list::{counted, join_names, plural};
+use crate::time::Time;
+use crate::timeline::activity::{Period, SLICE, SLICES};
 
 /// The possible numbers of time slices per bar, from finest to coarsest. Each bar length divides a minute evenly.
 const BAR_LENGTHS: [usize; 4] = [1, 2, 3, 6];
@@ -19,20 +19,14 @@ const BARS: [char; 5] = ['▁', '▂', '▃', '▄', '▅'];
 /// The number of time slices that the "last minute" column sums up: one minute, plus the slice that has just begun.
 const LAST_MINUTE: usize = 7;
 /// Service and node names keep at least this many cells, unless even the coarsest bars leave less room.
-const SHORTEST_NAME: usize = 10;
+pub(super) const SHORTEST_NAME: usize = 10;
 const SUMMARY_WIDTHS: [usize; 2] = [15, 24];
-/// The maximum number of characters to quote from an error message.
-const LONGEST_QUOTE: usize = 160;
+/// The age of a reading from which the chart says when it was read. An unattended console reads once a minute.
+const OUTDATED: Duration = Duration::from_secs(80);
+/// The maximum number of services to name in the line for those without a row.
+const NAMED: usize = 16;
 
 pub type ChartLine = Vec<(LineTone, String)>;
-
-/// An event, laid out as a fixed `lead` (time, symbol and name) followed by text that may be wrapped.
-pub struct EventLine {
-    pub lead: ChartLine,
-    pub text: String,
-    /// Where the event happened, such as the nodes at both ends of a failing call. This part is truncated last.
-    pub place: String,
-}
 
 struct Columns {
     name: usize,
@@ -43,59 +37,53 @@ struct Columns {
 }
 
 impl Chart {
-    /// Describes the stack's state in a clause that follows the stack's name, such as `no service needs attention`.
-    pub fn headline(&self, offset: i32) -> (LineTone, String) {
-        let failing: Vec<&ChartRow> = self.services.iter().filter(|row| row.is_failing).collect();
-        let is_of_failing = |event: &&ChartEvent| failing.iter().any(|row| event.subjects.contains(&row.member));
-        let began = self.events.iter().filter(|event| event.is_failure() && !event.is_over).find(is_of_failing);
-        let ended = self.events.iter().rfind(|event| event.kind == ChartEventKind::Recovery);
-        let subject =
-            format!("{} {}", counted(failing.len(), "service"), if failing.len() == 1 { "has" } else { "have" });
-        let changing = self.services.iter().filter(|row| row.is_changing).count();
-        match (failing.len(), began, ended) {
-            (0, ..) if changing > 0 => {
-                let verb = if changing == 1 { "is" } else { "are" };
-                (LineTone::Plain, format!("{} {verb} being updated", counted(changing, "service")))
-            }
-            (0, _, None) => (LineTone::Good, "no service needs attention".to_owned()),
-            (0, _, Some(ended)) => {
-                let (at, ago) = (minute(ended.at, offset), span(self.until.since(ended.at)));
-                (LineTone::Good, format!("no service needs attention now; the last failure ended at {at} ({ago} ago)"))
-            }
-            (_, None, _) => (LineTone::Bad, format!("{subject} a problem")),
-            (_, Some(first), _) => {
-                let (at, lasted) = (minute(first.at, offset), span(self.until.since(first.at)));
-                let since = if first.or_earlier { format!("{at} or earlier") } else { format!("{at} ({lasted})") };
-                (LineTone::Bad, format!("{subject} been failing since {since}"))
-            }
-        }
-    }
-
     /// Returns the time axis and the service rows, in at most `lines` lines. If not all rows fit, the last line only
     /// names the uneventful services.
     pub fn grid(&self, width: usize, lines: usize, offset: i32) -> Vec<ChartLine> {
+        let list = |label: &str, names: &[&str], note: &str| {
+            let mut texts =
+                (1..=names.len().min(NAMED)).rev().map(|most| format!("{label}: {}{note}", join_names(names, most)));
+            let text = texts.clone().find(|text| text.width() <= width).or_else(|| texts.next_back())?;
+            Some(vec![(LineTone::Quiet, cut(&text, width))])
+        };
+        let quiet = list("quiet", &self.quiet.iter().map(String::as_str).collect::<Vec<_>>(), "");
+        let lines = lines.saturating_sub(usize::from(quiet.is_some()));
+
         let mut rows: Vec<&ChartRow> = self.services.iter().collect();
-        let mut others: Vec<&str> = self.left_out.iter().map(String::as_str).collect();
-        if 1 + rows.len() + usize::from(!others.is_empty()) > lines {
-            let has_events = |row: &ChartRow| self.events.iter().any(|event| event.subjects.contains(&row.member));
-            rows.sort_by_key(|row| (!row.is_failing, !has_events(row)));
-            others.splice(..0, rows.drain(lines.saturating_sub(2).min(rows.len())..).map(|row| row.member.as_str()));
+        let mut hidden = Vec::new();
+        if 1 + rows.len() + usize::from(!self.left_out.is_empty()) > lines {
+            rows.sort_by_key(|row| (!row.is_failing, !self.has_events(row)));
+            hidden = rows.split_off(lines.saturating_sub(2).min(rows.len()));
             rows.sort_by_key(|row| &row.name);
         }
+        let failing = self.failing_left_out + hidden.iter().filter(|row| row.is_failing).count();
+        let note = if failing > 0 { format!(" ({failing} failing)") } else { String::new() };
+        let others = hidden.iter().map(|row| &row.member).chain(&self.left_out).map(String::as_str);
+        let others: Vec<&str> = others.collect();
 
         let columns = self.columns(width);
-        let heading = format!(
-            "{}  {}  {}  LAST MINUTE",
-            padded("", columns.name),
-            padded("NODE", columns.nodes),
-            self.axis(columns.bar, offset)
-        );
-        let mut grid = vec![vec![(LineTone::Quiet, heading)]];
+        let mut grid =
+            Vec::from_iter((!self.services.is_empty() || quiet.is_none()).then(|| self.heading(&columns, offset)));
         grid.extend(rows.into_iter().map(|row| self.row(row, &columns, offset)));
-        if !others.is_empty() {
-            grid.push(vec![(LineTone::Quiet, cut(&format!("not shown: {}", join_names(&others, 6)), width))]);
-        }
+        grid.extend(quiet.into_iter().chain(list("not shown", &others, &note)));
         grid
+    }
+
+    /// Returns the height of a grid that has a row for each service that fails or has an event.
+    pub fn least_grid_lines(&self) -> usize {
+        let rows = self.services.iter().filter(|row| row.is_failing || self.has_events(row)).count();
+        // The axis and the names of the other services take a line each.
+        rows.max(1) + 2 + usize::from(!self.quiet.is_empty())
+    }
+
+    fn heading(&self, columns: &Columns, offset: i32) -> ChartLine {
+        let (tone, last_minute) = if self.now.since(self.until) > OUTDATED {
+            (LineTone::Warn, format!("AS OF {}", minute(self.until, offset)))
+        } else {
+            (LineTone::Quiet, "LAST MINUTE".to_owned())
+        };
+        let (name, nodes) = (padded("", columns.name), padded("NODE", columns.nodes));
+        vec![(LineTone::Quiet, format!("{name}  {nodes}  {}  ", self.axis(columns.bar, offset))), (tone, last_minute)]
     }
 
     /// Explains the symbols that appear in the grid at this width, and why parts of the grid are missing.
@@ -108,27 +96,16 @@ impl Chart {
             self.services.iter().flat_map(|row| self.cells(row, bar)).map(|(_, sign)| sign).collect();
         let is_cut = self.services.iter().any(|row| row.is_cut);
         let unread = if is_cut { "unread: too many lines" } else { "unread" };
-        let meanings =
-            [('×', "most fail"), ('!', "some fail"), ('▲', "change"), ('↻', "restart"), ('·', "quiet"), ('?', unread)];
+        let has_refusals = self.services.iter().any(|row| row.refusing.is_some());
+        let [most, some] =
+            if has_refusals { ["most fail or 4xx", "some fail or 4xx"] } else { ["most fail", "some fail"] };
+        let meanings = [('×', most), ('!', some), ('▲', "change"), ('↻', "restart"), ('·', "quiet"), ('?', unread)];
         let used = meanings
             .into_iter()
             .filter(|(sign, _)| signs.contains(sign))
             .map(|(sign, meaning)| format!("{sign} {meaning}"));
         let bars = signs.iter().any(|sign| BARS.contains(sign)).then(|| "▂▅ traffic".to_owned());
         bars.into_iter().chain(used).collect::<Vec<_>>().join("  ")
-    }
-
-    /// Lays out at most `most` events, in chronological order. Ongoing failures and changes are kept first, and then
-    /// the newest events.
-    pub fn event_lines(&self, most: usize, offset: i32) -> Vec<EventLine> {
-        let mut events: Vec<(usize, &ChartEvent)> = self.events.iter().enumerate().rev().collect();
-        events.sort_by_key(|(_, event)| (!event.is_failure() || event.is_over, event.kind != ChartEventKind::Change));
-        events.truncate(most);
-        events.sort_by_key(|(place, _)| *place);
-
-        let single = events.iter().filter(|(_, event)| event.subjects.len() == 1);
-        let name_width = single.map(|(_, event)| event.subjects[0].width()).max().unwrap_or(0).min(2 * SHORTEST_NAME);
-        events.into_iter().map(|(_, event)| event.line(name_width, self.until, offset)).collect()
     }
 
     /// Chooses the column widths, with the shortest time span per bar that fits into `width`. If space is tight, names
@@ -210,23 +187,24 @@ impl Chart {
         // Assume a minimum length, or a bar that has only just begun would set the scale.
         let per_hour = |sum: &ChartSlice| count(sum) * 3600 / sum.seconds.max(SLICE.as_secs() / 2);
         let highest = sums.iter().map(per_hour).max().unwrap_or(0).max(1);
-        let mut cells: Vec<_> = sums
-            .iter()
+        let bar_time: Duration = SLICE * u32::try_from(bar).unwrap_or(1);
+        let mut cells: Vec<_> = (1..)
+            .zip(&sums)
+            .map(|(nth, sum)| row.with_refusals(*sum, Period::ending(self.from.after(bar_time * nth), bar_time)))
             .map(|sum| match sum.state {
                 _ if sum.crashes > 0 => (LineTone::Bad, '↻'),
                 SliceState::NoTask => (LineTone::Quiet, ' '),
                 SliceState::Unread => (LineTone::Quiet, if self.is_read { '?' } else { ' ' }),
                 SliceState::Read if sum.fails_mostly() => (LineTone::Bad, '×'),
                 SliceState::Read if sum.failed + sum.errors > 0 => (LineTone::Warn, '!'),
-                SliceState::Read if count(sum) == 0 => (LineTone::Quiet, '·'),
+                SliceState::Read if count(&sum) == 0 => (LineTone::Quiet, if sum.is_partial { '?' } else { '·' }),
                 SliceState::Read => {
-                    let level = (per_hour(sum) * BARS.len() as u64).div_ceil(highest).max(1);
+                    let level = (per_hour(&sum) * BARS.len() as u64).div_ceil(highest).max(1);
                     (LineTone::Plain, BARS[usize::try_from(level).unwrap_or(1) - 1])
                 }
             })
             .collect();
 
-        let bar_time: Duration = SLICE * u32::try_from(bar).unwrap_or(1);
         let own = self
             .events
             .iter()
@@ -246,35 +224,50 @@ impl Chart {
     /// Summarizes the last minute of a row, in a short and a long form.
     fn summary(&self, row: &ChartRow, offset: i32) -> (LineTone, [String; 2]) {
         let last = ChartSlice::sum(&row.slices[row.slices.len().saturating_sub(LAST_MINUTE)..]);
-        let ChartSlice { requests, refused, failed, lines, errors, .. } = last;
+        let ChartSlice { requests, refused, failed, lines, errors, is_partial, .. } = last;
         let both = |text: String| [text.clone(), text];
-        let last_request =
-            row.slices.iter().rposition(|slice| slice.requests > 0).and_then(|place| u32::try_from(place + 1).ok());
+        // A count over incomplete logs is a lower bound.
+        let plus = if is_partial { "+" } else { "" };
+        let total = |count: usize, noun: &str| format!("{count}{plus} {}", plural(count + plus.len(), noun));
+        let is_refusing = row.refusing.is_some_and(|period| self.until.since(period.to) < SLICE * 6);
+        let last_request = row.slices.iter().rposition(|slice| slice.requests > 0);
         let bad = if row.is_failing { LineTone::Bad } else { LineTone::Warn };
-        match last_request {
+        match last_request.map(|place| place + 1) {
             _ if !row.is_up => (if row.is_failing { bad } else { LineTone::Quiet }, both(row.state.clone())),
             _ if failed > 0 => {
                 let verb = if row.is_failing { "fail" } else { "failed" };
-                (bad, [format!("{failed} of {requests} {verb}"), format!("{failed} of {requests} requests {verb}")])
+                let share = format!("{failed}{plus} of {requests}{plus}");
+                (bad, [format!("{share} {verb}"), format!("{share} requests {verb}")])
             }
-            _ if 2 * refused > requests => {
-                (LineTone::Warn, [format!("{refused} of {requests} 4xx"), format!("{refused} of {requests} get a 4xx")])
+            _ if 2 * refused > requests || (is_refusing && refused > 0) => {
+                let share = format!("{refused}{plus} of {requests}{plus}");
+                (LineTone::Warn, [format!("{share} 4xx"), format!("{share} get a 4xx")])
             }
-            _ if errors > 0 && requests > 0 => (
-                bad,
-                [counted(errors, "error"), format!("{}, {}", counted(requests, "request"), counted(errors, "error"))],
-            ),
-            _ if errors > 0 => (bad, both(counted(errors, "error"))),
+            _ if errors > 0 && requests > 0 => {
+                (bad, [total(errors, "error"), format!("{}, {}", total(requests, "request"), total(errors, "error"))])
+            }
+            _ if errors > 0 => (bad, both(total(errors, "error"))),
             _ if row.is_failing => (bad, both(row.state.clone())),
-            _ if requests > 0 => (LineTone::Plain, both(counted(requests, "request"))),
+            _ if requests > 0 => (LineTone::Plain, both(total(requests, "request"))),
             _ if last.state != SliceState::Read => (LineTone::Quiet, both(String::new())),
+            None if lines > 0 => (LineTone::Plain, both(total(lines, "log line"))),
+            _ if is_partial => (LineTone::Quiet, both("partly unread".to_owned())),
             Some(end) => {
-                let since = minute(self.from.after(SLICE * end), offset);
+                let known_from =
+                    row.slices.iter().rposition(|slice| slice.is_partial).map_or(end, |gap| end.max(gap + 1));
+                let since = minute(self.from.after(SLICE * u32::try_from(known_from).unwrap_or(SLICES)), offset);
                 (LineTone::Plain, ["no requests".to_owned(), format!("no requests since {since}")])
             }
-            None if lines > 0 => (LineTone::Plain, both(counted(lines, "log line"))),
             None => (LineTone::Quiet, both("quiet".to_owned())),
         }
+    }
+}
+
+impl ChartRow {
+    /// Counts the refused requests of `period` as failed, if they are of the kind that the service used to serve.
+    fn with_refusals(&self, sum: ChartSlice, period: Period) -> ChartSlice {
+        let is_refusing = self.refusing.is_some_and(|refusing| !refusing.overlap(period).is_zero());
+        ChartSlice { failed: sum.failed + if is_refusing { sum.refused } else { 0 }, ..sum }
     }
 }
 
@@ -288,75 +281,22 @@ impl ChartSlice {
 }
 
 impl ChartEvent {
-    pub(super) fn is_failure(&self) -> bool {
-        matches!(self.kind, ChartEventKind::Crash | ChartEventKind::Error)
-    }
-
     /// True if the event's symbol is also drawn in the rows of the affected services.
     fn is_mark(&self) -> bool {
         matches!(self.kind, ChartEventKind::Change | ChartEventKind::Job | ChartEventKind::Restart)
     }
-
-    fn sign(&self) -> (LineTone, char) {
-        match self.kind {
-            ChartEventKind::Change | ChartEventKind::Job => (LineTone::Plain, '▲'),
-            ChartEventKind::Node => (LineTone::Warn, '!'),
-            ChartEventKind::Restart => (LineTone::Warn, '↻'),
-            ChartEventKind::Crash => (LineTone::Bad, '↻'),
-            ChartEventKind::Error => (LineTone::Bad, '×'),
-            ChartEventKind::Recovery => (LineTone::Good, '✓'),
-        }
-    }
-
-    fn line(&self, name_width: usize, now: Time, offset: i32) -> EventLine {
-        let next_minute = self.at.after(Duration::from_secs(59));
-        let time = match self.or_earlier {
-            false => self.at.clock(offset),
-            true if next_minute > now && minute(next_minute, offset) != minute(now, offset) => "by now  ".to_owned(),
-            true => format!("by {}", minute(next_minute, offset)),
-        };
-        let (tone, sign) = self.sign();
-        let mut lead = vec![(LineTone::Quiet, format!("{time}  ")), (tone, format!("{sign} "))];
-        let mut text = match (&self.quote, self.kind) {
-            (Some(quote), ChartEventKind::Error) => shortened(quote),
-            (Some(quote), _) => format!("{}, after {}", self.text, shortened(quote)),
-            (None, _) => self.text.clone(),
-        };
-        match &self.subjects[..] {
-            [only] => lead.push((LineTone::Plain, padded(&cut(only, name_width), name_width + 2))),
-            several => text = format!("{}: {text}", join_names(several, 4)),
-        }
-        let from = join_names(&self.nodes, 2);
-        let place = match &self.call {
-            Some(call) if call.nodes.is_empty() => format!("{from} → {}", call.service),
-            Some(call) => format!("{from} → {} on {}", call.service, join_names(&call.nodes, 2)),
-            None if self.kind == ChartEventKind::Crash && !from.is_empty() => format!("on {from}"),
-            None => String::new(),
-        };
-        EventLine { lead, text, place }
-    }
 }
 
-fn minute(at: Time, offset: i32) -> String {
+pub(super) fn minute(at: Time, offset: i32) -> String {
     at.clock(offset)[..5].to_owned()
 }
 
-fn padded(text: &str, cells: usize) -> String {
+pub(super) fn padded(text: &str, cells: usize) -> String {
     format!("{text}{}", " ".repeat(cells.saturating_sub(text.width())))
 }
 
-/// Shortens a long error message by removing words from the middle, because the reason usually comes last.
-fn shortened(quote: &str) -> String {
-    let short = cut(quote, LONGEST_QUOTE);
-    let halves = short.split_once('…').filter(|_| short != quote);
-    match halves.and_then(|(head, tail)| Some((head.rsplit_once(' ')?.0, tail.split_once(' ')?.1))) {
-        Some((head, tail)) => format!("{head} … {tail}"),
-        None => short,
-    }
-}
-
 /// Shortens text to `most` characters by cutting out the middle, because long names often differ only at their ends.
-fn cut(text: &str, most: usize) -> String {
+pub(super) fn cut(text: &str, most: usize) -> String {
     let length = text.chars().count();
     if length <= most {
         return text.to_owned();
@@ -381,6 +321,8 @@ mod tests {
             slices: vec![slice; SLICES as usize],
             is_up: true,
             is_changing: false,
+            refusing: None,
+            paused_rollout: None,
         };
         let (from, until) = (Time(0), Time(0).after(SLICE * SLICES));
         let (stack, slice_seconds) = ("shop".to_owned(), SLICE.as_secs());
@@ -393,6 +335,10 @@ mod tests {
             left_out: Vec::new(),
             events: Vec::new(),
             is_read: true,
+            failing_left_out: 0,
+            now: until,
+            changing: 0,
+            quiet: Vec::new(),
         }
     }
 
@@ -403,6 +349,7 @@ mod tests {
             (ChartSlice::default(), ' '),
             (ChartSlice { state: SliceState::Unread, ..ChartSlice::default() }, '?'),
             (read, '·'),
+            (ChartSlice { is_partial: true, ..read }, '?'),
             (ChartSlice { crashes: 1, ..ChartSlice::default() }, '↻'),
             (ChartSlice { lines: 3, ..read }, '▅'),
             (ChartSlice { requests: 10, refused: 10, ..read }, '▅'),
