@@ -22,7 +22,8 @@ impl World {
         logs: &BTreeMap<String, Activity>,
         until: Time,
     ) -> Vec<Period> {
-        let mut all = self.times_of_unlisted_tasks(service);
+        let unlisted = Period { from: service.created.unwrap_or_default(), to: self.end_of_unlisted_tasks(service) };
+        let mut all = Vec::from_iter((unlisted.to > unlisted.from).then_some(unlisted));
         for task in self.tasks(&service.id) {
             let Some(life) = self.life(task, until) else { continue };
             match logs.get(&task.id) {
@@ -42,8 +43,8 @@ impl World {
         until: Time,
     ) -> Time {
         let unread = self.tasks(&service.id).iter().filter(|task| !task.is_up() && !logs.contains_key(&task.id));
-        let periods = unread.filter_map(|task| self.life(task, until)).chain(self.times_of_unlisted_tasks(service));
-        periods.map(|period| period.to).max().unwrap_or_default()
+        let ends = unread.filter_map(|task| self.life(task, until)).map(|period| period.to);
+        ends.fold(self.end_of_unlisted_tasks(service), Time::max)
     }
 
     /// Returns the period in which a task's program may have run. `None` if the task never had a container.
@@ -58,9 +59,9 @@ impl World {
         })
     }
 
-    /// Lists the periods in which the service may have had tasks that are not listed. Docker keeps only a few tasks of
-    /// each slot, and none of a slot that scaling has removed.
-    fn times_of_unlisted_tasks(&self, service: &Service) -> Vec<Period> {
+    /// Returns the last time at which the service may have had a task that is not listed. Docker keeps only a few tasks
+    /// of each slot, and none of a slot that scaling has removed.
+    pub(crate) fn end_of_unlisted_tasks(&self, service: &Service) -> Time {
         let events = self.service_events().iter().filter(|event| event.service == service.id);
         let scalings = events.filter_map(|event| match event.kind {
             ServiceEventKind::Scaled { from, to } => Some((event.at, from, to)),
@@ -87,7 +88,6 @@ impl World {
         });
         let removed = fewer.iter().map(|(at, ..)| at.after(stopping));
         let never_listed = service.updated.filter(|_| timeline.runs.is_empty());
-        let ends = replaced.chain(removed).chain(never_listed);
-        ends.map(|to| Period { from: service.created.unwrap_or_default(), to }).collect()
+        replaced.chain(removed).chain(never_listed).max().unwrap_or_default()
     }
 }

@@ -26,7 +26,7 @@ pub(super) struct DeployEntry<'a> {
     /// The task template that this deploy replaced. It helps to identify the preceding deploy.
     pub replaced_template: Template,
     pub replaced_sources: Vec<Source<'a>>,
-    /// True if a change made this deploy to undo its own step. The journal then only has the end of that change.
+    /// True if this deploy is an automatic rollback, of which the journal or Docker has only the end.
     pub is_dated_at_end: bool,
 }
 
@@ -99,7 +99,7 @@ impl<'a> DeployEntry<'a> {
     fn add_sighting(&mut self, sighting: &Sighting<'a>) {
         // The journal only dates the start and the end of the whole change, so the first task is more precise.
         let start = if self.is_dated_at_end { self.earliest.after(WRITE_TOLERANCE) } else { self.deploy.at };
-        let is_first_task_of_change = self.deploy.traces == [Trace::Journal]
+        let is_first_task_of_change = (self.is_dated_at_end || self.deploy.traces == [Trace::Journal])
             && matches!(sighting.source, Source::Task(_))
             && (start..self.latest).contains(&sighting.at);
         if is_first_task_of_change || (self.deploy.traces.is_empty() && sighting.at < self.deploy.at) {

@@ -145,6 +145,7 @@ impl<'a> Signs<'a, '_> {
             let mut entry = DeployEntry::new(deploy);
             entry.deploy.at = service.update.as_ref()?.completed.or(service.updated)?;
             entry.latest = entry.deploy.at.after(WRITE_TOLERANCE);
+            entry.is_dated_at_end = true;
             return Some(entry);
         }
         if !service.has_new_revision() && !service.is_relabelled() {

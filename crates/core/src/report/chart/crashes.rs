@@ -91,7 +91,8 @@ impl Crashes<'_> {
         let (world, service) = (self.world, self.timeline.service);
         let tasks: Vec<&Task> = series.iter().map(|run| run.task).collect();
         let or_earlier = self.lacks_start(series);
-        let count = format!("{}{}", if or_earlier { "at least " } else { "" }, counted(tasks.len(), "task"));
+        let lacks_tasks = or_earlier || world.end_of_unlisted_tasks(service) >= ended(series[0]);
+        let count = format!("{}{}", if lacks_tasks { "at least " } else { "" }, counted(tasks.len(), "task"));
         let text = format!("{count} {}", describe_end(tasks[0]));
         let is_quoted = postmortem(world, service).is_some_and(|found| tasks.iter().any(|task| task.id == found.task));
         let event = ChartEvent {

@@ -105,7 +105,7 @@ fn crashes(past: &ServicePast, event: &Value) -> Option<&'static str> {
     let last = alike().filter(|exit| *exit <= until + 1).max().unwrap_or(first);
     let real = count(alike().filter(|exit| (first - 1..=last).contains(exit)));
     let most = count(alike().filter(|exit| (at - 1..=last).contains(exit)));
-    let is_lower_bound = said.starts_with("at least");
+    let is_lower_bound = said.starts_with("at least") || past.hides_tasks();
     if claimed > most || (claimed < real && !is_lower_bound && !is_merged) {
         return Some("the number of tasks is wrong");
     }
@@ -134,7 +134,8 @@ fn refusals(past: &ServicePast, event: &Value, now: i64) -> Option<&'static str>
     let whole = until.min(now / 1000 - 2);
     let said = text(&event["text"]);
     let is_true = |(claimed, status): (i64, &str)| {
-        claimed <= answered(until, status) && (said.contains("at least") || claimed >= answered(whole, status))
+        claimed <= answered(until, status)
+            && (said.contains("at least") || past.hides_tasks() || claimed >= answered(whole, status))
     };
     (!numbers(said).into_iter().zip(["/cart 401", "/cart "]).all(is_true))
         .then_some("the numbers of requests are wrong")
@@ -143,7 +144,7 @@ fn refusals(past: &ServicePast, event: &Value, now: i64) -> Option<&'static str>
 fn recovery(past: &ServicePast, event: &Value) -> Option<&'static str> {
     let at = time(&event["at"]);
     if text(&event["text"]) != "running again" {
-        let is_error = |line: &str| line.contains("ERROR") || line.contains("/cart 50");
+        let is_error = |line: &str| ["ERROR", "fatal", "/cart 50"].iter().any(|sign| line.contains(sign));
         let has_error = past.lines().any(|(logged, line)| near(at).contains(logged) && is_error(line));
         return (!has_error).then_some("no error was logged at this time");
     }
@@ -169,7 +170,7 @@ fn slices(past: &ServicePast, chart: &Value, row: &Value) -> Option<String> {
         let exits = count(past.exits().filter(|(at, _)| period.contains(at)));
         let real = [lines("GET /cart"), lines("/cart 401"), lines("/cart 50"), exits];
         let claimed = ["requests", "refused", "failed", "crashes"].map(|key| slice[key].as_i64().unwrap());
-        let is_whole = slice["state"] != "unread" && slice["is_partial"] != true;
+        let is_whole = slice["state"] != "unread" && slice["is_partial"] != true && !past.hides_tasks();
         let is_true = if is_whole { claimed == real } else { claimed.iter().zip(real).all(|(own, real)| *own <= real) };
         (!is_true).then(|| format!("FALSE counts: {} at {}: {slice}, not {real:?}", row["name"], clock(period.start)))
     })

@@ -77,7 +77,7 @@ fn deploy(incident: &mut Incident, dice: &mut Dice, services: &[&str]) {
     }
 }
 
-async fn act(incident: &mut Incident, dice: &mut Dice, operator: &Operator) {
+async fn act(incident: &mut Incident, dice: &mut Dice, operator: &Operator, record: &Record) {
     let (service, sim) = (dice.one(&SERVICES), Arc::clone(&incident.swarm.sim));
     let image = format!("{HUB}/app:{}", dice.one(&[WORKING[0], FAILING[0]]));
     let command = match dice.below(14) {
@@ -103,6 +103,7 @@ async fn act(incident: &mut Incident, dice: &mut Dice, operator: &Operator) {
         }
         10 => {
             incident.note("Docker forgets its events");
+            record.note_forgotten_events();
             return sim.with(|world| {
                 for _ in 0..130 {
                     world.create_config(ConfigOrSecret::Configs, &json!({ "Name": "x", "Data": "eA==" })).unwrap();
@@ -128,7 +129,7 @@ async fn play(seed: u64) -> String {
         operator.run(&["releases", "disable", "--ack"]).await.exit(0);
     }
     for _ in 0..2 + dice.below(5) {
-        act(&mut incident, &mut dice, &operator).await;
+        act(&mut incident, &mut dice, &operator, &record).await;
         pass(dice.one(&[4, 20, 45, 130]) + dice.number(5)).await;
     }
 

@@ -61,9 +61,16 @@ pub(super) struct ServicePast {
     settings: Option<Settings>,
     pub writes: Vec<SpecWrite>,
     pub tasks: BTreeMap<String, TaskLife>,
+    /// The number of `writes` whose events Docker has forgotten.
+    forgotten: usize,
 }
 
 impl ServicePast {
+    /// True if scaling has removed tasks, and Docker's events no longer show that.
+    pub fn hides_tasks(&self) -> bool {
+        self.writes[..self.forgotten].iter().any(|write| write.after.replicas < write.before.replicas)
+    }
+
     pub fn lines(&self) -> impl Iterator<Item = &(i64, String)> {
         self.tasks.values().flat_map(|task| &task.lines)
     }
@@ -137,6 +144,12 @@ pub(super) struct Record {
 }
 
 impl Record {
+    pub fn note_forgotten_events(&self) {
+        for past in self.read().services.values_mut() {
+            past.forgotten = past.writes.len();
+        }
+    }
+
     pub fn keep(swarm: &Swarm) -> Self {
         let record = Self { sim: Arc::clone(&swarm.sim), truth: Arc::default() };
         let background = Self { sim: Arc::clone(&record.sim), truth: Arc::clone(&record.truth) };
