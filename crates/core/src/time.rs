@@ -145,6 +145,18 @@ pub fn span(duration: Duration) -> String {
     }
 }
 
+/// Formats the length of a period in which something was counted or did not happen: `26 s`, `1 min 40 s`, `3 h`.
+/// Rounding up would claim more than is known, so this adds at most two seconds.
+pub(crate) fn known_span(duration: Duration) -> String {
+    let seconds = duration.as_secs() + 2;
+    match (seconds / 60, seconds % 60 / 10 * 10) {
+        _ if duration.as_secs() < 99 => span(duration),
+        (minutes @ ..10, seconds @ 1..) => format!("{minutes} min {seconds} s"),
+        (minutes @ ..120, _) => format!("{minutes} min"),
+        (minutes, _) => format!("{} h", minutes / 60),
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -11,7 +11,7 @@ use std::time::Duration;
 use futures_util::FutureExt as _;
 use pinnace_core::change::ServiceEffect;
 use pinnace_core::diagnosis::change_watch::{ChangeWatch, Patience, WatchedChange};
-use pinnace_core::diagnosis::running_logs::lately_deployed;
+use pinnace_core::diagnosis::running_logs::was_lately_changed;
 use pinnace_core::diagnosis::service_report::Attention;
 use pinnace_core::image::registry::{FactQuery, Facts};
 use pinnace_core::swarm::GroupKey;
@@ -133,11 +133,11 @@ async fn renew(cluster: &Cluster, world: &mut World) -> Result<(), DockerError> 
 }
 
 impl Cluster {
-    /// Reads the logs of a group's recently deployed services, so that a revision that logs errors is not assumed to
+    /// Reads the logs of a group's recently changed services, so that a revision that logs errors is not assumed to
     /// work.
     pub async fn learn_logs_of_deploys(&self, group: &GroupKey, world: &mut World) {
-        let deployed = lately_deployed(world, world.members(group));
-        let ids: Vec<ServiceId> = deployed.into_iter().map(|service| service.id.clone()).collect();
+        let changed = world.members(group).filter(|service| was_lately_changed(world, service));
+        let ids: Vec<ServiceId> = changed.map(|service| service.id.clone()).collect();
         self.learn_running_logs(&ids, world, BRIEF_READING).boxed().await;
     }
 }

@@ -173,8 +173,12 @@ impl Cluster {
         let _ = self.learn_rounds(world, facts, wants).await;
     }
 
-    /// Reads the tasks and logs for a stack's activity chart. The chart marks any part that cannot be read as unread.
+    /// Reads the deploys, tasks and logs for a stack's activity chart. The chart marks any part that cannot be read as
+    /// unread.
     pub async fn learn_chart(&self, stack: &GroupKey, world: &mut World) {
+        if let Ok(events) = self.logged_events(&world.engine.swarm).await {
+            world.apply(Observation::Events(events), self.docker.clock().now());
+        }
         let mut facts = Facts::default();
         let _ = self.learn(&chart::task_queries(world, stack, self.docker.clock().now()), world, &mut facts).await;
         let logs = chart::log_query(world, stack, self.docker.clock().now());

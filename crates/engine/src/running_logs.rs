@@ -106,7 +106,7 @@ impl Cluster {
         if query.tasks.iter().all(|task| task.id != tasks.own[0].id) {
             baseline.first_task = Some(earlier.start_of(tasks.own[0]).await);
         }
-        baseline.before_idle = earlier.before_idle(&all, &tasks, &baseline).await.map(Box::new);
+        baseline.last_working = earlier.last_working(&all, &tasks, &baseline).await.map(Box::new);
         baseline.earlier_runs = earlier.runs(&all, &tasks, &baseline).await;
         Some((Some(all), baseline))
     }
@@ -163,13 +163,13 @@ impl<'a> EarlierLogs<'a> {
         Baseline { deployed: tasks.own[0].created.unwrap_or_default(), first_write, log, ..Baseline::default() }
     }
 
-    /// Finds an older log to compare the new tasks with, if the log in `baseline` shows that the replaced revision was
-    /// idle. The search skips each revision that was idle and was replaced soon after its deploy. Returns `None` if no
+    /// Finds an older log to compare the new tasks with, if the log in `baseline` shows that the replaced revision did
+    /// no work. The search skips each such revision that was replaced soon after its deploy. Returns `None` if no
     /// revision was skipped.
-    async fn before_idle(self, all: &[Task], tasks: &ComparedTasks<'_>, baseline: &Baseline) -> Option<Baseline> {
+    async fn last_working(self, all: &[Task], tasks: &ComparedTasks<'_>, baseline: &Baseline) -> Option<Baseline> {
         let mut found: Option<Baseline> = None;
         let mut replaced = tasks.replaced.first().map(|task| task.id.clone());
-        while found.as_ref().unwrap_or(baseline).read().is_some_and(Activity::is_idle)
+        while found.as_ref().unwrap_or(baseline).read().is_some_and(|log| log.is_idle() || log.refuses_all())
             && let Some(idle) =
                 replaced.and_then(|id| ComparedTasks::of(&id, all, None)).filter(ComparedTasks::was_brief)
         {

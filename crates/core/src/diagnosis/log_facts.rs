@@ -8,7 +8,7 @@ use crate::history::last_deploy;
 use crate::swarm::{Database, Service, Task};
 use crate::text::clean;
 use crate::text::name_list::counted;
-use crate::time::span;
+use crate::time::{known_span, span};
 use crate::timeline::Workload;
 use crate::timeline::activity::{LoggedError, Period, PreviousLog, SPAN, StoppedWork, Stretch, Tally, Unread, Weight};
 use crate::timeline::limits::{NEW_REVISION, SETTLED, SLACK};
@@ -35,10 +35,10 @@ pub fn describe_evidence(world: &World, service: &Service) -> Option<String> {
             "The log from before the deploy is too short to compare.".to_owned()
         }
         PreviousLog::Read(Stretch { errors: 0, duration, .. }) => {
-            format!("Before the deploy, the error did not occur in {}.", span(duration))
+            format!("Before the deploy, the error did not occur in {}.", known_span(duration))
         }
         PreviousLog::Read(Stretch { errors, duration, .. }) => {
-            format!("Before the deploy, the error occurred {} in {}.", counted(errors, "time"), span(duration))
+            format!("Before the deploy, the error occurred {} in {}.", counted(errors, "time"), known_span(duration))
         }
     });
     [now, before].into_iter().flatten().reduce(|now, before| format!("{now} {before}"))
@@ -69,7 +69,7 @@ pub(super) fn describe_unread(world: &World, service: &Service) -> Option<String
 pub(crate) fn describe_recovery(world: &World, service: &Service) -> Option<String> {
     let stopped = world.stopped_error(service).filter(|stopped| stopped.quiet > SLACK)?;
     let lead = if stopped.quiet > stopped.error.pause_until_stopped() { "recovered: " } else { "" };
-    Some(format!("{lead}no error for {}; previously {}", span(stopped.quiet), stopped.error.describe_rate()))
+    Some(format!("{lead}no error for {}; previously {}", known_span(stopped.quiet), stopped.error.describe_rate()))
 }
 
 /// Quotes a minor error, with the reason why it does not count as a problem, such as `a rare error`. Returns `None` for
@@ -111,9 +111,9 @@ fn describe_requests(world: &World, service: &Service) -> Option<String> {
     let read = read_times.into_iter().max()?;
     let length = period.to.since(period.from);
     let time = if read + SLACK < length && log.has_gaps {
-        format!("in {} of the last {}", span(read), span(length))
+        format!("in {} of the last {}", known_span(read), span(length))
     } else {
-        format!("in the last {}", span(read))
+        format!("in the last {}", known_span(read))
     };
     let requests = tally(period);
     (requests.requests > 0)
@@ -174,7 +174,7 @@ pub(crate) fn describe_stopped(stopped: &StoppedWork) -> String {
             if *is_since_deploy {
                 format!("has logged {nothing} since it started; before the deploy, {rate}")
             } else {
-                format!("has logged {nothing} for {}; previously {rate}", span(*silence))
+                format!("has logged {nothing} for {}; previously {rate}", known_span(*silence))
             }
         }
     })

@@ -60,6 +60,12 @@ pub fn lately_deployed<'a>(world: &World, services: impl IntoIterator<Item = &'a
     services.into_iter().filter(|service| runs(world, service) && is_new_revision(service, now)).collect()
 }
 
+/// True if a service was deployed, scaled or edited so recently that its spec may not be known to work.
+pub fn was_lately_changed(world: &World, service: &Service) -> bool {
+    let now = world.heard.unwrap_or_default();
+    service.previous.is_some() && service.updated.is_some_and(|at| now.since(at) < UNATTENDED)
+}
+
 /// Returns the log queries that show whether the last deploys of these services caused errors, in the services or in
 /// their clients.
 ///

@@ -109,6 +109,8 @@ enum Importance {
     Trouble,
     /// A node or a service was changed outside pinnace.
     Event,
+    /// Another tool changed a service's image.
+    Deploy,
     /// A change made with pinnace, which records the operator and the reason.
     Change,
 }
@@ -260,6 +262,9 @@ impl Handover {
                     all.weights.push(match entry {
                         _ if went_back(&entry) => None,
                         HistoryEntry::Change(_) => Some(Importance::Change),
+                        HistoryEntry::Event(event) if matches!(event.what, ExternalEventKind::Deployed { .. }) => {
+                            Some(Importance::Deploy)
+                        }
                         HistoryEntry::Event(event) if !event.is_incident() => Some(Importance::Event),
                         _ => Some(Importance::Trouble),
                     });
@@ -270,13 +275,15 @@ impl Handover {
         let has_event =
             |node: &Node| entries.iter().any(|entry| entry.change().is_none() && entry.group_name() == node.hostname);
         let nodes = world.nodes.values().filter(|node| only.is_none() && !has_event(node));
-        let outages = nodes.flat_map(|node| absences(world, node)).map(|absence| (absence.at, absence.text));
+        let outages =
+            nodes.flat_map(|node| absences(world, node)).map(|absence| (absence.at, absence.text, Importance::Event));
         let deploys = updated_in(world, only, period).flat_map(|service| unrecorded_deploys(world, service));
-        for (at, text) in outages.chain(deploys).filter(|(at, _)| *at >= period.since) {
+        let deploys = deploys.map(|(at, text)| (at, text, Importance::Deploy));
+        for (at, text, weight) in outages.chain(deploys).filter(|(at, ..)| *at >= period.since) {
             let place = times.partition_point(|other| *other <= Some(at));
             times.insert(place, Some(at));
             all.changed.insert(place, format!("{} {text}", period.clock(at)));
-            all.weights.insert(place, Some(Importance::Event));
+            all.weights.insert(place, Some(weight));
         }
         all
     }

@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, HashMap};
 use std::time::Duration;
 
 use super::World;
-use crate::swarm::{GroupKey, ServiceId};
+use crate::swarm::{GroupKey, ServiceId, Task};
 use crate::time::Time;
 use crate::timeline::activity::{
     Activity, ChartReading, LoggedError, Period, RefusalSeries, Tally, chart_start, slices,
@@ -33,13 +33,13 @@ pub(crate) struct ChartedLog {
     pub slices: Vec<(Tally, Duration)>,
     /// For each kind of error, its latest series of occurrences.
     pub errors: Vec<LoggedError>,
-    pub refusals: Option<RefusalSeries>,
+    pub refusals: Vec<RefusalSeries>,
     /// True if the logs were too large to be read back to the start of the chart.
     pub is_cut: bool,
 }
 
 impl ChartedLog {
-    fn sum_up(&mut self, restarts: &[Time], now: Time) {
+    fn sum_up(&mut self, restarts: &[Time], deploys: &[Time], now: Time) {
         let from = chart_start(now);
         self.tasks.retain(|_, task| task.end() >= Some(from));
         for task in self.tasks.values_mut() {
@@ -51,7 +51,7 @@ impl ChartedLog {
         let sum = Activity::sum(self.tasks.values());
         let slice = |period| (self.tasks.values().map(|task| task.tally(period)).sum(), sum.covered(period));
         self.slices = slices(from).map(slice).collect();
-        self.refusals = sum.refusal_series(now);
+        self.refusals = sum.refusal_series(&Vec::from_iter(self.tasks.values()), deploys, now);
         self.errors = sum.errors_between(restarts, now);
         for error in &mut self.errors {
             error.count_silence(&sum, now);
@@ -73,7 +73,9 @@ impl World {
         stack.services.retain(|id, _| self.services.contains_key(id));
         let tasks = stack.services.keys().flat_map(|id| self.tasks(id));
         let restarts: Vec<Time> = tasks.filter_map(|task| task.created).filter(|at| *at >= query.from).collect();
-        stack.services.values_mut().for_each(|log| log.sum_up(&restarts, now));
+        for (id, log) in &mut stack.services {
+            log.sum_up(&restarts, &self.revision_starts(id), now);
+        }
         stack.read = now;
 
         let all = &mut self.chart_logs.0;
@@ -83,6 +85,14 @@ impl World {
             all.remove(&oldest.clone());
         }
         all.insert(query.group, stack);
+    }
+
+    /// Lists the times at which a service got its first task of another revision, oldest first.
+    fn revision_starts(&self, service: &ServiceId) -> Vec<Time> {
+        let mut tasks: Vec<&Task> = self.tasks(service).iter().collect();
+        tasks.sort_by_key(|task| task.created);
+        let revisions = tasks.chunk_by(|last, next| last.image == next.image && last.shares_template(next));
+        revisions.filter_map(|tasks| tasks[0].created).collect()
     }
 
     pub(crate) fn chart_logs(&self, group: &GroupKey) -> Option<&StackLogs> {

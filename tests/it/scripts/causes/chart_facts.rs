@@ -39,6 +39,14 @@ async fn why(incident: &Incident, target: &str) -> Said {
     incident.swarm.at("node-1").run(&["why", target]).await
 }
 
+fn roll_back_with_docker(incident: &Incident) {
+    incident.swarm.sim.with(|world| {
+        let found = world.find_service(API).unwrap();
+        let (version, spec) = (found.index, found.spec.value.clone());
+        world.update_service(API, ServiceUpdate { version, spec, rollback: true, ..Default::default() }).unwrap();
+    });
+}
+
 /// Runs the first `pinnace` command that an output suggests.
 async fn follow_hint(incident: &Incident, said: &Said) -> Said {
     let command = said.out.split('`').find_map(|part| part.strip_prefix("pinnace ")).unwrap();
@@ -98,7 +106,7 @@ async fn refusals_of_a_path_that_was_served_are_a_fact_and_a_scanner_is_not() {
             stack(&[("web", logging(&[SERVED, &before, if is_shown { &after } else { &steady }, &refused]))]);
         pass(180).await;
         let said = why(&incident, "shop").await.exit(0);
-        let facts = ["web has been refusing some requests since 12:00", "POST /checkout 401", "get a 4xx"];
+        let facts = ["web has been refusing requests since 12:00", "POST /checkout 401", "get a 4xx"];
         assert_eq!(facts.map(|fact| said.has(fact)), [is_shown; 3], "{}", said.out);
     }
 }
@@ -195,13 +203,7 @@ async fn after_a_rollback_over_a_migration_the_hint_goes_forward() {
         incident.deploy(API, "2.0.0");
         pass(75).await;
         if is_by_docker {
-            incident.swarm.sim.with(|world| {
-                let found = world.find_service(API).unwrap();
-                let (version, spec) = (found.index, found.spec.value.clone());
-                world
-                    .update_service(API, ServiceUpdate { version, spec, rollback: true, ..Default::default() })
-                    .unwrap();
-            });
+            roll_back_with_docker(&incident);
         } else {
             incident.swarm.at("node-1").run(&["rollback", API, "--ack", "--on-failure", "stop"]).await.exit(5);
         }
@@ -240,12 +242,81 @@ async fn converted_data_is_not_suspected_if_the_older_version_was_already_crashi
 
 #[tokio::test(start_paused = true)]
 async fn a_worker_that_keeps_ending_with_0_gets_the_label_that_says_so() {
-    let mut incident = stack(&[("worker", logging(&["SIM_BEHAVIOUR=exit-after:50:0"]))]);
-    let said = why(&incident, "shop").await.exit(1);
-    assert!(said.has("exited with code 0") && said.has("--label-add pinnace.workload=periodic"), "{}", said.out);
-    incident.edit(WORKER, &json!({ "Labels": { "pinnace.workload": "periodic" } }));
-    for _ in 0..12 {
-        pass(5).await;
-        incident.swarm.at("node-1").run(&["status"]).await.exit(0);
+    for life in [4, 50] {
+        let mut incident = stack(&[("worker", logging(&[&format!("SIM_BEHAVIOUR=exit-after:{life}:0")]))]);
+        let said = why(&incident, "shop").await.exit(1);
+        assert!(said.has("exited with code 0") && said.has("--label-add pinnace.workload=periodic"), "{}", said.out);
+        incident.edit(WORKER, &json!({ "Labels": { "pinnace.workload": "periodic" } }));
+        for _ in 0..12 {
+            pass(5).await;
+            incident.swarm.at("node-1").run(&["status"]).await.exit(0);
+        }
     }
+}
+
+fn answering(status: u16) -> String {
+    format!("SIM_LOGS_EVERY=1000 GET /cart {status}")
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_service_that_refuses_everything_is_not_repaired_by_refusing_in_another_way() {
+    let mut incident = stack(&[("api", logging(&[&answering(200)]))]);
+    let operator = incident.swarm.at("node-1");
+    incident.edit_task(API, &json!({ "ContainerSpec": { "Env": [answering(404)] } }));
+    pass(60).await;
+    let said = operator.run(&["set", API, "--env-add", &answering(401)]).await.exit(5);
+    assert!(said.has("still refuses requests") && !said.has("stored as release"), "{said:?}");
+    pass(120).await;
+    operator.run(&["status"]).await.exit(1);
+
+    let said = why(&incident, "shop").await.exit(1);
+    let refusals: Vec<&str> = said.out.lines().filter(|line| line.contains("! api")).collect();
+    assert!(matches!(refusals[..], [first, second] if first.ends_with("404") && second.ends_with("401")), "{said:?}");
+    operator.run(&["set", API, "--env-add", &answering(200)]).await.exit(0);
+    pass(30).await;
+    assert!(why(&incident, "shop").await.exit(0).has("the refusals stopped"));
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_change_from_some_refusals_to_all_fails() {
+    let incident =
+        stack(&[("api", logging(&["SIM_LOGS_EVERY=3000 GET /cart 200", "SIM_LOGS_EVERY_B=1500 GET /cart 429"]))]);
+    let refusing = ["set", API, "--env-add", "SIM_LOGS_EVERY=3000 GET /cart 403"];
+    let said = incident.swarm.at("node-1").run(&refusing).await;
+    assert!(said.code != Some(0) && said.has("refuses requests that it used to serve"), "{said:?}");
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_service_that_fails_its_requests_is_not_stored_as_working_when_it_is_scaled() {
+    let mut incident = stack(&[("api", logging(&[&answering(200)]))]);
+    incident.edit_task(API, &json!({ "ContainerSpec": { "Env": [answering(500)] } }));
+    pass(60).await;
+    let said = incident.swarm.at("node-1").run(&["scale", "shop_api=2"]).await;
+    assert!(said.has("still failing") && !said.has("stored as release"), "{said:?}");
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_rollback_is_not_blamed_if_the_update_failed_too() {
+    let mount = "spec.TaskTemplate.ContainerSpec.Mounts = [{ Type = 'bind', Source = '/nosuch', Target = '/data' }]";
+    let mut incident = stack(&[("api", mount.to_owned())]);
+    incident.deploy(API, GOOD);
+    pass(40).await;
+    roll_back_with_docker(&incident);
+    pass(40).await;
+    let said = why(&incident, "shop").await.exit(1);
+    assert!(!said.has("likely: the rollback") && !said.has("go forward"), "{}", said.out);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_chart_keeps_a_recorded_deploy_that_docker_has_forgotten() {
+    let mut incident = stack(&[("api", String::new())]);
+    incident.deploy(API, GOOD);
+    pass(20).await;
+    let operator = incident.swarm.at("node-1");
+    operator.run(&["report"]).await.exit(0);
+    incident.deploy(API, CRASHING);
+    pass(60).await;
+    incident.forget_events();
+    let said = operator.run(&["why", "shop"]).await;
+    assert!(said.has(&format!("deployed 1.0.0 → {GOOD}")), "{}", said.out);
 }

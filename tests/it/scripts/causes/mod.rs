@@ -86,6 +86,18 @@ impl Incident {
         writeln!(self.story, "{:>6} s  {what}", self.began.elapsed().as_secs()).unwrap();
     }
 
+    /// Makes Docker forget its events, of which it keeps 256.
+    fn forget_events(&mut self) {
+        self.note("Docker forgets its events");
+        self.swarm.sim.with(|world| {
+            let kind = swarm_sim::ConfigOrSecret::Configs;
+            for _ in 0..130 {
+                world.create_config(kind, &json!({ "Name": "x", "Data": "eA==" })).unwrap();
+                world.remove_config(kind, "x").unwrap();
+            }
+        });
+    }
+
     fn edit(&mut self, service: &str, over: &Value) {
         self.note(&format!("{service} gets {over}"));
         self.swarm.sim.with(|world| merge_spec(world, service, over)).unwrap();

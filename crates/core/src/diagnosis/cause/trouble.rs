@@ -173,6 +173,11 @@ impl<'a> Trouble<'a> {
         slots.flatten().map(|run| run.uptime.at_most).collect::<Vec<_>>().into_iter()
     }
 
+    /// True if every failure is a program that exited with code 0.
+    pub(crate) fn has_only_clean_exits(&self) -> bool {
+        !self.failures.is_empty() && self.failures.iter().all(|task| task.state == TaskState::Complete)
+    }
+
     /// Returns the tasks of the failing revision that have clearly outlived the newest failure.
     pub(crate) fn survivors(&self) -> Vec<&'a Task> {
         let is_failing = self.failures.first().is_some_and(|task| self.service.is_revision_of(task));

@@ -12,14 +12,14 @@ use crate::image::registry::{Fact, FactQuery, Facts, LookupError};
 use crate::reference::{ImageRef, apart, same, short};
 use crate::swarm::postmortem::Topic;
 use crate::swarm::safety_labels::WORKLOAD_LABEL;
-use crate::swarm::{Availability, Database, HealthState, Node, NodeState, ServiceMode};
+use crate::swarm::{Availability, Database, Node, NodeState, RestartCondition, ServiceMode};
 use crate::text::command::Command;
 use crate::text::command::Flag;
 use crate::text::sentence::statement;
 use crate::text::size::memory;
 use crate::text::{clean, join_names, quoted};
 use crate::time::{Time, span};
-use crate::timeline::limits::{FIRST_FAILURE, SETTLED};
+use crate::timeline::limits::FIRST_FAILURE;
 use crate::timeline::{Surplus, Workload};
 use crate::world::exposure::{Data, Exposure};
 
@@ -262,9 +262,10 @@ impl Trouble<'_> {
     /// exiting with code 0 is meant to do so.
     fn read_log(&self) -> Remedy {
         let Self { service, health, .. } = *self;
-        let ends_cleanly = health.state == HealthState::Restarting
+        let ends_cleanly = health.state.is_trouble()
             && self.topic() == Topic::NoError
-            && self.crash_times().any(|time| time >= SETTLED);
+            && self.has_only_clean_exits()
+            && service.restart == RestartCondition::Any;
         if !ends_cleanly || service.declared_workload().is_some() || !service.names.ports.is_empty() {
             return Remedy::ReadLog(service.id.clone());
         }

@@ -11,7 +11,7 @@ use crate::swarm::Service;
 use crate::swarm::postmortem::LastWords;
 use crate::text::clean;
 use crate::text::name_list::counted;
-use crate::time::{Time, span};
+use crate::time::{Time, known_span, span};
 use crate::timeline::activity::{Activity, LoggedError, Period, StoppedWork, Weight};
 use crate::timeline::limits::{ERROR_PATIENCE, LONGEST_CONFIRMATION, LONGEST_WATCH, SETTLED, USUAL_START};
 use crate::world::{RunningLog, UnknownHost, World};
@@ -139,6 +139,12 @@ impl<'a> Look<'a> {
         requests.is_some_and(|requests| 2 * requests.failed > requests.all)
     }
 
+    /// True if the tasks that the change replaced were refusing every request.
+    pub(super) fn refused_all_requests(&self) -> bool {
+        let baseline = self.log().and_then(|log| log.baseline.as_deref()).filter(|_| self.has_new_tasks);
+        baseline.and_then(|baseline| baseline.read()).is_some_and(Activity::refuses_all)
+    }
+
     /// True if the service only passed on failed requests from another service before the change.
     pub(super) fn passed_errors_on(&self) -> bool {
         self.former.as_ref().is_some_and(|error| is_passed_on(self.world, self.service, error))
@@ -257,7 +263,7 @@ impl<'a> Look<'a> {
                 Some((then, now)) => {
                     format!("0 of {} requests fail now; {} of {} failed before", now.all, then.failed, then.all)
                 }
-                None => format!("none in {}; previously {}", span(after.duration), former.describe_rate()),
+                None => format!("none in {}; previously {}", known_span(after.duration), former.describe_rate()),
             };
             (RepairEnd::Helped, format!("the errors have stopped: {figures}"))
         } else {
@@ -266,7 +272,7 @@ impl<'a> Look<'a> {
                 Some(now) => format!("only {} so far to the paths that failed", counted(now.all, "request")),
                 None => format!(
                     "none in {}, but they previously occurred only {}",
-                    span(after.duration),
+                    known_span(after.duration),
                     former.describe_rate()
                 ),
             };

@@ -153,7 +153,7 @@ impl ChangeWatch {
             let may_wait = may_wait && !effects.values().any(ServiceEffect::is_broken);
             let prompted_change = match change.purpose {
                 Purpose::Routine => false,
-                Purpose::Update => look.failed_most_requests(),
+                Purpose::Update => look.failed_most_requests() || look.refused_all_requests(),
                 Purpose::Repair => look.is_close() || (!*has_own_trouble && has_proxy_image(look.service)),
                 Purpose::Rollback => look.is_close() || !*has_own_trouble,
             };

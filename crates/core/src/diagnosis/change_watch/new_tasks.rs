@@ -184,8 +184,9 @@ impl NewTasks<'_> {
     /// True if the new tasks have so far refused a path that the old tasks served, and it is too early to tell whether
     /// the refusals will last. A proxy refuses requests until it has found its backends.
     fn awaits_end_of_refusals(&self) -> bool {
+        let working = self.log.baseline.as_ref().and_then(|baseline| baseline.of_normal_work());
         self.look.now < self.look.end_of_repair()
-            && self.old_log().is_some_and(|(old, end)| self.sum.refuses_former_route(old, end))
+            && working.is_some_and(|(old, end)| self.sum.refuses_former_route(old, end))
     }
 
     /// True if the new tasks have not yet received the requests that the old tasks received regularly.
@@ -203,8 +204,8 @@ impl NewTasks<'_> {
 
     fn effect(&self) -> ServiceEffect {
         let Self { look, log, .. } = *self;
-        let mut effect =
-            ServiceEffect { repair: self.error_to_end().map(|former| self.repair(former)), ..ServiceEffect::default() };
+        let repair = self.error_to_end().map(|former| self.repair(former)).or_else(|| self.lasting_refusals());
+        let mut effect = ServiceEffect { repair, ..ServiceEffect::default() };
         if effect.repair.as_ref().is_some_and(|repair| repair.end != RepairEnd::Helped) {
             return effect;
         }
@@ -255,7 +256,7 @@ impl NewTasks<'_> {
             !effect.culprits.is_empty() && error.last >= look.end_of_grace()
         };
         effect.harm = is_blamed.then_some(Harm::Errors);
-        if is_blamed && self.may_be_new(error) {
+        if is_blamed && self.may_be_new(error) && self.old_log().is_none() {
             effect.warnings.push("the error counts as new, because the earlier log is empty or missing".to_owned());
         }
     }
@@ -287,6 +288,14 @@ impl NewTasks<'_> {
     fn old_requests(&self) -> Option<Tally> {
         let (old, end) = self.old_log()?;
         Some(old.tally(Period::ending(end, SPAN))).filter(|tally| tally.requests > 0)
+    }
+
+    /// Reports that a change which was meant as a repair has left the service refusing every request.
+    fn lasting_refusals(&self) -> Option<Repair> {
+        let Look { world, service, prompted_change, .. } = *self.look;
+        let stopped = stopped_work(world, service).filter(|_| prompted_change && self.look.refused_all_requests())?;
+        let text = format!("the service still {}", describe_stopped(stopped));
+        self.log.outage.refuses_all.then_some(Repair { end: RepairEnd::Failed, text })
     }
 
     /// Reports that the new tasks serve a path on which the old tasks refused every request.

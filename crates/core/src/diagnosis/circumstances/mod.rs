@@ -233,7 +233,8 @@ fn places(trouble: &Trouble<'_>) -> Option<(String, bool)> {
 
     let works =
         if working.is_empty() { String::new() } else { format!(", but work on {}", world.host_names(&working)) };
-    let text = format!("the tasks failed on {}{works}", world.host_names(&trouble.failures));
+    let verb = if trouble.has_only_clean_exits() { "ended" } else { "failed" };
+    let text = format!("the tasks {verb} on {}{works}", world.host_names(&trouble.failures));
     (!failing.is_empty()).then_some((text, !working.is_empty()))
 }
 

@@ -26,6 +26,7 @@ use crate::swarm::{
 use crate::text::command::Command;
 use crate::text::name_list::counted;
 use crate::text::{plural, quoted};
+use crate::timeline::limits::SLACK;
 use crate::world::World;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -157,7 +158,10 @@ fn is_global(service: &Service) -> bool {
 /// Checks whether each node could run one more task of a service, and explains the service's pending tasks.
 pub fn diagnose(world: &World, service: &Service) -> PlacementDiagnosis {
     let loads = NodeLoads::with_stopping(world.services.values().map(|other| (other, world.tasks(&other.id))));
-    let lacks_address = |task: &&Task| task.state == TaskState::New && service.needs_addresses();
+    // Every task is new for a moment.
+    let has_waited =
+        |task: &Task| task.created.zip(world.heard).is_none_or(|(created, now)| now.since(created) > SLACK);
+    let lacks_address = |task: &&Task| task.state == TaskState::New && service.needs_addresses() && has_waited(task);
     let (new, waiting): (Vec<&Task>, Vec<&Task>) = waiting_tasks(world, &service.id).partition(lacks_address);
     let input = PlacementInput { world, service, loads, waiting };
     let (waiting, has_no_node) = (&input.waiting, has_no_node(world, &service.id));

@@ -41,7 +41,7 @@ use signs::Signs;
 use super::Revision;
 use crate::journal::GroupHistory;
 use crate::reference::same;
-use crate::swarm::{ChangeId, GroupKey, PartKey, Service, SpecDifference, Task};
+use crate::swarm::{ChangeId, GroupKey, PartKey, Service, SpecDifference, Task, UpdateState};
 use crate::world::World;
 
 pub(crate) struct Past<'a> {
@@ -140,6 +140,12 @@ impl<'a> Past<'a> {
     /// True if the last deploy was a rollback, whether by pinnace or by Docker.
     pub(crate) fn has_gone_back(&self) -> bool {
         self.service.rollback().is_some() || self.deploys[0].rollback.is_some()
+    }
+
+    /// True if the last deploy rolled back an update that Docker had paused, because a task of that update failed.
+    pub(crate) fn undoes_failed_rollout(&self) -> bool {
+        let last = self.pairs().next();
+        last.is_some_and(|(last, before)| last.rollback.is_some() && before.rollout == Some(&UpdateState::Paused))
     }
 
     /// True if the service is back on the revision that `deploy` replaced, whether through a rollback or another

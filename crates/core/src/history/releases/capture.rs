@@ -75,15 +75,16 @@ impl Capture {
             }
             let is_watched = watched.contains(&service.name);
             let is_server = health.workload == Workload::Server;
-            let standing =
-                if health.state.is_trouble() || health.is_up_again() || world.logs_errors_since_deploy(&service.id) {
-                    Some(SpecStanding::Unproven)
-                } else if world.works_since(service, if is_watched { Time(i64::MAX) } else { since }) {
-                    let lacks_probe = is_server && !is_watched && Probe::of_label(service).is_some();
-                    Some(if lacks_probe { SpecStanding::Unproven } else { SpecStanding::Worked })
-                } else {
-                    (!is_server || health.state == HealthState::Stopped).then_some(SpecStanding::Idle)
-                };
+            let outage = world.running_log(&service.id).map_or_default(|log| log.outage);
+            let fails_requests = outage.fails_most || outage.refuses_all || world.logs_errors_since_deploy(&service.id);
+            let standing = if health.state.is_trouble() || health.is_up_again() || fails_requests {
+                Some(SpecStanding::Unproven)
+            } else if world.works_since(service, if is_watched { Time(i64::MAX) } else { since }) {
+                let lacks_probe = is_server && !is_watched && Probe::of_label(service).is_some();
+                Some(if lacks_probe { SpecStanding::Unproven } else { SpecStanding::Worked })
+            } else {
+                (!is_server || health.state == HealthState::Stopped).then_some(SpecStanding::Idle)
+            };
             services.insert(service.name.clone(), CapturedService::of(world, service, standing)?);
         }
         Some(Self { group: group.clone(), services, is_at_rest: true })

@@ -5,6 +5,7 @@ use crate::history::Revision;
 use crate::history::evidence::of_image;
 use crate::history::past::{Deploy, Past};
 use crate::reference::same;
+use crate::swarm::reason::Fault;
 
 pub(crate) struct WayForward<'a> {
     /// The image that the rollback replaced.
@@ -31,7 +32,10 @@ impl<'a> Past<'a> {
         let had_errors = back.change.is_some_and(|change| change.plan.before.with_errors.contains(&service.name))
             || world.earlier_tasks_with_errors(&service.id).iter().any(|task| same(&task.image, image));
         let was_automatic = service.is_rolled_back_by_engine() || back.is_of_undone_change();
-        if was_automatic || had_errors || of_image(self, image).has_failed() {
+        let has_failed = of_image(self, image).has_failed()
+            || self.undoes_failed_rollout()
+            || world.timeline(service).fault(image, Some(replaced.at)) == Some(Fault::Spec);
+        if was_automatic || had_errors || has_failed {
             return None;
         }
         let target = self.copy_of(replaced).map_or_else(|| image.to_owned(), Revision::id);

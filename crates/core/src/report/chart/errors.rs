@@ -7,8 +7,9 @@ use super::{ChartEvent, ChartEventKind};
 use crate::diagnosis::calls::tasks_by_error;
 use crate::swarm::{GroupKey, Service, Task};
 use crate::text::clean;
+use crate::text::name_list::counted;
 use crate::time::{Time, span};
-use crate::timeline::activity::{LoggedError, Period, Weight};
+use crate::timeline::activity::{LoggedError, Period, RefusalSeries, Weight};
 use crate::timeline::limits::SLACK;
 use crate::world::{ChartedLog, World};
 
@@ -28,7 +29,8 @@ pub(super) fn of(
     let source = ErrorSource { world, service, log, gaps };
     let is_new = |error: &&LoggedError| crashes.iter().all(|crash| crash.quote.as_ref() != Some(&error.words.message));
     let errors = telling_errors(world, service, log, from).into_iter().filter(is_new);
-    errors.flat_map(|error| source.events(error)).chain(source.refusals(from)).collect()
+    let refusals = log.refusals.iter().filter(|series| series.period.to >= from);
+    errors.flat_map(|error| source.events(error)).chain(refusals.flat_map(|series| source.refusals(series))).collect()
 }
 
 struct ErrorSource<'a> {
@@ -82,21 +84,25 @@ impl ErrorSource<'_> {
         events
     }
 
-    fn refusals(&self, from: Time) -> Option<ChartEvent> {
-        let series = self.log.refusals.as_ref().filter(|series| series.period.to >= from)?;
-        let (period, refused) = (series.period, series.refused);
+    /// Returns the event for a series of refusals, and for their end if the log shows one.
+    fn refusals(&self, series: &RefusalSeries) -> Vec<ChartEvent> {
+        let (period, refused, name) = (series.period, series.refused, short_name(self.service));
         let text = if self.has_gap(period) {
-            format!("refused at least {refused} requests")
+            format!("refused at least {}", counted(refused, "request"))
         } else {
-            format!("refused {refused} of {} requests to the affected paths", series.requests)
+            format!("refused {refused} of {} to the affected paths", counted(series.requests, "request"))
         };
-        Some(ChartEvent {
+        let mut events = vec![ChartEvent {
             until: Some(period.to),
             or_earlier: self.has_gap(Period::ending(period.from, SLACK)),
             quote: series.example.as_deref().map(clean),
-            is_over: series.is_over,
-            ..ChartEvent::new(period.from, ChartEventKind::Refusal, short_name(self.service), &text)
-        })
+            is_over: series.ended.is_some(),
+            ..ChartEvent::new(period.from, ChartEventKind::Refusal, name.clone(), &text)
+        }];
+        if series.ended == Some(period.to) && !self.has_gap(Period::ending(period.to.after(SLACK), SLACK)) {
+            events.push(ChartEvent::new(period.to, ChartEventKind::Recovery, name, "the refusals stopped"));
+        }
+        events
     }
 }
 

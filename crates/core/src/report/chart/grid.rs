@@ -96,7 +96,7 @@ impl Chart {
             self.services.iter().flat_map(|row| self.cells(row, bar)).map(|(_, sign)| sign).collect();
         let is_cut = self.services.iter().any(|row| row.is_cut);
         let unread = if is_cut { "unread: too many lines" } else { "unread" };
-        let has_refusals = self.services.iter().any(|row| row.refusing.is_some());
+        let has_refusals = self.services.iter().any(|row| !row.refusing.is_empty());
         let [most, some] =
             if has_refusals { ["most fail or 4xx", "some fail or 4xx"] } else { ["most fail", "some fail"] };
         let meanings = [('×', most), ('!', some), ('▲', "change"), ('↻', "restart"), ('·', "quiet"), ('?', unread)];
@@ -229,7 +229,7 @@ impl Chart {
         // A count over incomplete logs is a lower bound.
         let plus = if is_partial { "+" } else { "" };
         let total = |count: usize, noun: &str| format!("{count}{plus} {}", plural(count + plus.len(), noun));
-        let is_refusing = row.refusing.is_some_and(|period| self.until.since(period.to) < SLICE * 6);
+        let is_refusing = row.refusing.last().is_some_and(|period| self.until.since(period.to) < SLICE * 6);
         let last_request = row.slices.iter().rposition(|slice| slice.requests > 0);
         let bad = if row.is_failing { LineTone::Bad } else { LineTone::Warn };
         match last_request.map(|place| place + 1) {
@@ -237,7 +237,9 @@ impl Chart {
             _ if failed > 0 => {
                 let verb = if row.is_failing { "fail" } else { "failed" };
                 let share = format!("{failed}{plus} of {requests}{plus}");
-                (bad, [format!("{share} {verb}"), format!("{share} requests {verb}")])
+                let short = Some(format!("{share} {verb}")).filter(|short| short.len() <= SUMMARY_WIDTHS[0]);
+                let short = short.unwrap_or_else(|| format!("{failed}{plus} {verb}"));
+                (bad, [short, format!("{share} requests {verb}")])
             }
             _ if 2 * refused > requests || (is_refusing && refused > 0) => {
                 let share = format!("{refused}{plus} of {requests}{plus}");
@@ -266,7 +268,7 @@ impl Chart {
 impl ChartRow {
     /// Counts the refused requests of `period` as failed, if they are of the kind that the service used to serve.
     fn with_refusals(&self, sum: ChartSlice, period: Period) -> ChartSlice {
-        let is_refusing = self.refusing.is_some_and(|refusing| !refusing.overlap(period).is_zero());
+        let is_refusing = self.refusing.iter().any(|refusing| !refusing.overlap(period).is_zero());
         ChartSlice { failed: sum.failed + if is_refusing { sum.refused } else { 0 }, ..sum }
     }
 }
@@ -321,7 +323,7 @@ mod tests {
             slices: vec![slice; SLICES as usize],
             is_up: true,
             is_changing: false,
-            refusing: None,
+            refusing: Vec::new(),
             paused_rollout: None,
         };
         let (from, until) = (Time(0), Time(0).after(SLICE * SLICES));

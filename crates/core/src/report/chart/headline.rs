@@ -17,7 +17,7 @@ impl Chart {
         if let Some(event) = self.events.iter().find(|event| event.kind == ChartEventKind::Refusal && !event.is_over) {
             let (names, since) = (join_names(&event.subjects, 2), self.since(event.onset(), offset));
             let verb = if event.subjects.len() == 1 { "has" } else { "have" };
-            return (LineTone::Warn, format!("{names} {verb} been refusing some requests since {since}"));
+            return (LineTone::Warn, format!("{names} {verb} been refusing requests since {since}"));
         }
         if self.changing > 0 {
             let verb = if self.changing == 1 { "is" } else { "are" };

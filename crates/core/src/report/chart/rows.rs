@@ -5,6 +5,7 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 
 use crate::diagnosis::calls::host_names;
+use crate::history::Past;
 use crate::report::summary::{Condition, Status};
 use crate::swarm::{HealthState, Service, member_of};
 use crate::text::clean;
@@ -34,7 +35,7 @@ pub struct ChartRow {
     pub(super) is_changing: bool,
     /// When the service refused requests that it used to serve.
     #[serde(skip)]
-    pub(super) refusing: Option<Period>,
+    pub(super) refusing: Vec<Period>,
     /// When the rollout began, if the service's first failures have paused it.
     #[serde(skip)]
     pub(super) paused_rollout: Option<Time>,
@@ -147,8 +148,10 @@ impl ChartRow {
             slices: slices(from).enumerate().map(slice).collect(),
             is_up: world.state(&service.id) == HealthState::Ok,
             is_changing: status.condition == Condition::Changing,
-            paused_rollout: health.filter(|health| !health.since_or_earlier).and_then(|health| health.since),
-            refusing: log.refusals.as_ref().map(|series| series.period),
+            paused_rollout: health.and_then(|health| {
+                health.since.filter(|_| !health.since_or_earlier && !Past::of(world, service).undoes_failed_rollout())
+            }),
+            refusing: log.refusals.iter().map(|series| series.period).collect(),
         }
     }
 

@@ -69,9 +69,9 @@ pub struct Baseline {
     /// The combined activity of the replaced tasks, until they ended. `None` if Docker no longer has any of those
     /// tasks.
     pub log: Option<Result<Activity, Unread>>,
-    /// An older baseline to compare with, if the replaced tasks were idle and so do not show what normal work looks
-    /// like. This happens when a hotfix replaces a hung worker, for example.
-    pub before_idle: Option<Box<Baseline>>,
+    /// An older baseline to compare with, if the replaced tasks did no work and so do not show what normal work looks
+    /// like. This happens when a hotfix replaces a hung worker, or tasks that refuse every request.
+    pub last_working: Option<Box<Baseline>>,
     /// The first log lines of the revision's first task, if that task has ended. The activity is empty if the log could
     /// not be read.
     pub first_task: Option<Activity>,
@@ -82,6 +82,12 @@ pub struct Baseline {
 impl Baseline {
     pub fn read(&self) -> Option<&Activity> {
         self.log.as_ref()?.as_ref().ok()
+    }
+
+    /// Returns the log that shows the service's normal work, and the time at which its tasks began to be replaced.
+    pub(crate) fn of_normal_work(&self) -> Option<(&Activity, Time)> {
+        let working = self.last_working.as_deref().unwrap_or(self);
+        Some((working.read()?, working.first_write))
     }
 }
 

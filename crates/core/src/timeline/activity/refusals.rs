@@ -15,6 +15,7 @@ const EXAMINED: usize = 12;
 /// The fewest refusals that make a series.
 const FEWEST: usize = 2 * EXPECTED;
 
+/// The refusals of one revision within a stretch of refusals.
 #[derive(Clone, Debug)]
 pub(crate) struct RefusalSeries {
     /// The whole seconds from the first refusal to the last.
@@ -23,22 +24,44 @@ pub(crate) struct RefusalSeries {
     /// The number of requests to the affected paths during `period`.
     pub requests: usize,
     pub example: Option<String>,
-    pub is_over: bool,
+    /// When the whole stretch ended, if it has.
+    pub ended: Option<Time>,
 }
 
 impl Activity {
-    /// Returns the latest series of refusals.
-    pub(crate) fn refusal_series(&self, now: Time) -> Option<RefusalSeries> {
+    /// Lists the series of refusals, oldest first. `self` must be the sum of `tasks`, and `deploys` are the times at
+    /// which the service got another revision, in order.
+    pub(crate) fn refusal_series(&self, tasks: &[&Self], deploys: &[Time], now: Time) -> Vec<RefusalSeries> {
         let refusing = self.by_frequency().into_iter().filter_map(|event| match event {
             LogRecordClass::Request(route, ResponseClass::Refused) if !route.is_probe => Some(route),
             _ => None,
         });
-        let has_series = |route: &Route| self.series_on(|other| other == *route, now).is_some();
-        let affected: BTreeSet<Route> = refusing.take(EXAMINED).filter(has_series).collect();
+        let has_stretch = |route: &Route| !self.refusing_on(&|other| other == *route, now).is_empty();
+        let affected: BTreeSet<Route> = refusing.take(EXAMINED).filter(has_stretch).collect();
         // A site may have too many paths to judge each. All paths together also include those that only scanners
         // request, so they count only if fewer requests are served than before.
-        let everywhere = self.series_on(|route| !route.is_probe, now).filter(|series| self.serves_less(series.period));
-        everywhere.or_else(|| self.series_on(|route| affected.contains(&route), now))
+        let is_everywhere =
+            self.refusing_on(&|route| !route.is_probe, now).iter().any(|(period, _)| self.serves_less(*period));
+        let is_meant = |route: Route| if is_everywhere { !route.is_probe } else { affected.contains(&route) };
+
+        let (refused, answered) = self.refused_and_answered(&is_meant);
+        let mut all = Vec::new();
+        for (stretch, is_over) in self.refusing_on(&is_meant, now) {
+            let revision = |at: Time| deploys.partition_point(|deploy| *deploy <= at);
+            for seconds in refused.within(stretch).chunk_by(|last, next| revision(last.at) == revision(next.at)) {
+                let (first, last) =
+                    (Period::second_of(seconds[0].at), Period::second_of(seconds[seconds.len() - 1].at));
+                let period = Period { from: first.from, to: last.to.min(now) };
+                all.push(RefusalSeries {
+                    period,
+                    refused: total(seconds),
+                    requests: total(seconds) + total(answered.within(period)),
+                    example: commonest_refusal(tasks, period, &is_meant),
+                    ended: is_over.then_some(stretch.to.min(now)),
+                });
+            }
+        }
+        all
     }
 
     fn serves_less(&self, period: Period) -> bool {
@@ -49,38 +72,42 @@ impl Activity {
         3 * rate(period) < 2 * rate(Period::ending(period.from, SPAN))
     }
 
-    fn series_on(&self, is_meant: impl Fn(Route) -> bool, now: Time) -> Option<RefusalSeries> {
+    fn refused_and_answered(&self, is_meant: &dyn Fn(Route) -> bool) -> (Counts, Counts) {
         let is_request = |event| matches!(event, LogRecordClass::Request(route, _) if is_meant(route));
-        let is_refusal =
-            |event| is_request(event) && matches!(event, LogRecordClass::Request(_, ResponseClass::Refused));
-        let refused = self.counts_of(is_refusal);
-        let answered = self.counts_of(|event| is_request(event) && !is_refusal(event));
-
-        let mut found = None;
-        let mut before = Period::ALWAYS;
-        for (period, has_ended) in stretches(&refused, &answered, now) {
-            let count = total(refused.within(period));
-            if count < FEWEST || period.to.since(period.from) < Duration::from_secs(2) {
-                continue;
-            }
-            before.to = Time(period.from.0 - 1);
-            if total(answered.within(before)) >= EXPECTED * (total(refused.within(before)) + 1) {
-                found = Some((period, count, has_ended || now.since(period.to) > SPAN));
-            }
-            before.from = period.to;
-        }
-
-        let (period, count, is_over) = found?;
-        let examples = self.examples.iter().filter(|(event, _)| is_refusal(**event));
-        let commonest = examples.max_by_key(|(event, _)| self.total_of(period, |other| other == **event));
-        Some(RefusalSeries {
-            period: Period { to: period.to.min(now), ..period },
-            refused: count,
-            requests: count + total(answered.within(period)),
-            example: commonest.map(|(_, words)| words.text.clone()),
-            is_over,
-        })
+        let refused = self.counts_of(|event| is_refusal(event, is_meant));
+        (refused, self.counts_of(|event| is_request(event) && !is_refusal(event, is_meant)))
     }
+
+    /// Lists the stretches of refusals on some routes, each with whether it is over. A stretch counts only if the routes
+    /// were mostly served before or after it.
+    fn refusing_on(&self, is_meant: &dyn Fn(Route) -> bool, now: Time) -> Vec<(Period, bool)> {
+        let (refused, answered) = self.refused_and_answered(is_meant);
+        let mut all = stretches(&refused, &answered, now);
+        all.retain(|(period, _)| {
+            total(refused.within(*period)) >= FEWEST && period.to.since(period.from) >= Duration::from_secs(2)
+        });
+        let starts = [Period::ALWAYS.from].into_iter().chain(all.iter().map(|(period, _)| Time(period.to.0 + 1)));
+        let ends = all.iter().map(|(period, _)| Time(period.from.0 - 1)).chain([Period::ALWAYS.to]);
+        let is_served = |(from, to)| {
+            let between = Period { from, to };
+            total(answered.within(between)) >= EXPECTED * (total(refused.within(between)) + 1)
+        };
+        let served: Vec<bool> = starts.zip(ends).map(is_served).collect();
+        let telling = all.into_iter().zip(served.windows(2)).filter(|(_, around)| around.contains(&true));
+        telling.map(|((period, has_ended), _)| (period, has_ended || now.since(period.to) > SPAN)).collect()
+    }
+}
+
+fn is_refusal(event: LogRecordClass, is_meant: &dyn Fn(Route) -> bool) -> bool {
+    matches!(event, LogRecordClass::Request(route, ResponseClass::Refused) if is_meant(route))
+}
+
+/// Quotes a refused request from the task and the route that had the most refusals during `period`.
+fn commonest_refusal(tasks: &[&Activity], period: Period, is_meant: &dyn Fn(Route) -> bool) -> Option<String> {
+    let examples = tasks.iter().flat_map(|task| task.examples.iter().map(move |(event, words)| (task, *event, words)));
+    let refusals = examples.filter(|(_, event, _)| is_refusal(*event, is_meant));
+    let (.., words) = refusals.max_by_key(|(task, event, _)| task.total_of(period, |other| other == *event))?;
+    Some(words.text.clone())
 }
 
 /// Lists the stretches in which over a third of the requests were refused, each with whether later requests show that

@@ -4,7 +4,7 @@
 use std::time::Duration;
 
 use super::counts::{Counts, total};
-use super::{Activity, Baseline, LogRecordClass, Period, ResponseClass, Route, SPAN};
+use super::{Activity, Baseline, LogRecordClass, Period, ResponseClass, Route, SPAN, Tally};
 use crate::time::Time;
 use crate::timeline::limits::{
     DEFAULT_WAIT, EXPECTED, NEW_REVISION, RECURRING, SETTLED, SHORTEST_SILENCE, UNATTENDED, USUAL_START,
@@ -43,11 +43,15 @@ struct Refusals {
 impl Activity {
     pub(crate) fn stopped_work(&self, baseline: Option<&Baseline>, now: Time) -> Option<StoppedWork> {
         let baseline = baseline.filter(|baseline| now.since(baseline.deployed) < NEW_REVISION);
-        let before = baseline.and_then(|baseline| Some((baseline.read()?, baseline.first_write)));
-        let refused = self.refusals(now).find_map(|refusals| self.refused(&refusals, before, now));
-        let working = baseline.map(|baseline| baseline.before_idle.as_deref().unwrap_or(baseline));
-        let working = working.and_then(|baseline| Some((baseline.read()?, baseline.first_write)));
-        refused.or_else(|| self.silent_since_deploy(working?, now)).or_else(|| self.fallen_silent(now))
+        let refused = self.refusals(now).find_map(|refusals| self.refused(&refusals, baseline, now));
+        let silent = || self.silent_since_deploy(baseline?.of_normal_work()?, now);
+        refused.or_else(silent).or_else(|| self.fallen_silent(now))
+    }
+
+    /// True if the tasks have had requests other than health checks, and have refused all of them.
+    pub fn refuses_all(&self) -> bool {
+        let Tally { requests, refused, .. } = self.tally(Period::ALWAYS);
+        refused > 0 && refused == requests
     }
 
     /// True if the tasks have been idle since they started, or refuse a route that they are not known to have served.
@@ -56,15 +60,14 @@ impl Activity {
         self.refusals(now).any(|refusals| refusals.last_served.is_none()) || self.silence_since_start(now).is_some()
     }
 
-    /// True if these tasks have refused every request to a route that the `old` tasks mostly served in the [`SPAN`]
+    /// True if these tasks have refused every request to a route that the `old` tasks served in the [`SPAN`]
     /// before `end`.
     pub(crate) fn refuses_former_route(&self, old: &Self, end: Time) -> bool {
         let count = |log: &Self, period, event| log.total_of(period, |other| other == event);
         self.counts.keys().any(|event| {
             let LogRecordClass::Request(route, ResponseClass::Refused) = *event else { return false };
             let (span, served) = (Period::ending(end, SPAN), LogRecordClass::Request(route, ResponseClass::Served));
-            count(self, Period::ALWAYS, served) == 0
-                && count(old, span, served) >= EXPECTED * (count(old, span, *event) + 1)
+            count(self, Period::ALWAYS, served) == 0 && count(old, span, served) >= EXPECTED
         })
     }
 
@@ -88,9 +91,9 @@ impl Activity {
         })
     }
 
-    fn refused(&self, refusals: &Refusals, before: Option<(&Self, Time)>, now: Time) -> Option<StoppedWork> {
+    fn refused(&self, refusals: &Refusals, baseline: Option<&Baseline>, now: Time) -> Option<StoppedWork> {
         let Refusals { route, count, since, last_served } = *refusals;
-        let (log, end) = last_served.map(|at| (self, at)).or(before)?;
+        let (log, end) = last_served.map(|at| (self, at)).or_else(|| baseline?.of_normal_work())?;
         let span = Period::ending(end, SPAN);
         let [served, refused] = [ResponseClass::Served, ResponseClass::Refused]
             .map(|answer| log.total_of(span, |event| event == LogRecordClass::Request(route, answer)));
@@ -104,7 +107,7 @@ impl Activity {
             count,
             served,
             since,
-            is_since_deploy: last_served.is_none(),
+            is_since_deploy: last_served.is_none() && !baseline.and_then(Baseline::read).is_some_and(Self::refuses_all),
         })
     }
 

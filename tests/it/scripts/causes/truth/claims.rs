@@ -132,6 +132,10 @@ fn refusals(past: &ServicePast, event: &Value, now: i64) -> Option<&'static str>
     };
     // The last second may have been read in part.
     let whole = until.min(now / 1000 - 2);
+    let mut deploys = past.writes.iter().filter(|write| write.replaces_tasks());
+    if deploys.any(|write| (from * 1000 + CLOSE..until * 1000 - CLOSE).contains(&write.at)) {
+        return Some("the event spans a deploy");
+    }
     let said = text(&event["text"]);
     let is_true = |(claimed, status): (i64, &str)| {
         claimed <= answered(until, status)
@@ -144,7 +148,7 @@ fn refusals(past: &ServicePast, event: &Value, now: i64) -> Option<&'static str>
 fn recovery(past: &ServicePast, event: &Value) -> Option<&'static str> {
     let at = time(&event["at"]);
     if text(&event["text"]) != "running again" {
-        let is_error = |line: &str| ["ERROR", "fatal", "/cart 50"].iter().any(|sign| line.contains(sign));
+        let is_error = |line: &str| ["ERROR", "fatal", "/cart 50", "/cart 401"].iter().any(|sign| line.contains(sign));
         let has_error = past.lines().any(|(logged, line)| near(at).contains(logged) && is_error(line));
         return (!has_error).then_some("no error was logged at this time");
     }
@@ -201,9 +205,9 @@ pub(super) fn of_service(truth: &Truth, name: &str, service: &Value) -> Vec<Stri
         let (lead, failure) =
             if said.contains("none with a 5xx") { ("last ", "/cart 50") } else { ("no error for ", "ERROR") };
         let Some(length) = said.split_once(lead).map(|(_, length)| length) else { continue };
-        let in_minutes = length.split([',', ';']).next().unwrap().ends_with("min");
-        // A length in minutes is rounded.
-        let seconds = if in_minutes { numbers(length)[0] * 60 - 30 } else { numbers(length)[0] };
+        let length = length.split([',', ';']).next().unwrap();
+        let units = if length.contains("min") { [60, 1] } else { [1, 0] };
+        let seconds: i64 = numbers(length).into_iter().zip(units).map(|(number, unit)| number * unit).sum();
         if past.lines().any(|(at, line)| *at > truth.now - seconds * 1000 + CLOSE && line.contains(failure)) {
             faults.push(format!("FALSE none: {name}: {said}"));
         }

@@ -7,7 +7,7 @@
 mod claims;
 mod record;
 
-use swarm_sim::{ConfigOrSecret, ServiceUpdate};
+use swarm_sim::ServiceUpdate;
 
 use self::record::Record;
 use super::*;
@@ -102,14 +102,8 @@ async fn act(incident: &mut Incident, dice: &mut Dice, operator: &Operator, reco
             return sim.with(|world| world.crash_once(service)).unwrap();
         }
         10 => {
-            incident.note("Docker forgets its events");
             record.note_forgotten_events();
-            return sim.with(|world| {
-                for _ in 0..130 {
-                    world.create_config(ConfigOrSecret::Configs, &json!({ "Name": "x", "Data": "eA==" })).unwrap();
-                    world.remove_config(ConfigOrSecret::Configs, "x").unwrap();
-                }
-            });
+            return incident.forget_events();
         }
         11 => vec!["rollback", service, "--ack"],
         12 => vec!["set", service, "--limit-memory", dice.one(&["160M", "384M"]), "--ack"],

@@ -82,10 +82,10 @@ pub(in crate::diagnosis::cause) fn deploy<'a>(trouble: &Trouble<'a>, lacks_memor
         topic: trouble.topic(),
         points_to: pointer(trouble),
         lacks_memory,
-        failed_before: trouble
-            .deploy
-            .as_ref()
-            .is_some_and(|deploy| was_failing(trouble.world, &trouble.timeline, deploy)),
+        failed_before: trouble.deploy.as_ref().is_some_and(|deploy| {
+            was_failing(trouble.world, &trouble.timeline, deploy)
+                || (deploy.rollback.is_some() && Past::of(trouble.world, trouble.service).undoes_failed_rollout())
+        }),
         unproven_image: unproven_image(trouble),
         has_survivors: !trouble.survivors().is_empty(),
     })
