@@ -88,7 +88,7 @@ fn each_deploy_stands_once_whatever_knows_of_it() {
         ("1 ran, tool 2, tool 3, tool 4", "1? 3? 4"),
         ("1 ran, tool 2 ran, tool 1 ran, tool 3", "1? 2? 1? 3"),
         ("1, tool 2 completed, rollback 1", "1? 2 1#!"),
-        ("1, undone 2, pin 3", "1? 2# 1#! 3#"),
+        ("1, undone 2, pin 3", "1? 2# 1?#! 3#"),
         ("1, pin 2, tool 1, tool 2", "1? 2# 1? 2"),
         ("1, pin 2, tool 3, restart", "1? 2# 3?"),
     ] {

@@ -22,7 +22,8 @@ pub(super) fn of(world: &World, service: &Service, changes: &[ChartEvent], from:
     let Some(health) = world.health(&service.id).filter(|_| !failed.is_empty()) else { return Vec::new() };
     let name = short_name(service);
     let changes = changes.iter().filter(|event| event.kind == ChartEventKind::Change && event.subjects.contains(&name));
-    let crashes = Crashes { world, timeline: &timeline, changes: changes.map(|event| event.at).collect() };
+    let down_since = health.since.filter(|_| health.state.is_trouble());
+    let crashes = Crashes { world, timeline: &timeline, changes: changes.map(|event| event.at).collect(), down_since };
 
     let mut events = Vec::new();
     let mut outages = failed.chunk_by(|last, next| crashes.follows(last, next)).peekable();
@@ -53,13 +54,16 @@ struct Crashes<'a> {
     timeline: &'a Timeline<'a>,
     /// When the service was changed.
     changes: Vec<Time>,
+    /// When the service's present trouble began.
+    down_since: Option<Time>,
 }
 
 impl Crashes<'_> {
     /// True if the service did not recover between two failures.
     fn follows(&self, last: &Run<'_>, next: &Run<'_>) -> bool {
         let due = ended(last).after(STILL_FAILING + self.timeline.service.restart_delay);
-        ended(next) <= ended(last).after(SAME_ONSET) || (!next.has_lasted && next.task.created <= Some(due))
+        let is_unbroken = next.task.created <= Some(due) || self.down_since.is_some_and(|since| since <= ended(last));
+        ended(next) <= ended(last).after(SAME_ONSET) || (!next.has_lasted && is_unbroken)
     }
 
     fn is_alike(&self, last: &Run<'_>, next: &Run<'_>) -> bool {
