@@ -57,7 +57,7 @@ impl RecentEvent<'_> {
     }
 
     /// True if the event may have happened some time before `at`.
-    pub fn may_be_earlier(&self) -> bool {
+    pub(crate) fn may_be_earlier(&self) -> bool {
         matches!(&self.what, Happened::Deploy(deploy) if deploy.or_earlier && !deploy.has_task_near(SLACK))
     }
 
