@@ -52,7 +52,7 @@ impl Chart {
         let mut rows: Vec<&ChartRow> = self.services.iter().collect();
         let mut hidden = Vec::new();
         if 1 + rows.len() + usize::from(!self.left_out.is_empty()) > lines {
-            rows.sort_by_key(|row| (!row.is_failing, !self.has_events(row)));
+            rows.sort_by_key(|row| (!row.is_failing, !self.has_events(row), row.is_quiet()));
             hidden = rows.split_off(lines.saturating_sub(2).min(rows.len()));
             rows.sort_by_key(|row| &row.name);
         }
