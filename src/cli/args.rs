@@ -1,11 +1,12 @@
 //! The command line, parsed by clap; the doc comments of arguments are their help texts.
 //!
-//! The arguments of some commands are in `args/`: `deploy.rs` has `deploy`, `set` and `wait`, and `refresh.rs` has
-//! `refresh` and `prune`. `releases.rs` and `top.rs` each have one command.
+//! The arguments of some commands are in `args/`: `deploy.rs` has `deploy` and `wait`, `service.rs` has `update` and
+//! `set`, and `refresh.rs` has `refresh` and `prune`. `releases.rs` and `top.rs` each have one command.
 
 mod deploy;
 mod refresh;
 mod releases;
+mod service;
 mod top;
 
 use std::collections::BTreeMap;
@@ -13,7 +14,7 @@ use std::path::PathBuf;
 
 use clap::builder::{EnumValueParser, PossibleValuesParser, TypedValueParser};
 use clap::{Arg, Command, CommandFactory as _, FromArgMatches as _, Parser, Subcommand, ValueEnum};
-pub use deploy::{DeployArgs, OnErrors, ProposalArgs, SetArgs, WaitArgs};
+pub use deploy::{DeployArgs, OnErrors, ProposalArgs, Safeguards, WaitArgs};
 use pinnace_core::admission::Acknowledgement;
 use pinnace_core::finding::Code;
 use pinnace_core::plan::{CareOptions, PartChoice, RollbackOptions};
@@ -25,6 +26,7 @@ use pinnace_core::text::passwords::without_logins;
 use pinnace_core::text::sanitize::quoted_path;
 pub use refresh::{PruneArgs, RefreshArgs, UpdateLevel};
 pub use releases::{ReleasesArgs, ReleasesVerb, RemovalArgs};
+pub use service::ServiceArgs;
 pub use top::TopArgs;
 
 use super::{help, spellings};
@@ -117,6 +119,11 @@ fn foreign_flags(command: &Command, typed: &str) -> BTreeMap<String, String> {
 /// match every id as a prefix.
 fn not_blank(text: &str) -> Result<String, &'static str> {
     if text.trim().is_empty() { Err("the value is empty; is a shell variable not set?") } else { Ok(text.to_owned()) }
+}
+
+/// Rejects a flag about images in a command that shares the other flags of its group, but changes no image.
+fn only_for_images(flag: Arg) -> Arg {
+    flag.hide(true).value_parser(|given: &str| if given == "true" { Err("no image changes here") } else { Ok(false) })
 }
 
 fn allowable(text: &str) -> Result<Code, &'static str> {
@@ -355,15 +362,12 @@ impl CareArgs {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub enum OnFailureArg {
     /// Roll back every touched service (default for stacks and services)
-    #[value(alias = "all")]
     RollBackAll,
     /// Roll back the failed service (default for databases)
-    #[value(alias = "unit")]
     RollBackUnit,
     /// Stop, and leave all services in their current state (default for nodes)
     Stop,
     /// Update the other services
-    #[value(alias = "go-on")]
     Continue,
     /// With `--update`: roll back only the failed update, and continue, as `pinnace refresh` does
     Alone,
@@ -385,7 +389,7 @@ pub struct AckArgs {
     #[arg(default_missing_value = Acknowledgement::ALL)]
     pub warnings: Vec<Acknowledgement>,
     /// Accept an image that no registry confirms: a digest that has run in this swarm, or an image that was built on the nodes
-    #[arg(long, alias = "unchecked")]
+    #[arg(long)]
     pub unverified: bool,
     /// Name of the protected cluster, to confirm the change
     #[arg(long = "ack-cluster", value_name = "NAME")]
@@ -554,17 +558,9 @@ pub enum Verb {
         #[arg(long, help_heading = "Output")]
         json: bool,
     },
-    /// Change the image of a service, and roll back if it fails
-    #[command(before_help = help::UPDATE)]
-    Update {
-        /// A service or a database; also STACK/SERVICE
-        service: String,
-        /// New image: a tag, a commit or a full reference
-        #[arg(long = "image", value_name = "REF", value_parser = not_blank)]
-        reference: String,
-        #[command(flatten)]
-        args: PlanApplyArgs,
-    },
+    /// Change a service's image or settings, and roll back if it fails
+    #[command(before_help = help::UPDATE, override_usage = "pinnace update [OPTIONS] <SERVICE>")]
+    Update(ServiceArgs),
     /// Apply a saved plan, or change several pins at once
     #[command(before_help = help::APPLY)]
     #[command(mut_arg("on_failure", |arg| arg.value_parser(EnumValueParser::<OnFailureArg>::new())))]
@@ -595,8 +591,8 @@ pub enum Verb {
     #[command(before_help = help::WAIT)]
     Wait(WaitArgs),
     /// Change the environment, limits or constraints of a service
-    #[command(before_help = help::SET)]
-    Set(SetArgs),
+    #[command(before_help = help::SET, override_usage = "pinnace set [OPTIONS] <SERVICE>")]
+    Set(ServiceArgs),
     /// Roll back to what worked before
     #[command(before_help = help::ROLLBACK)]
     Rollback {
@@ -626,7 +622,7 @@ pub enum Verb {
     #[command(before_help = help::RELEASES)]
     Releases(ReleasesArgs),
     /// Restart tasks with the same image and settings
-    #[command(before_help = help::RESTART, alias = "redeploy")]
+    #[command(before_help = help::RESTART)]
     Restart {
         /// A service, a stack or a database; also STACK/SERVICE
         target: String,
@@ -918,8 +914,7 @@ pub struct LogsArgs {
 }
 
 #[derive(Clone, Debug, clap::Args)]
-// It is about images, and kept so that scripts can pass the same options everywhere.
-#[command(mut_arg("unverified", |arg| arg.hide(true)))]
+#[command(mut_arg("unverified", only_for_images))]
 pub struct ScaleArgs {
     /// A service and its replica count: N, +N, -N or `start`
     ///
@@ -954,10 +949,10 @@ pub struct ResumeChoice {
     #[arg(long = "continue")]
     pub forward: bool,
     /// Roll back every touched service
-    #[arg(long, alias = "put-back")]
+    #[arg(long)]
     pub roll_back: bool,
     /// Close the change, and keep the services as they are
-    #[arg(long, alias = "leave")]
+    #[arg(long)]
     pub keep: bool,
 }
 
@@ -1130,8 +1125,7 @@ pub struct NodeLabelArgs {
 
 /// Options for commands that change nodes.
 #[derive(Clone, Debug, clap::Args)]
-// It is about images, and kept so that scripts can pass the same options everywhere.
-#[command(mut_arg("unverified", |arg| arg.hide(true)))]
+#[command(mut_arg("unverified", only_for_images))]
 pub struct NodeOptions {
     /// Stop a database member despite this error; the history records the override
     #[arg(long, value_name = "CODE", value_delimiter = ',', value_parser = [Code::NoReplicaStreams, Code::ClusterNotWhole, Code::DcsDown].map(Code::name), help_heading = "Plan")]
@@ -1153,7 +1147,6 @@ pub struct NodeOptions {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub enum DriftChoice {
     /// Update the services to their pins
-    #[value(alias = "back")]
     ToPin,
     /// Pin the running images, and accept revisions that were deployed again after a rollback; no service is changed
     Accept,

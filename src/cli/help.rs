@@ -237,6 +237,7 @@ pub(super) const UPDATE: &str = "\
 Examples:
   pinnace update shop_api --image 2.9.0   another tag of the same image
   pinnace update shop_api --image ghcr.io/acme/api:2.9.0 --dry-run
+  pinnace update shop_api --image 2.9.0 --env-add CACHE=on   both in one rollout
   pinnace rollback shop_api               undo the update";
 pub(super) const RESTART: &str = "\
 Examples:
@@ -321,37 +322,6 @@ mod tests {
     //! Holds the command line against the spellings of earlier versions.
 
     use crate::cli::args::Args;
-
-    #[test]
-    fn earlier_spellings_are_taken_and_not_shown() {
-        let read = |line: &str| {
-            format!(
-                "{:?}",
-                Args::read(format!("pinnace {line}").split(' ').map(Into::into), &crate::cli::Out::Standard).unwrap()
-            )
-        };
-        for (earlier, now) in [
-            ("rollback a --unchecked", "rollback a --unverified"),
-            ("apply a.plan --unchecked", "apply a.plan --unverified"),
-            ("resume 1 --put-back", "resume 1 --roll-back"),
-            ("resume 1 --leave", "resume 1 --keep"),
-            ("plan a --drift=back", "plan a --drift=to-pin"),
-            ("apply a --drift=back", "apply a --drift"),
-            ("apply a --on-failure all", "apply a --on-failure roll-back-all"),
-            ("redeploy a --on-failure unit", "redeploy a --on-failure roll-back-unit"),
-            ("redeploy a --newest", "restart a --newest"),
-            ("resume 1 --on-failure go-on", "resume 1 --on-failure continue"),
-        ] {
-            assert_eq!(read(earlier), read(now));
-        }
-        let help = Args::read(
-            ["pinnace", "help", "resume"].map(Into::into),
-            &crate::cli::Out::Transcript(crate::cli::Transcript::pipe()),
-        )
-        .unwrap_err()
-        .to_string();
-        assert!(["--unchecked", "--put-back", "--leave", "go-on"].iter().all(|word| !help.contains(word)), "{help}");
-    }
 
     fn help(line: &str) -> String {
         let terminal = crate::cli::Out::Transcript(crate::cli::Transcript::terminal(80));

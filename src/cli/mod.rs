@@ -222,7 +222,7 @@ async fn verb(cli: &CliContext, verb: Verb) -> Result<Exit, Failure> {
         Verb::Apply { group, pin_args, plan: options, apply: how, dry_run, json } => {
             Box::pin(apply::apply(cli, &group, &pin_args, &options, &how, (dry_run, json))).await
         }
-        Verb::Update { service, reference, args } => Box::pin(apply::update(cli, &service, reference, &args)).await,
+        Verb::Update(args) | Verb::Set(args) => Box::pin(change::service::run(cli, &args)).await,
         Verb::Refresh(args) if args.undo => Box::pin(refresh::undo::run(cli, &args.into())).await,
         Verb::Refresh(args) => Box::pin(refresh::run(cli, &args.into())).await,
         Verb::Releases(args) => Box::pin(releases::run(cli, &args)).await,
@@ -248,7 +248,6 @@ async fn verb(cli: &CliContext, verb: Verb) -> Result<Exit, Failure> {
         }
         Verb::Node { verb } => Box::pin(node::run(cli, &verb)).await,
         Verb::Deploy(args) => Box::pin(change::deploy::deploy(cli, &args)).await,
-        Verb::Set(args) => Box::pin(change::deploy::set(cli, &args)).await,
         Verb::Wait(args) => Box::pin(change::wait::run(cli, &args)).await,
         Verb::Scale(args) => Box::pin(scale::run(cli, &args)).await,
         Verb::Resume { change, choice, apply: how, json } => {

@@ -11,11 +11,13 @@ use std::time::Duration;
 use futures_util::FutureExt as _;
 use pinnace_core::change::ServiceEffect;
 use pinnace_core::diagnosis::change_watch::{ChangeWatch, Patience, WatchedChange};
-use pinnace_core::diagnosis::running_logs::was_lately_changed;
+use pinnace_core::diagnosis::running_logs::{self, was_lately_changed};
+use pinnace_core::diagnosis::service_report;
 use pinnace_core::diagnosis::service_report::Attention;
 use pinnace_core::image::registry::{FactQuery, Facts};
 use pinnace_core::swarm::GroupKey;
 use pinnace_core::swarm::id::ServiceId;
+use pinnace_core::timeline::activity::LogQuery;
 use pinnace_core::world::World;
 
 use crate::cluster::Cluster;
@@ -87,15 +89,12 @@ impl ChangeWatcher {
         if !std::mem::take(&mut self.is_fresh) {
             let _ = renew(&self.cluster, &mut self.world).await;
         }
-        let histories = self.watch.restarted(&self.world).into_iter().map(FactQuery::Tasks).collect();
-        let _ = self.cluster.learn(&histories, &mut self.world, &mut Facts::default()).boxed().await;
-        self.read_logs().boxed().await;
+        let histories: Vec<_> = self.watch.restarted(&self.world).into_iter().map(FactQuery::Tasks).collect();
+        let _ = self.cluster.read(&mut self.world, histories).await;
+        self.read_logs().await;
         let suspects = self.watch.suspects(&self.world);
         if !suspects.is_empty() {
-            self.cluster
-                .learn_causes(&suspects, Attention::Wrong, &mut self.world, &mut Facts::default())
-                .boxed()
-                .await;
+            self.cluster.diagnose(&mut self.world, &suspects, Attention::Wrong).await;
         }
         self.watch.judge(&self.world, self.cluster.docker.clock().now())
     }
@@ -119,9 +118,10 @@ impl ChangeWatcher {
     }
 
     async fn read_logs(&mut self) {
-        let queries: BTreeSet<FactQuery> = self.watch.log_queries(&self.world).into_iter().map(Into::into).collect();
-        self.cluster.learn_logs(queries, &mut self.world, READING).await;
-        self.cluster.learn_running_logs(&self.watch.services(), &mut self.world, READING).await;
+        let due = self.watch.log_queries(&self.world).into_iter();
+        let due: Vec<FactQuery> = due.map(|query| LogQuery { timeout: READING, ..query }.into()).collect();
+        let _ = self.cluster.read(&mut self.world, due).await;
+        self.cluster.read_logs(&mut self.world, &self.watch.services(), READING).await;
     }
 }
 
@@ -135,9 +135,23 @@ async fn renew(cluster: &Cluster, world: &mut World) -> Result<(), DockerError> 
 impl Cluster {
     /// Reads the logs of a group's recently changed services, so that a revision that logs errors is not assumed to
     /// work.
-    pub async fn learn_logs_of_deploys(&self, group: &GroupKey, world: &mut World) {
+    pub async fn read_logs_of_deploys(&self, group: &GroupKey, world: &mut World) {
         let changed = world.members(group).filter(|service| was_lately_changed(world, service));
         let ids: Vec<ServiceId> = changed.map(|service| service.id.clone()).collect();
-        self.learn_running_logs(&ids, world, BRIEF_READING).boxed().await;
+        self.read_logs(world, &ids, BRIEF_READING).await;
+    }
+
+    async fn read_logs(&self, world: &mut World, ids: &[ServiceId], timeout: Duration) {
+        let wants = |world: &World, _: &Facts| running_logs::queries(world, &world.services_by_id(ids), timeout);
+        let _ = self.learn(world, &mut Facts::default(), wants).await;
+    }
+
+    /// Reads what is needed to diagnose services that are known to fail. Anything that cannot be read stays unknown.
+    pub async fn diagnose(&self, world: &mut World, ids: &[ServiceId], attention: Attention) -> Facts {
+        let mut facts = Facts::default();
+        let wants =
+            |world: &World, facts: &Facts| service_report::queries(world, facts, &world.services_by_id(ids), attention);
+        let _ = self.learn(world, &mut facts, wants).await;
+        facts
     }
 }

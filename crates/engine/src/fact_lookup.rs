@@ -6,14 +6,15 @@
 //! in `Facts` or in the `World`, and calls the pure code again. An answer can lead to further queries, so this repeats
 //! until no query is left.
 //!
-//! Start at [`Cluster::draft`], which runs that loop for the planner. `Cluster::answer_once` has one match arm for each
+//! Start at [`Cluster::learn`], which is that loop. `Cluster::answer_once` has one match arm for each
 //! kind of query.
 
+use std::cmp::Reverse;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
-use futures_util::StreamExt as _;
+use futures_util::{FutureExt as _, StreamExt as _, stream};
 use pinnace_core::diagnosis::running_logs;
 use pinnace_core::diagnosis::service_report::{self, Attention};
 use pinnace_core::image::registry::{
@@ -30,8 +31,6 @@ use pinnace_core::swarm::id::ServiceId;
 use pinnace_core::swarm::postmortem::Postmortem;
 use pinnace_core::swarm::{Checkup, GroupKey, Service};
 use pinnace_core::world::{Observation, World};
-
-use futures_util::FutureExt as _;
 use tokio::time::Instant;
 
 use crate::cluster::Cluster;
@@ -44,10 +43,6 @@ use crate::registry::{LayerLimits, RegistryClient};
 const AT_ONCE: usize = 8;
 /// The maximum number of concurrent log queries. They mostly wait for their nodes, so the limit can be high.
 const LOGS_AT_ONCE: usize = 20;
-/// The timeout for one round of reading the logs of all running services in a report.
-const LOGS_TIMEOUT: Duration = Duration::from_secs(8);
-/// The timeout for a query about a single service's logs. It can be long, because no other result waits for that query.
-const SLOW_LOGS: Duration = Duration::from_secs(60);
 /// The timeout for asking the Docker Engine about an image, so that a slow lookup does not hold up a plan.
 pub(crate) const ENGINE_LOOKUP_TIMEOUT: Duration = Duration::from_secs(5);
 /// The timeout for looking up an image by digest. It can be short, because no plan depends on the answer: the digest is
@@ -56,7 +51,7 @@ const DIGEST_LOOKUP_TIMEOUT: Duration = Duration::from_secs(5);
 /// The timeout for looking up an image by tag. The lookup takes several requests, and a slow registry needs seconds for
 /// each.
 const TAG_LOOKUP_TIMEOUT: Duration = Duration::from_secs(20);
-/// The maximum number of rounds of answering queries. After that, a draft is used even if it still has open queries.
+/// The maximum number of rounds of answering queries. After that, an answer is given even if queries are still open.
 const ROUNDS: usize = 12;
 
 pub(crate) enum QueryAnswer {
@@ -66,8 +61,22 @@ pub(crate) enum QueryAnswer {
     Learned(FactUpdate),
 }
 
-fn named<'a>(world: &'a World, services: &[ServiceId]) -> Vec<&'a Service> {
-    services.iter().filter_map(|id| world.services.get(id)).collect()
+/// Chooses the queries of one round. The logs of running tasks wait until tasks and their last output are read, because
+/// Docker soon removes a task that has ended. One service's logs are read once in a round, with the longest timeout.
+fn next_round(open: BTreeSet<FactQuery>) -> Vec<FactQuery> {
+    let is_urgent = open.iter().any(|want| matches!(want, FactQuery::Tasks(_) | FactQuery::Postmortem { .. }));
+    let (mut round, mut logs) = (Vec::new(), Vec::new());
+    for want in open {
+        match want {
+            FactQuery::Logs(_) | FactQuery::ChartLogs(_) if is_urgent => {}
+            FactQuery::Logs(query) => logs.push(query),
+            want => round.push(want),
+        }
+    }
+    logs.sort_by_key(|query| (query.service.clone(), Reverse(query.timeout)));
+    logs.dedup_by_key(|query| query.service.clone());
+    round.extend(logs.into_iter().map(FactQuery::Logs));
+    round
 }
 
 impl Cluster {
@@ -97,143 +106,54 @@ impl Cluster {
         let now = || self.docker.clock().now();
         world.apply(self.observe_release_use().await, now());
         let mut drafts: Vec<PlanDraft> = goals.iter().map(|goal| plan(goal, options, world, facts, now())).collect();
-        let (mut rounds, mut records, mut is_first) = (0, BTreeSet::new(), true);
+        let mut is_first = true;
         let wants = |world: &World, facts: &Facts| {
             if !std::mem::take(&mut is_first) {
                 for (goal, draft) in goals.iter().zip(&mut drafts).filter(|(_, draft)| !draft.wants.is_empty()) {
                     *draft = plan(goal, options, world, facts, now());
                 }
             }
-            if rounds == ROUNDS {
-                return BTreeSet::new();
-            }
-            let wants: BTreeSet<FactQuery> = drafts.iter().flat_map(|draft| &draft.wants).cloned().collect();
-            // The planner walks back through the journal one record at a time, however long the journal is. So a round
-            // that asks for a new record does not count towards the limit.
-            let known = records.len();
-            records.extend(wants.iter().filter(|want| matches!(want, FactQuery::Record(_))).cloned());
-            rounds += usize::from(records.len() == known);
-            wants
+            drafts.iter().flat_map(|draft| &draft.wants).cloned().collect()
         };
-        self.learn_within(usize::MAX, world, facts, wants).await?;
+        self.learn(world, facts, wants).await?;
         Ok(drafts)
     }
 
-    /// Answers the queries that `wants` returns until none are left, for at most `ROUNDS` rounds. See
-    /// [`Self::learn_within`].
-    pub async fn learn_rounds(
-        &self,
-        world: &mut World,
-        facts: &mut Facts,
-        wants: impl FnMut(&World, &Facts) -> BTreeSet<FactQuery>,
-    ) -> Result<(), DockerError> {
-        self.learn_within(ROUNDS, world, facts, wants).await
-    }
-
-    /// Answers the queries that `wants` returns, and repeats until no query is left, for at most `rounds` rounds.
+    /// Answers the queries that `wants` returns, and repeats until it returns no new query. Nothing is asked twice. The
+    /// last call of `wants` sees every answer.
     ///
-    /// The last call of `wants` sees every answer. A closure that also computes a result can therefore keep the result
-    /// of that call.
-    pub async fn learn_within(
+    /// # Errors
+    ///
+    /// Returns the first query that the swarm did not answer. The other queries are answered all the same.
+    pub async fn learn(
         &self,
-        rounds: usize,
         world: &mut World,
         facts: &mut Facts,
         mut wants: impl FnMut(&World, &Facts) -> BTreeSet<FactQuery>,
     ) -> Result<(), DockerError> {
-        for round in 0..=rounds {
-            let open = wants(world, facts);
-            if open.is_empty() || round == rounds {
-                break;
+        let (mut asked, mut rounds, mut result) = (BTreeSet::new(), 0, Ok(()));
+        loop {
+            let round = next_round(&wants(world, facts) - &asked);
+            if round.is_empty() || rounds == ROUNDS {
+                return result;
             }
-            self.learn(&open, world, facts).await?;
-        }
-        Ok(())
-    }
-
-    /// Reads everything that the reports of these services need, except resource usage. The logs of crashed tasks come
-    /// first, because Docker soon removes those tasks.
-    pub async fn learn_reports(&self, services: &[ServiceId], world: &mut World, facts: &mut Facts) {
-        self.learn_causes(services, Attention::Wrong, world, facts).await;
-        self.learn_running_logs(services, world, LOGS_TIMEOUT).await;
-        self.learn_causes(services, Attention::Wrong, world, facts).await;
-    }
-
-    /// Reads what is needed to diagnose those services that are known to fail. Anything that cannot be read stays
-    /// unknown.
-    pub async fn learn_causes(
-        &self,
-        services: &[ServiceId],
-        attention: Attention,
-        world: &mut World,
-        facts: &mut Facts,
-    ) {
-        let wants =
-            |world: &World, facts: &Facts| service_report::queries(world, facts, &named(world, services), attention);
-        let _ = self.learn_rounds(world, facts, wants).await;
-    }
-
-    /// Reads the deploys, tasks and logs for a stack's activity chart. The chart marks any part that cannot be read as
-    /// unread.
-    pub async fn learn_chart(&self, stack: &GroupKey, world: &mut World) {
-        if let Ok(events) = self.logged_events(&world.engine.swarm).await {
-            world.apply(Observation::Events(events), self.docker.clock().now());
-        }
-        let mut facts = Facts::default();
-        let _ = self.learn(&chart::task_queries(world, stack, self.docker.clock().now()), world, &mut facts).await;
-        let logs = chart::log_query(world, stack, self.docker.clock().now());
-        let _ = self.learn(&[logs].into(), world, &mut facts).await;
-    }
-
-    /// Reads the recent logs of the running services among `services`. A second round reads any older logs that are
-    /// needed to tell when an error began. `limit` is the timeout for each round.
-    pub(crate) async fn learn_running_logs(&self, services: &[ServiceId], world: &mut World, limit: Duration) {
-        let current = running_logs::queries(world, &named(world, services));
-        self.learn_logs(current, world, limit).await;
-        let earlier = running_logs::queries(world, &named(world, services));
-        self.learn_logs(earlier, world, limit).await;
-    }
-
-    /// Answers the log queries in `wants`. A query that has not started within `limit` stays unanswered.
-    pub(crate) async fn learn_logs(&self, wants: BTreeSet<FactQuery>, world: &mut World, limit: Duration) {
-        let deadline = Instant::now() + limit;
-        let reads = futures_util::stream::iter(wants).map(|want| async move {
-            match want {
-                FactQuery::Logs(query) if Instant::now() < deadline => {
-                    self.observe_logs(&query, deadline).boxed().await
-                }
-                _ => Vec::new(),
-            }
-        });
-        let mut answers = reads.buffer_unordered(LOGS_AT_ONCE);
-        while let Some(all) = answers.next().await {
-            for seen in all {
-                world.apply(seen, self.docker.clock().now());
-            }
+            // The journal is walked back one record at a time, however long it is.
+            rounds += usize::from(!round.iter().any(|want| matches!(want, FactQuery::Record(_))));
+            result = result.and(self.answer_round(&round, world, facts).boxed().await);
+            asked.extend(round);
         }
     }
 
-    /// Answers the queries that are needed to check a pin document.
-    pub async fn learn_document(
-        &self,
-        group: &GroupKey,
-        doc: &PinDoc,
-        world: &mut World,
-        facts: &mut Facts,
-    ) -> Result<(), DockerError> {
-        self.learn_rounds(world, facts, |world, facts| check::queries(group, doc, world, facts)).await
+    /// Calls [`Self::learn`] for queries that are known in advance, and whose answers go into the world.
+    pub async fn read(&self, world: &mut World, wants: impl IntoIterator<Item = FactQuery>) -> Result<(), DockerError> {
+        let wants = BTreeSet::from_iter(wants);
+        self.learn(world, &mut Facts::default(), |_, _| wants.clone()).await
     }
 
-    /// Answers the queries that are needed to check the images that a group is running.
-    pub async fn learn_running(&self, group: &GroupKey, world: &World, facts: &mut Facts) {
-        self.learn_all(facts, |facts| check::running_image_checks::queries(group, world, facts)).await;
-    }
-
-    /// Answers queries about images and versions, and calls `wants` again until the answers lead to no further queries.
-    pub async fn learn_all(&self, facts: &mut Facts, wants: impl Fn(&Facts) -> BTreeSet<FactQuery>) {
+    /// Calls [`Self::learn`] for the queries that need no swarm, such as those about images. They cannot fail.
+    pub async fn look_up(&self, facts: &mut Facts, wants: impl Fn(&Facts) -> BTreeSet<FactQuery>) {
         let wants = |_: &World, facts: &Facts| wants(facts).into_iter().filter(|want| !want.is_for_cluster()).collect();
-        // Only queries to the swarm can fail, or change the world.
-        let _ = self.learn_rounds(&mut World::default(), facts, wants).await;
+        let _ = self.learn(&mut World::default(), facts, wants).await;
     }
 
     /// Lists the files of an image by downloading its layers. Calls `progress` during the download.
@@ -250,51 +170,48 @@ impl Cluster {
     }
 
     /// Answers one round of queries, and stores the answers in `world` and `facts`.
-    pub async fn learn(
-        &self,
-        wants: &BTreeSet<FactQuery>,
-        world: &mut World,
-        facts: &mut Facts,
-    ) -> Result<(), DockerError> {
-        let asked = wants.iter().filter(|want| want.is_for_cluster()).cloned();
-        let (records, others): (Vec<_>, Vec<_>) = asked.partition(|want| matches!(want, FactQuery::Record(_)));
-        let (tasks, others): (Vec<_>, Vec<_>) =
-            others.into_iter().partition(|want| matches!(want, FactQuery::Tasks(_)));
-        let swarm = &world.engine.swarm.clone();
-        let reads = futures_util::stream::iter(others).map(|want| async move { self.answer(&[want], swarm).await });
-        let mut take = |answer| match answer {
-            QueryAnswer::Observed(all) => {
-                for seen in all {
-                    world.apply(seen, self.docker.clock().now());
-                }
+    async fn answer_round(&self, round: &[FactQuery], world: &mut World, facts: &mut Facts) -> Result<(), DockerError> {
+        let (mut logs, mut records, mut tasks, mut others) = (Vec::new(), Vec::new(), Vec::new(), Vec::new());
+        let mut lookups = BTreeSet::new();
+        for want in round.iter().cloned() {
+            match want {
+                FactQuery::Logs(query) => logs.push(query),
+                FactQuery::Record(_) => records.push(want),
+                FactQuery::Tasks(_) => tasks.push(want),
+                _ if want.is_for_cluster() => others.push(want),
+                _ => drop(lookups.insert(want)),
             }
-            QueryAnswer::Learned(learned) => {
-                if let Some(seen) = Observation::of_fact(&learned) {
-                    world.apply(seen, self.docker.clock().now());
-                }
-                facts.take(learned);
-            }
-        };
-        for answer in reads.buffered(AT_ONCE).collect::<Vec<_>>().await {
-            take(answer?);
         }
-        // A journal record belongs to a ticket, so records are applied after the other answers, which include the
-        // tickets.
-        take(self.answer(&records, swarm).await?);
-        take(self.answer(&tasks, swarm).await?);
-        self.learn_facts(wants.iter().filter(|want| !want.is_for_cluster()).cloned().collect(), facts).await;
-        Ok(())
-    }
+        let (swarm, began) = (&world.engine.swarm.clone(), Instant::now());
+        let one = |want| async move { self.answer(&[want], swarm).await };
+        let mut answers: Vec<_> = stream::iter(others).map(one).buffered(AT_ONCE).collect().await;
+        // A journal record belongs to a ticket, so records come after the other answers, which include the tickets.
+        answers.push(self.answer(&records, swarm).await);
+        answers.push(self.answer(&tasks, swarm).await);
+        let logs = stream::iter(logs).map(|query| async move {
+            let deadline = began + query.timeout;
+            let is_due = Instant::now() < deadline;
+            Ok(QueryAnswer::Observed(if is_due { self.observe_logs(&query, deadline).await } else { Vec::new() }))
+        });
+        let lookups = stream::iter(facts.ask(&lookups, self.docker.clock().now())).map(one);
+        let slow = logs.buffer_unordered(LOGS_AT_ONCE).chain(lookups.buffer_unordered(AT_ONCE));
 
-    async fn learn_facts(&self, wants: BTreeSet<FactQuery>, facts: &mut Facts) {
-        let wants = facts.ask(&wants, self.docker.clock().now());
-        let asked = futures_util::stream::iter(wants).map(|want| async move { self.answer(&[want], "").await });
-        let answers: Vec<_> = asked.buffer_unordered(AT_ONCE).collect().await;
-        for answer in answers {
-            if let Ok(QueryAnswer::Learned(learned)) = answer {
-                facts.take(learned);
+        let mut answers = std::pin::pin!(stream::iter(answers).chain(slow));
+        let mut result = Ok(());
+        while let Some(answer) = answers.next().await {
+            let now = self.docker.clock().now();
+            match answer {
+                Ok(QueryAnswer::Observed(all)) => all.into_iter().for_each(|seen| drop(world.apply(seen, now))),
+                Ok(QueryAnswer::Learned(learned)) => {
+                    if let Some(seen) = Observation::of_fact(&learned) {
+                        world.apply(seen, now);
+                    }
+                    facts.take(learned);
+                }
+                Err(fault) => result = result.and(Err(fault)),
             }
         }
+        result
     }
 
     /// Answers one query, or a batch of queries of one kind. Only `Record` queries and `Tasks` queries can be batched.
@@ -366,7 +283,7 @@ impl Cluster {
                 QueryAnswer::Observed(vec![Observation::Postmortem(service.clone(), Box::new(found))])
             }
             FactQuery::Logs(query) => {
-                QueryAnswer::Observed(self.observe_logs(query, Instant::now() + SLOW_LOGS).boxed().await)
+                QueryAnswer::Observed(self.observe_logs(query, Instant::now() + query.timeout).boxed().await)
             }
             FactQuery::ChartLogs(query) => {
                 seen(Observation::ChartLogs(Box::new(self.read_chart_logs(query).boxed().await)))

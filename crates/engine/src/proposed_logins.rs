@@ -43,7 +43,7 @@ impl Cluster {
                 let is_open = !facts.image(&image.text).answered();
                 is_open.then(|| FactQuery::Image(image.text.clone())).into_iter().collect()
             };
-            self.learn_all(&mut facts, wants).await;
+            self.look_up(&mut facts, wants).await;
             if let Some(why) = facts.image(&image.text).failed().filter(|why| why.concerns_login()) {
                 return Err(Problem::new(why.sentence(&image.host, "such image"), why.hint(&image.host)));
             }

@@ -274,16 +274,16 @@ mod tests {
 
     #[test]
     fn every_action_has_one_kebab_case_name_and_short_words() {
-        let names: BTreeSet<_> = Action::names().collect();
+        let names: BTreeSet<_> = Action::NAMES.iter().copied().collect();
         assert_eq!(names.len(), Action::ALL.len());
         for action in Action::ALL {
             let name = action.name();
             assert!(name.chars().all(|c| c.is_ascii_lowercase() || c == '-'), "{name}");
             assert!((1..=16).contains(&action.label().len()), "{name}");
             assert!(action.help().ends_with('.'), "{name}");
-            assert_eq!(Action::from_name(name), Some(*action));
+            assert_eq!(name.parse::<Action>().ok(), Some(*action));
         }
-        assert_eq!(Action::from_name("none"), None, "that word unbinds");
+        assert_eq!("none".parse::<Action>().ok(), None, "that word unbinds");
     }
 
     #[test]

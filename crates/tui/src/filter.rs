@@ -272,10 +272,9 @@ pub(crate) fn state_is(state: HealthState, wanted: &str) -> bool {
     state.label().starts_with(wanted) || (state.is_trouble() && "trouble".starts_with(wanted))
 }
 
-/// True if `wanted` is a prefix of the badge's label, written with hyphens as in `tag-moved`. `tag-only` is an alias of
-/// `no-digest`.
+/// True if `wanted` is a prefix of the badge's label, written with hyphens as in `tag-moved`.
 pub(crate) fn badge_is(badge: Badge, wanted: &str) -> bool {
-    badge.label().replace(' ', "-").starts_with(wanted) || (badge == Badge::ByTag && "tag-only".starts_with(wanted))
+    badge.label().replace(' ', "-").starts_with(wanted)
 }
 
 pub(crate) fn label_is(service: &Service, wanted: &str) -> bool {
@@ -370,7 +369,7 @@ mod tests {
             ("web:1.31", true),
             ("no digest", true),
             ("state:no-digest", true),
-            ("state:tag-only", true),
+            ("state:no-digest", true),
             ("state:drift", true),
             ("state:tag-moved", false),
             // The contents of the service's image are unknown.

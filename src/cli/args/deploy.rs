@@ -1,4 +1,4 @@
-//! The arguments of `deploy`, `set` and `wait`.
+//! The arguments of `deploy` and `wait`.
 
 use std::path::PathBuf;
 
@@ -9,6 +9,7 @@ use pinnace_core::planner::GUESSES;
 use pinnace_engine::sites::{NamedSites, Site};
 
 use super::{AckArgs, CareArgs, PlanArgs, SharedApplyArgs, not_blank, parse_seconds};
+use crate::cli::args::PlanApplyArgs;
 use crate::cli::failure::{Failure, usage};
 
 #[derive(Clone, Debug, clap::Args)]
@@ -28,18 +29,10 @@ pub struct DeployArgs {
     /// Leave these services as they are
     #[arg(long, value_name = "SERVICE", value_delimiter = ',', value_parser = not_blank, hide_short_help = true)]
     pub skip: Vec<String>,
-    /// Fail if the deploy is still stuck after this time
-    ///
-    /// This limits neither a rollback nor a running job.
-    #[arg(long, value_name = "TIME", value_parser = parse_seconds)]
-    pub timeout: Option<u64>,
+    #[command(flatten)]
+    pub safeguards: Safeguards,
     #[command(flatten)]
     pub verify: VerifyArgs,
-    /// What to do if the new tasks keep logging errors that the old ones did not
-    ///
-    /// The default is `fail`, except that `deploy` rolls back a version that fails most requests, unless a job has run.
-    #[arg(long, value_enum, value_name = "WHAT", hide_short_help = true)]
-    pub on_errors: Option<OnErrors>,
     /// Remove the services that are not in the file
     ///
     /// They are removed once the rest works.
@@ -64,6 +57,21 @@ pub struct DeployArgs {
     pub quiet: Option<bool>,
     #[command(flatten)]
     pub how: ProposalArgs,
+}
+
+/// The options of `deploy`, `update` and `set` that decide when a rollout has failed.
+#[derive(Clone, Copy, Debug, clap::Args)]
+pub struct Safeguards {
+    /// Fail if the rollout is still stuck after this time
+    ///
+    /// This limits neither a rollback nor a running job.
+    #[arg(long, value_name = "TIME", value_parser = parse_seconds)]
+    pub timeout: Option<u64>,
+    /// What to do if the new tasks keep logging errors that the old ones did not
+    ///
+    /// The default is `fail`, except that a version that fails most requests is rolled back, unless a job has run.
+    #[arg(long, value_enum, value_name = "WHAT", hide_short_help = true)]
+    pub on_errors: Option<OnErrors>,
 }
 
 /// What to do if the logs have errors that are blamed on the deploy.
@@ -119,46 +127,6 @@ impl std::fmt::Debug for VerifyArgs {
     }
 }
 
-#[derive(Clone, Debug, clap::Args)]
-#[command(override_usage = "pinnace set [OPTIONS] <SERVICE>")]
-#[command(group(ArgGroup::new("edit").required(true).multiple(true)))]
-pub struct SetArgs {
-    /// A service; also STACK/SERVICE
-    pub service: String,
-    /// Collects extra arguments, so that they can be rejected without being printed. They may be secret values.
-    #[arg(hide = true)]
-    pub stray: Vec<String>,
-    /// Add or change an environment variable
-    ///
-    /// A NAME alone takes its value from your shell. Can be repeated.
-    #[arg(long, group = "edit", value_name = "NAME=VALUE")]
-    pub env_add: Vec<String>,
-    /// Remove an environment variable; can be repeated
-    #[arg(long, group = "edit", value_name = "NAME", value_parser = not_blank)]
-    pub env_rm: Vec<String>,
-    /// Memory limit, such as `512M`; 0 removes the limit
-    #[arg(long, group = "edit", value_name = "SIZE", value_parser = Hotfix::memory)]
-    pub limit_memory: Option<Hotfix>,
-    /// CPU limit, such as `0.5`; 0 removes the limit
-    #[arg(long, group = "edit", value_name = "CPUS", value_parser = Hotfix::cpu)]
-    pub limit_cpu: Option<Hotfix>,
-    /// Add a placement constraint; can be repeated
-    ///
-    /// For example, `node.hostname==worker-1`. It replaces another `==` constraint on the same key.
-    #[arg(long, group = "edit", value_name = "CONSTRAINT", value_parser = Hotfix::constraint)]
-    pub constraint_add: Vec<String>,
-    /// Remove a placement constraint; can be repeated
-    #[arg(long, group = "edit", value_name = "CONSTRAINT", value_parser = Hotfix::constraint)]
-    pub constraint_rm: Vec<String>,
-    /// Replace the service's registry credentials with yours
-    ///
-    /// Tasks that are up to date keep running.
-    #[arg(long, group = "edit", alias = "with-registry-auth")]
-    pub send_credentials: bool,
-    #[command(flatten)]
-    pub how: ProposalArgs,
-}
-
 /// The options for planning and applying a proposal.
 #[derive(Clone, Debug, clap::Args)]
 pub struct ProposalArgs {
@@ -187,6 +155,12 @@ impl ProposalArgs {
     }
 }
 
+impl From<PlanApplyArgs> for ProposalArgs {
+    fn from(PlanApplyArgs { dry_run, plan, apply, json, .. }: PlanApplyArgs) -> Self {
+        Self { dry_run, exit_code: false, allow: plan.allow, care: plan.care, apply, json }
+    }
+}
+
 #[derive(Clone, Debug, clap::Args)]
 pub struct WaitArgs {
     /// A service, a stack or a database; also STACK/SERVICE
@@ -201,7 +175,7 @@ pub struct WaitArgs {
     pub verify: VerifyArgs,
     /// What to do if the new tasks keep logging errors that the old ones did not
     ///
-    /// The default is `fail`, except that `deploy` rolls back a version that fails most requests, unless a job has run.
+    /// The default is `fail`.
     #[arg(long, value_enum, value_name = "WHAT", hide_short_help = true)]
     pub on_errors: Option<OnErrors>,
     /// Roll back if the deploy fails or times out

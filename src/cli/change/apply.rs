@@ -1,4 +1,4 @@
-//! `pinnace apply`, `update`, `rollback` and `restart`: plan a change and apply it.
+//! `pinnace apply`, `rollback` and `restart`: plan a change and apply it.
 
 use std::path::Path;
 
@@ -61,14 +61,6 @@ pub async fn apply(
         super::plan::of_pins(&session, &mut world, group, pin_args, ways).await?
     };
     show_or_apply(&session, drawn, how, dry_run, None, json).await
-}
-
-/// Pins a service or a database to an image, as `apply TARGET --pin IMAGE` does.
-pub async fn update(cli: &CliContext, target: &str, image: String, how: &PlanApplyArgs) -> Result<Exit, Failure> {
-    let session = Session::open(cli)?;
-    let mut world = session.world().await?;
-    let drawn = super::plan::of_pins(&session, &mut world, target, &PinArgs::of_image(image), &how.plan).await?;
-    show_or_apply(&session, drawn, &how.apply, how.dry_run, how.out.as_deref(), how.json).await
 }
 
 /// Resolves `target`, plans the goal that `goal` builds, and applies the plan. With `--dry-run` or `--out`, the plan is

@@ -33,7 +33,10 @@ pub async fn run(
     let (group, scope) = selector::target(&world, group)?;
     let mut edited = pin_edit::edited(&session, &mut world, (&group, &scope), edit).await?;
     let mut facts = session.facts();
-    session.cluster.learn_document(&group, &pins::read(&edited.text), &mut world, &mut facts).await?;
+    session
+        .cluster
+        .learn(&mut world, &mut facts, |world, facts| check::queries(&group, &pins::read(&edited.text), world, facts))
+        .await?;
     edited.text = pinning::with_whole_commits(&group, edited.text, &world, &facts);
     let pins = pins::read(&edited.text).pins;
     let what = if pins.is_empty() { "running images".to_owned() } else { counted(pins.len(), "pin") };
@@ -98,8 +101,8 @@ pub(super) async fn findings(
     let before = session.pins_in_force(world, group).await?;
     let EditedPinDoc { text, remarks, set } = edited;
     let doc = pins::read(&text);
-    session.cluster.learn_document(group, &doc, world, facts).await?;
-    session.cluster.learn_running(group, world, facts).await;
+    session.cluster.learn(world, facts, |world, facts| check::queries(group, &doc, world, facts)).await?;
+    session.cluster.look_up(facts, |facts| check::running_image_checks::queries(group, world, facts)).await;
     let placed = check::document(group, &doc, world, facts);
     let mut findings: Vec<Finding> = placed.into_iter().map(|placed| placed.finding).collect();
     findings.extend(remarks);
@@ -108,7 +111,7 @@ pub(super) async fn findings(
     findings.extend(world.members(group).flat_map(|service| label_findings(service, Severity::Warning, |_| true)));
     let volumes =
         |facts: &Facts| world.members(group).flat_map(|service| data_queries(world, facts, service)).collect();
-    session.cluster.learn_all(facts, volumes).await;
+    session.cluster.look_up(facts, volumes).await;
     findings.extend(world.members(group).flat_map(|service| data_at_stake(world, facts, service)));
     if text != before {
         // An edit is also planned, for the findings about the services that it would change.

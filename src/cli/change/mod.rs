@@ -8,7 +8,7 @@
 //! and `pinnace_core::report::outcome` does so for an outcome. The files here only lay out that content.
 //!
 //! `pin_edit.rs`, `update.rs`, `paused_update.rs` and `trust_coverage.rs` are helpers. Each of the other modules
-//! implements the command that it is named after. `deploy/` also implements `set` and `rollback --release`, and
+//! implements the command that it is named after. `service.rs` has `update` and `set`, `deploy/` also `rollback --release`, and
 //! `stack_file.rs` implements `pins --write` and `check --stack-file`.
 
 pub(super) mod apply;
@@ -26,6 +26,7 @@ pub(super) mod refresh;
 mod result;
 pub(super) mod resume;
 pub(super) mod scale;
+pub(super) mod service;
 pub(super) mod stack_file;
 mod trust_coverage;
 mod update;

@@ -4,9 +4,10 @@
 use std::path::Path;
 use std::time::Duration;
 
-use pinnace_core::admission::{Consent, Freshness, Request, plan_needs};
+use pinnace_core::admission::{Consent, Freshness, Need, Request, plan_needs};
+use pinnace_core::change::ChangeState;
 use pinnace_core::finding::Severity;
-use pinnace_core::plan::{CredentialPolicy, Goal, PlanOptions, SavedPlan, UpdateOrderOption, Via};
+use pinnace_core::plan::{CredentialPolicy, Goal, Plan, PlanOptions, SavedPlan, UpdateOrderOption, Via};
 use pinnace_core::planner::{PlanDraft, moved};
 use pinnace_core::swarm::GroupKey;
 use pinnace_core::swarm::id::ServiceId;
@@ -17,12 +18,11 @@ use pinnace_engine::private_files::replace;
 use pinnace_engine::text_files::{InputFileKind, is_standard_stream, name_of, read_text};
 
 use super::plan_text;
-use crate::cli::args::{PlanArgs, ViaArg};
+use crate::cli::args::{PlanArgs, SharedApplyArgs, ViaArg};
+use crate::cli::connect::cluster_guard::consent;
 use crate::cli::connect::session::Session;
 use crate::cli::{Exit, Failure, usage};
 use crate::out::Stream;
-use pinnace_core::change::ChangeState;
-use pinnace_core::plan::Plan;
 
 /// The number of recent changes whose plans are compared with a new plan, so that a routine plan can omit the notes
 /// that they already showed.
@@ -91,6 +91,11 @@ impl PlanWithInput {
 
     pub fn request(&self) -> Request<'_> {
         Request::Apply { draft: &self.draft, freshness: &self.freshness }
+    }
+
+    /// True if these options do not acknowledge all that the plan needs.
+    pub fn needs_decision(&self, how: &SharedApplyArgs) -> bool {
+        plan_needs(&self.draft, &consent(how)).iter().any(|need| *need != Need::NothingToDo)
     }
 
     /// Prints the plan, and saves it to the file `out` if one is given. Returns exit code 1 if a finding is an error.

@@ -78,9 +78,9 @@ impl<'a> ChangeResult<'a> {
             judged.effects.values_mut().filter(|effect| !effect.crashes()).for_each(|effect| effect.harm = None);
         }
         let mut outcome = EndedChange { plan, progress: &judged, state, edited: &BTreeSet::new() }.outcome(naming);
-        // Only `deploy` has `--on-errors`, and the option does not cover crashes.
+        // `--on-errors` does not cover crashes.
         if let Some((_, effect)) =
-            judged.broken_service().filter(|(_, effect)| plan.deploys_file() && !effect.crashes())
+            judged.broken_service().filter(|(_, effect)| session.has_safeguards && !effect.crashes())
         {
             if let Some(job) = judged.started_job(plan).filter(|_| effect.is_outage() && session.on_errors.is_none()) {
                 let name = naming.choose(&plan.group, &job.member, &job.name);
@@ -136,7 +136,7 @@ impl<'a> ChangeResult<'a> {
 async fn read_running(session: &Session, plan: &Plan, progress: &Progress, naming: Naming) -> Option<String> {
     let mut world = session.cluster.world().await.ok()?;
     let jobs = plan.steps.iter().filter(|step| step.is_job()).filter_map(|step| world.service_named(&step.name));
-    let histories = jobs.map(|job| FactQuery::Tasks(job.id.clone())).collect();
-    session.cluster.learn(&histories, &mut world, &mut Facts::default()).await.ok()?;
+    let histories: Vec<_> = jobs.map(|job| FactQuery::Tasks(job.id.clone())).collect();
+    session.cluster.read(&mut world, histories).await.ok()?;
     running(&world, plan, progress, naming)
 }

@@ -56,10 +56,7 @@ pub async fn run(
         && let Some(service) = paused_update::find(&world, change)?
     {
         // Whether the new tasks have stayed up is known only from their history.
-        session
-            .cluster
-            .learn(&[FactQuery::Tasks(service.id.clone())].into(), &mut world, &mut Facts::default())
-            .await?;
+        session.cluster.read(&mut world, [FactQuery::Tasks(service.id.clone())]).await?;
         // A paused update is no change of pinnace, so `--roll-back` and `--keep` do not apply. The offer has the rollback's command.
         if order == Some(OperatorCommand::Continue) {
             return Box::pin(paused_update::finish(&session, &mut world, &service, how, json)).await;
@@ -93,13 +90,10 @@ pub async fn run(
     if ticket.is_foreign() {
         return Err(StartRefusal::Newer { change: ticket.name() }.into());
     }
-    session
-        .cluster
-        .learn(&[FactQuery::Record(ticket.change.clone())].into(), &mut world, &mut Facts::default())
-        .await?;
+    session.cluster.read(&mut world, [FactQuery::Record(ticket.change.clone())]).await?;
     let record =
         world.histories().find_map(|history| history.find(&ticket.change)).and_then(|entry| entry.record.clone());
-    let Some(mut record) = record else {
+    let Some(record) = record else {
         return Err(apply::not_taken_over(&ticket.name(), TakeoverRefusal::NoRecord));
     };
     if ticket.resumable_policy(&record).is_none() {
@@ -108,13 +102,11 @@ pub async fn run(
         }
         return Err(StartRefusal::Newer { change: ticket.name() }.into());
     }
-    // `--json` must show the plan as `apply` printed it, even if the change's policy needed a newer stored format.
-    record.plan.use_oldest_format();
     let Some(order) = order else {
         let group = record.plan.group.clone();
         let missing = world.history(&group).newest_first().filter(|entry| entry.record.is_none()).take(EARLIER);
-        let missing = missing.map(|entry| FactQuery::Record(entry.ticket.change.clone())).collect();
-        session.cluster.learn(&missing, &mut world, &mut Facts::default()).await?;
+        let missing: Vec<_> = missing.map(|entry| FactQuery::Record(entry.ticket.change.clone())).collect();
+        session.cluster.read(&mut world, missing).await?;
         offer(&session, &entry, &record, &world, json).await;
         return Ok(Exit::Choice);
     };

@@ -84,7 +84,7 @@ pub async fn write(cli: &CliContext, name: &str, file: &Path, json: bool) -> Res
         return Err(Failure::new(Exit::Choice, message, hint));
     }
     returned::read(&session, &mut world, Some(&group)).await?;
-    session.cluster.learn_document(&group, &doc, &mut world, &mut facts).await?;
+    session.cluster.learn(&mut world, &mut facts, |world, facts| check::queries(&group, &doc, world, facts)).await?;
     let images = export::lasting_images((&group, &scope), &doc, &world, &facts).into_iter();
     let images: BTreeMap<String, String> = images.map(|(service, image)| (member_of(service), image)).collect();
     let bytes = read_file(file, InputFileKind::StackFile).map_err(|why| unusable(file, why))?;
@@ -190,8 +190,8 @@ pub async fn check(
     let (in_force, mut facts) = (session.pins_in_force(&mut world, &group).await?, session.facts());
     let mut past = RolledBack::queries(&world, &group);
     past.extend(world.members(&group).filter_map(|service| RolledBack::task_query(&world, service)));
-    session.cluster.learn(&past, &mut world, &mut facts).await?;
-    session.cluster.learn_all(&mut facts, |facts| check::stack_file::queries(&images, facts)).await;
+    session.cluster.read(&mut world, past).await?;
+    session.cluster.look_up(&mut facts, |facts| check::stack_file::queries(&images, facts)).await;
     let mut found = Vec::from_iter(similar_stack(&group, &images, &world));
     // Docker uses `latest` for an image without a tag.
     let texts: Vec<String> = images.iter().map(|file| file.image.with_tag()).collect();

@@ -119,6 +119,7 @@ mod tests {
         Session {
             deadline: None,
             on_errors: None,
+            has_safeguards: false,
             is_verbose: false,
             name: "here".to_owned(),
             guard: WriteProtection::ReadOnly,

@@ -24,7 +24,7 @@ use super::clusters::{
     self, ClusterChoice, ClusterEndpoint, ClusterReach, TestContext, guard_of, matching_cluster_settings,
 };
 use super::config_files::{Configuration, config_file, named_settings, settings};
-use crate::cli::args::{CommonArgs, JournalStoreArg, OnErrors};
+use crate::cli::args::{CommonArgs, JournalStoreArg, OnErrors, Safeguards};
 use crate::cli::{Failure, usage};
 use crate::out::Printer;
 
@@ -84,6 +84,8 @@ pub struct Session {
     /// The time on the boot clock at which `--timeout` expires. `None` without a timeout.
     pub deadline: Option<std::time::Duration>,
     pub on_errors: Option<OnErrors>,
+    /// True if the command has the options `--timeout` and `--on-errors`.
+    pub has_safeguards: bool,
     /// True if this session runs a rollback on behalf of `pinnace wait`, which prints the final verdict itself.
     pub is_nested: bool,
     pub cluster: Cluster,
@@ -96,6 +98,14 @@ pub struct Session {
 impl Session {
     pub fn detail(&self) -> Detail {
         if self.is_verbose { Detail::Full } else { Detail::Brief }
+    }
+
+    /// Starts the time of `--timeout`, and remembers `--on-errors`.
+    pub fn apply_safeguards(&mut self, Safeguards { timeout, on_errors }: Safeguards) {
+        let now = self.cluster.docker.clock().boottime();
+        self.deadline = timeout.map(|seconds| now.saturating_add(std::time::Duration::from_secs(seconds)));
+        self.on_errors = on_errors;
+        self.has_safeguards = true;
     }
 
     /// Returns the guard for the session's own address. The same swarm may have a stricter guard under another address.
@@ -140,20 +150,7 @@ impl Session {
                 };
                 let read_only = cli.common.read_only || config.settings.read_only || cluster.docker.is_read_only();
                 let guard = guard_of(&config.settings, &choice.name, &[], read_only);
-                let (out, is_verbose) = (cli.out.clone(), cli.common.verbose);
-                Self {
-                    name: choice.name,
-                    guard,
-                    out,
-                    is_verbose,
-                    deadline: None,
-                    on_errors: None,
-                    is_nested: false,
-                    cluster,
-                    state: Some(state),
-                    versions,
-                    config,
-                }
+                Self { state: Some(state), versions, ..Self::new(choice.name, guard, cluster, cli, config) }
             }
         };
         if session.cluster.journal.is_local() {
@@ -208,19 +205,24 @@ impl Session {
         let cluster = Cluster::new(docker, credentials).with_versions(versions.clone()).with_state(state.clone());
         let cluster = cluster.with_control_plane(config.settings.control_plane(&name));
         let cluster = if on_disk(common, &config) { cluster.with_local_journal() } else { cluster };
-        Ok(Self {
+        Ok(Self { out, state, versions, ..Self::new(name, guard, cluster, cli, config) })
+    }
+
+    fn new(name: String, guard: WriteProtection, cluster: Cluster, cli: &CliContext, config: Configuration) -> Self {
+        Self {
             name,
             guard,
-            out,
+            out: cli.out.clone(),
             is_verbose: cli.common.verbose,
             deadline: None,
             on_errors: None,
+            has_safeguards: false,
             is_nested: false,
             cluster,
-            state,
-            versions,
+            state: None,
+            versions: VersionManifestLoader::default(),
             config,
-        })
+        }
     }
 
     /// Reads the current state of the whole swarm once.
@@ -258,7 +260,7 @@ impl Session {
     /// If the journal still cannot be read. Unknown changes and pins must not be treated as absent.
     pub async fn need_journal(&self, world: &mut World) -> Result<(), Failure> {
         if !world.knows_journal() {
-            self.cluster.learn(&[FactQuery::Journal].into(), world, &mut Facts::default()).await?;
+            self.cluster.read(world, [FactQuery::Journal]).await?;
         }
         Ok(())
     }
@@ -268,7 +270,7 @@ impl Session {
         self.need_journal(world).await?;
         let want = world.pins(group).err().map(|change| FactQuery::Record(change.to_owned()));
         if let Some(want) = want {
-            self.cluster.learn(&[want].into(), world, &mut Facts::default()).await?;
+            self.cluster.read(world, [want]).await?;
         }
         Ok(world.pins(group).ok().flatten().unwrap_or_default().to_owned())
     }

@@ -87,14 +87,9 @@ async fn search_cluster(cli: &CliContext, choice: ClusterChoice, subject: &Searc
             Err(error) => gap = Some(error.to_string()),
         }
         let wants = |world: &World, facts: &Facts| search(subject, world, facts, clock.now()).wants;
-        if gap.is_none() {
-            gap = cluster.learn_rounds(&mut world, &mut facts, wants).await.err().map(|fault| fault.why());
-        }
         // Continue after an error: the current image of a service is known even without its history.
-        if gap.is_some() {
-            let of_registries =
-                |facts: &Facts| wants(&world, facts).into_iter().filter(|want| !want.is_for_cluster()).collect();
-            cluster.learn_all(&mut facts, of_registries).await;
+        if let Err(fault) = cluster.learn(&mut world, &mut facts, wants).await {
+            gap.get_or_insert_with(|| fault.why());
         }
         Ok(search(subject, &world, &facts, clock.now()))
     })

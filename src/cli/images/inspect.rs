@@ -54,7 +54,7 @@ pub async fn run(cli: &CliContext, asked: &InspectArgs) -> Result<Exit, Failure>
     let configured = Facts::default().with_bases(&session.config.settings.bases);
     let base = configured.base_of(&image);
     let start = InspectionInput { image: &image, facts: &nothing, platform, base, contract, files: &unread };
-    cluster.learn_all(&mut facts, |facts| InspectionInput { facts, ..start }.queries()).await;
+    cluster.look_up(&mut facts, |facts| InspectionInput { facts, ..start }.queries()).await;
     let view = InspectionInput { facts: &facts, ..start };
     let mut to_read = view.unread();
     if asked.files

@@ -58,7 +58,10 @@ pub(super) async fn list(
     only: Option<(&GroupKey, &Scope)>,
     at_any_cost: bool,
 ) -> Result<KeepList, Failure> {
-    session.cluster.learn(&needed_image_queries(world, &services(world, only)), world, &mut Facts::default()).await?;
+    session
+        .cluster
+        .learn(world, &mut Facts::default(), |world, _| needed_image_queries(world, &services(world, only)))
+        .await?;
     let mut gaps: Vec<String> = world.unreadable().collect();
     let released = Box::pin(released(session, world, only, &mut gaps)).await?;
     let mut images = needed_images(world, &services(world, only), &released);
@@ -118,7 +121,7 @@ async fn add_parts(session: &Session, all: &mut BTreeMap<String, NeededImage>, a
             });
             open.map(|image| FactQuery::Image(image.text.clone())).collect()
         };
-        session.cluster.learn_all(&mut facts, open).await;
+        session.cluster.look_up(&mut facts, open).await;
     }
     let mut gaps = BTreeSet::new();
     for image in &images {

@@ -46,12 +46,12 @@ pub async fn survey(
     session.need_journal(world).await?;
     let mut facts = session.facts();
     let groups: BTreeSet<GroupKey> = services(world, only).into_iter().map(GroupKey::of).collect();
-    let records = groups.iter().flat_map(|group| RolledBack::queries(world, group)).collect();
-    session.cluster.learn(&records, world, &mut facts).await?;
+    let records: Vec<_> = groups.iter().flat_map(|group| RolledBack::queries(world, group)).collect();
+    session.cluster.read(world, records).await?;
     let (all, survey) = (services(world, only), Mutex::new(UpdateFinder::reaching(reach)));
     session
         .cluster
-        .learn_all(&mut facts, |facts| all.iter().flat_map(|service| updates::queries(service, world, facts)).collect())
+        .look_up(&mut facts, |facts| all.iter().flat_map(|service| updates::queries(service, world, facts)).collect())
         .await;
     let mut tasks = BTreeSet::new();
     for service in all {
@@ -60,7 +60,7 @@ pub async fn survey(
             tasks.extend(RolledBack::task_query(world, service));
         }
     }
-    session.cluster.learn(&tasks, world, &mut facts).await?;
+    session.cluster.read(world, tasks).await?;
     let all = services(world, only);
     let rows = |facts: &Facts| {
         all.iter()
@@ -74,7 +74,7 @@ pub async fn survey(
         };
         rows(facts).iter().flat_map(of_row).collect()
     };
-    session.cluster.learn_all(&mut facts, details).await;
+    session.cluster.look_up(&mut facts, details).await;
     Ok(rows(&facts))
 }
 

@@ -105,7 +105,7 @@ pub async fn run(cli: &CliContext, asked: &PruneArgs) -> Result<Exit, Failure> {
 
 async fn rule(session: &Session, world: &mut World) -> Result<PruneRule, Failure> {
     session.need_journal(world).await?;
-    session.cluster.learn(&PruneRule::queries(world), world, &mut Facts::default()).await?;
+    session.cluster.learn(world, &mut Facts::default(), |world, _| PruneRule::queries(world)).await?;
     let kept = Box::pin(keep::list(session, world, None, true)).await?;
     if !kept.gaps.is_empty() {
         return Err(Failure::new(
@@ -165,7 +165,7 @@ async fn is_from_registry(session: &Session, image: &NodeImage) -> bool {
     let Some(name) = image.names.iter().find(|name| name.contains('@')) else { return false };
     let mut facts = session.facts();
     let query = |facts: &Facts| (!facts.head(name).answered()).then(|| FactQuery::Digest(name.clone()));
-    session.cluster.learn_all(&mut facts, |facts| query(facts).into_iter().collect()).await;
+    session.cluster.look_up(&mut facts, |facts| query(facts).into_iter().collect()).await;
     facts.head(name).known().is_some()
 }
 

@@ -27,10 +27,11 @@ pub async fn whole_reference(
     if !may_be_short(text) {
         return Ok(text.to_owned());
     }
-    let (mut facts, now) = (Facts::default(), session.cluster.docker.clock().now());
+    let (facts, now) = (Facts::default(), session.cluster.docker.clock().now());
     let services = world.members(group).filter(|service| covers(key, group, service));
     let unread = services.flat_map(|service| queries(world, group, service, &facts));
-    session.cluster.learn(&unread.filter(FactQuery::is_for_cluster).collect(), world, &mut facts).await?;
+    let unread: Vec<_> = unread.filter(FactQuery::is_for_cluster).collect();
+    session.cluster.read(world, unread).await?;
     complete(session, Some(world), images_of(world, &facts, group, key, now), text).await
 }
 
@@ -49,7 +50,7 @@ pub async fn complete(
     let complete = |facts: &Facts| short_forms::complete(world, facts, known.clone(), text, word);
     let wants = |facts: &Facts| if let Completed::Needs(wants) = complete(facts) { wants } else { BTreeSet::new() };
     let mut facts = Facts::default();
-    session.cluster.learn_all(&mut facts, wants).await;
+    session.cluster.look_up(&mut facts, wants).await;
     match complete(&facts) {
         Completed::Is(image) => Ok(image),
         Completed::Needs(_) => Ok(text.to_owned()),

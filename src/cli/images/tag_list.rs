@@ -23,7 +23,7 @@ pub(super) async fn run(session: &Session, image: &ImageRef, asked: &InspectArgs
         let is_open = !facts.tags(image.repository()).answered();
         is_open.then(|| FactQuery::Tags(image.repository().to_owned())).into_iter().collect()
     };
-    cluster.learn_all(&mut facts, list).await;
+    cluster.look_up(&mut facts, list).await;
     if let Fact::Failed { why, .. } = facts.tags(image.repository()) {
         let message = format!("cannot list the tags: {}", why.sentence(&image.host, "such repository"));
         return Err(trouble(message, why.hint(&image.host)));
@@ -32,20 +32,20 @@ pub(super) async fn run(session: &Session, image: &ImageRef, asked: &InspectArgs
     let first: Vec<String> =
         tags_of(image, &facts).into_iter().take(FEW_PULLS).map(|candidate| candidate.tag).collect();
     cluster
-        .learn_all(&mut facts, |facts| {
+        .look_up(&mut facts, |facts| {
             queries(image, tags_of(image, facts).into_iter().filter(|candidate| first.contains(&candidate.tag)), facts)
         })
         .await;
     let is_spared = facts.counts_pulls(&image.text) && !asked.details;
     if !is_spared {
         cluster
-            .learn_all(&mut facts, |facts| queries(image, tags_of(image, facts).into_iter().take(LOOKED_UP), facts))
+            .look_up(&mut facts, |facts| queries(image, tags_of(image, facts).into_iter().take(LOOKED_UP), facts))
             .await;
     }
     let commits =
         facts.tags(image.repository()).known().map_or_default(|tags| CommitTags::of(image, &tags.names, &facts));
     let reach = if asked.details { DateReach::All } else { DateReach::Usual };
-    cluster.learn_all(&mut facts, |facts| commits.queries(reach, facts)).await;
+    cluster.look_up(&mut facts, |facts| commits.queries(reach, facts)).await;
     let (all, now) = (tags_of(image, &facts), cluster.docker.clock().now());
     let is_cut = facts.tags(image.repository()).known().is_some_and(|tags| tags.cut);
     if asked.json {

@@ -28,7 +28,7 @@ pub async fn read(
         queries.extend(open.iter().cloned());
         open.into_iter().map(FactQuery::Database).collect()
     };
-    session.cluster.learn_within(usize::MAX, world, &mut facts, wants).await?;
+    session.cluster.learn(world, &mut facts, wants).await?;
     let mut gaps = Vec::new();
     for query in &queries {
         let why = match world.database_report(query) {

@@ -1,17 +1,17 @@
 //! Reads and prints diagnoses, for `why`, `status`, `report` and a failed change.
 
-use pinnace_core::diagnosis::service_report::Attention;
+use pinnace_core::diagnosis::service_report::{Attention, survey_queries};
 use pinnace_core::diagnosis::{Diagnosis, NextStep, ServiceReport};
 use pinnace_core::history::DockerRollback;
 use pinnace_core::image::registry::Facts;
+use pinnace_core::report::chart;
 use pinnace_core::report::incidents::Incident;
 use pinnace_core::report::summary::{Condition, Status, old_version};
 use pinnace_core::swarm::id::ServiceId;
 use pinnace_core::swarm::{GroupKey, Service};
-use pinnace_core::world::World;
+use pinnace_core::world::{Observation, World};
 
 use crate::cli::connect::session::Session;
-
 use crate::out::{Document, Tone};
 
 /// The indentation of the lines under a service's name.
@@ -20,7 +20,7 @@ pub const INDENT: usize = 2;
 /// Reads the logs and other facts that are needed to build a `ServiceReport` for each of these services.
 pub async fn read(session: &Session, world: &mut World, ids: &[ServiceId]) -> Facts {
     let mut facts = Facts::default();
-    session.cluster.learn_reports(ids, world, &mut facts).await;
+    let _ = session.cluster.learn(world, &mut facts, |world, facts| survey_queries(world, facts, ids)).await;
     facts
 }
 
@@ -31,8 +31,7 @@ pub async fn after_failure(session: &Session, ids: &[ServiceId]) -> Vec<(String,
         return Vec::new();
     }
     let Ok(mut world) = session.cluster.world().await else { return Vec::new() };
-    let mut facts = Facts::default();
-    session.cluster.learn_causes(ids, Attention::All, &mut world, &mut facts).await;
+    let facts = session.cluster.diagnose(&mut world, ids, Attention::All).await;
     let services = ids.iter().filter_map(|id| world.services.get(id));
     let reports = services.map(|service| ServiceReport::of(&world, &facts, service));
     let diagnosed = reports.filter(|report| report.diagnosis.is_some());
@@ -92,4 +91,12 @@ pub fn tone(condition: Condition) -> Tone {
         Condition::Ok => Tone::Good,
         Condition::Finished | Condition::Stopped => Tone::Quiet,
     }
+}
+
+pub async fn read_chart(session: &Session, world: &mut World, stack: &GroupKey) {
+    let (cluster, now) = (&session.cluster, session.cluster.docker.clock().now());
+    if let Ok(events) = cluster.logged_events(&world.engine.swarm).await {
+        world.apply(Observation::Events(events), now);
+    }
+    let _ = cluster.learn(world, &mut Facts::default(), |world, _| chart::queries(world, stack, now)).await;
 }

@@ -27,6 +27,6 @@ pub async fn read(
         wants.retain(|want| asked.insert(want.clone()));
         wants
     };
-    session.cluster.learn_within(usize::MAX, world, &mut Facts::default(), wants).await?;
+    session.cluster.learn(world, &mut Facts::default(), wants).await?;
     Ok(drifted)
 }

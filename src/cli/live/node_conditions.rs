@@ -12,8 +12,6 @@ use pinnace_engine::docker::TaskFilter;
 
 use crate::cli::connect::session::Session;
 
-/// The maximum number of journal records that are read to find out who drained a node.
-const RECORDS: usize = 20;
 /// The maximum number of nodes whose task history is read. The history shows whether a node has been active again since
 /// its recorded drain or pause.
 const NODES: usize = 20;
@@ -32,7 +30,7 @@ pub async fn read(session: &Session, world: &mut World) -> BTreeMap<NodeId, Vec<
         Err(error) => session.out.warn(&error.to_string(), ""),
     }
     // If a record cannot be read, the origin stays unknown. The command does not fail.
-    let _ = cluster.learn_within(RECORDS, world, &mut Facts::default(), |world, _| condition_queries(world)).await;
+    let _ = cluster.learn(world, &mut Facts::default(), |world, _| condition_queries(world)).await;
     let mut found = BTreeMap::new();
     for (at, id) in idle.into_iter().enumerate() {
         if at < NODES {
@@ -48,7 +46,7 @@ pub async fn read(session: &Session, world: &mut World) -> BTreeMap<NodeId, Vec<
 pub async fn read_tasks(session: &Session, world: &mut World, id: &NodeId) {
     read_stored_tasks(session, world, id).await;
     // Anything that cannot be read stays unknown. The command does not fail.
-    let _ = session.cluster.learn(&node_report_queries(world, id), world, &mut Facts::default()).await;
+    let _ = session.cluster.learn(world, &mut Facts::default(), |world, _| node_report_queries(world, id)).await;
 }
 
 /// Reads a node's task history into `world`, which holds that history for only one node at a time.

@@ -11,10 +11,6 @@ use pinnace_core::world::World;
 use crate::cli::Failure;
 use crate::cli::connect::session::Session;
 
-/// The number of rounds in which the journal is read. The first round finds the rollbacks, and the second finds later
-/// changes in which the operator accepted a rolled-back version.
-const ROUNDS: usize = 2;
-
 /// Returns the services that again have an image or a setting that was rolled back earlier. `only` limits the search to
 /// one group.
 ///
@@ -36,6 +32,6 @@ pub async fn read(
         }
         wants
     };
-    session.cluster.learn_within(ROUNDS, world, &mut Facts::default(), wants).await?;
+    session.cluster.learn(world, &mut Facts::default(), wants).await?;
     Ok(services)
 }

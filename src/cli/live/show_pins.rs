@@ -1,10 +1,12 @@
 //! `pinnace pins`: shows the current pins, and the effective image of each service.
 
 use pinnace_core::history::RolledBack;
+use pinnace_core::image::registry::Facts;
 use pinnace_core::pinning::export::{FixFormat, PermanentFix};
 use pinnace_core::pinning::{self, export};
 use pinnace_core::pins;
 use pinnace_core::plan::Scope;
+use pinnace_core::planner::check;
 use pinnace_core::reference::without_digest;
 use pinnace_core::swarm::databases::{DatabaseQuery, Effort, Respondent};
 use pinnace_core::swarm::{GroupKey, Naming, Service, member_of};
@@ -130,8 +132,8 @@ pub async fn permanent(cli: &CliContext, group: &str, json: bool) -> Result<Exit
     let doc = pins::read(&session.pins_in_force(&mut world, &group).await?);
     let mut facts = session.facts();
     // Read the group's change records, because any change may be a hotfix.
-    session.cluster.learn(&RolledBack::queries(&world, &group), &mut world, &mut facts).await?;
-    session.cluster.learn_document(&group, &doc, &mut world, &mut facts).await?;
+    session.cluster.learn(&mut world, &mut Facts::default(), |world, _| RolledBack::queries(world, &group)).await?;
+    session.cluster.learn(&mut world, &mut facts, |world, facts| check::queries(&group, &doc, world, facts)).await?;
     let nothing = || PermanentFix {
         form: FixFormat::of(&group),
         holds: Vec::new(),

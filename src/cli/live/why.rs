@@ -36,7 +36,7 @@ use super::{databases, diagnoses, measure, node_conditions, returned, top};
 use crate::cli::connect::session::{CliContext, Session};
 use crate::cli::{Exit, Failure};
 use crate::out::{Document, Shrink, Text, TextTable, Tone};
-use pinnace_core::diagnosis::service_report::Attention;
+use pinnace_core::diagnosis::service_report::{self, Attention};
 use pinnace_core::swarm::Availability;
 
 /// The maximum number of nodes in the text output. The JSON output has all nodes.
@@ -68,14 +68,19 @@ pub async fn run(cli: &CliContext, target: &str, all_nodes: bool, json: bool) ->
     // If the journal cannot be read, only the check for rolled-back revisions is lost.
     let returned = returned::read(&session, &mut world, Some(&group)).await.unwrap_or_default();
     if is_stack {
-        session.cluster.learn_chart(&group, &mut world).await;
+        diagnoses::read_chart(&session, &mut world, &group).await;
     }
     let mut facts = diagnoses::read(&session, &mut world, &meant).await;
     // For a running service, only the task history shows whether some nodes reject its tasks.
     let piled_up =
         world.members(&group).filter(|service| is_meant(service) && rejections::is_piled_up(&world, service));
     let piled_up: Vec<_> = piled_up.map(|service| service.id.clone()).collect();
-    session.cluster.learn_causes(&piled_up, Attention::All, &mut world, &mut facts).await;
+    let _ = session
+        .cluster
+        .learn(&mut world, &mut facts, |world, facts| {
+            service_report::queries(world, facts, &world.services_by_id(&piled_up), Attention::All)
+        })
+        .await;
     let query = measure::query_for_limits(&session, &world, &meant);
     measure::read(&session, &mut world, &query, all_nodes).await?;
     let mut services: Vec<Service> = world.members(&group).filter(|service| is_meant(service)).cloned().collect();
@@ -97,18 +102,23 @@ pub async fn run(cli: &CliContext, target: &str, all_nodes: bool, json: bool) ->
                 TargetSearch::Needs(wants) => wants,
                 _ => BTreeSet::new(),
             };
-            session.cluster.learn_rounds(&mut world, &mut Facts::default(), wants).await?;
+            session.cluster.learn(&mut world, &mut Facts::default(), wants).await?;
         }
         // If this lookup fails, networks are shown by id instead of by name.
-        let networks = service.names.networks.iter().map(|id| FactQuery::Network(id.to_owned())).collect();
-        let _ = session.cluster.learn(&networks, &mut world, &mut Facts::default()).await;
+        let networks: Vec<_> = service.names.networks.iter().map(|id| FactQuery::Network(id.to_owned())).collect();
+        let _ = session.cluster.read(&mut world, networks).await;
     }
     let ids: Vec<_> = services.iter().map(|service| service.id.clone()).collect();
-    session.cluster.learn_causes(&ids, Attention::All, &mut world, &mut facts).await;
+    let _ = session
+        .cluster
+        .learn(&mut world, &mut facts, |world, facts| {
+            service_report::queries(world, facts, &world.services_by_id(&ids), Attention::All)
+        })
+        .await;
     let now = session.cluster.docker.clock().now();
     let suspects = services.iter().filter_map(|service| health_check::suspect(&world, service));
     let checkups = suspects.map(|task| FactQuery::Checkup(task.id.clone())).collect();
-    session.cluster.learn(&checkups, &mut world, &mut facts).await?;
+    session.cluster.learn(&mut world, &mut facts, |_, _| BTreeSet::clone(&checkups)).await?;
     let checks: Vec<_> = services.iter().map(|service| health_check(&session, &world, &facts, service)).collect();
     let (mut views, mut has_pending_tasks) = (Vec::new(), false);
     let (mut document, mut hinted) = (Document::default(), BTreeSet::new());
@@ -227,7 +237,7 @@ async fn of_node(session: &Session, world: &mut World, id: &NodeId, json: bool) 
     node_conditions::read_tasks(session, world, id).await;
     let facts = diagnoses::read(session, world, &[]).await;
     // Without the engine's events, the report only lacks the times when the node was away.
-    let _ = session.cluster.learn(&[FactQuery::EngineEvents].into(), world, &mut Facts::default()).await;
+    let _ = session.cluster.read(world, [FactQuery::EngineEvents]).await;
     let now = session.cluster.docker.clock().now();
     let (Some(node), Some(report)) = (world.nodes.get(id), node_report(world, id, Time(i64::MIN), now)) else {
         return Ok(Exit::Done);

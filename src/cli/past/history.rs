@@ -36,8 +36,7 @@ pub async fn run(cli: &CliContext, what: Option<&str>, json: bool) -> Result<Exi
     read_entries(&session, &mut world, scope).await?;
     let mut external = Vec::new();
     if let Some((group, scope)) = scope {
-        let wants = [FactQuery::ExternalDeploys(group.clone())].into();
-        session.cluster.learn(&wants, &mut world, &mut Facts::default()).await?;
+        session.cluster.read(&mut world, [FactQuery::ExternalDeploys(group.clone())]).await?;
         let seen = world.history(group).sightings().filter(|seen| scope.names(&seen.member, &seen.service));
         external.extend(seen.map(|seen| record::to_wire(group, seen)));
     }
@@ -124,8 +123,8 @@ pub async fn read_entries(
     let entries = history_entries(world, scope);
     let unread = entries.iter().filter_map(HistoryEntry::change).filter(|change| change.record.is_none());
     let records = unread.map(|change| FactQuery::Record(change.ticket.change.clone()));
-    let missing = records.chain((!world.knows_service_events()).then_some(FactQuery::EngineEvents)).collect();
-    session.cluster.learn(&missing, world, &mut Facts::default()).await?;
+    let missing: Vec<_> = records.chain((!world.knows_service_events()).then_some(FactQuery::EngineEvents)).collect();
+    session.cluster.read(world, missing).await?;
     let (cluster, swarm) = (&session.cluster, world.engine.swarm.clone());
     let now = cluster.docker.clock().now();
     let warn = |error: &dyn Display| session.out.warn(&error.to_string(), "");
@@ -133,7 +132,7 @@ pub async fn read_entries(
     world.apply(Observation::Events(logged), now);
     let unwatched = cluster.unwatched(&swarm).await.inspect_err(|error| warn(error)).unwrap_or_default();
     world.apply(Observation::Unwatched(unwatched), now);
-    cluster.learn(&external_event_queries(world, now), world, &mut Facts::default()).await?;
+    cluster.learn(world, &mut Facts::default(), |world, _| external_event_queries(world, now)).await?;
     let fresh = external_events(world, world.events(), now);
     world.apply(Observation::Events(fresh.clone()), cluster.docker.clock().now());
     if !cluster.docker.is_read_only()

@@ -16,10 +16,6 @@ use crate::cli::connect::cluster_guard::{admit_journal_write, stores_releases};
 use crate::cli::connect::session::{CliContext, Session};
 use crate::cli::{Exit, Failure, releases};
 
-/// The maximum number of rounds of lookups to search a group's history. An image that has not been found by then is
-/// treated as missing from the history.
-const ROUNDS: usize = 20;
-
 /// Runs `pinnace record`, for one group or for all groups. Adds each stable service's image to the history, unless it
 /// is already there.
 pub async fn run(cli: &CliContext, group: Option<&str>, named: Option<&str>, json: bool) -> Result<Exit, Failure> {
@@ -109,7 +105,7 @@ pub async fn unrecorded(
     group: &GroupKey,
     settled: Duration,
 ) -> Result<(Vec<ExternalDeploy>, Vec<String>), Failure> {
-    session.cluster.learn_within(ROUNDS, world, &mut Facts::default(), |world, _| queries(world, group)).await?;
+    session.cluster.learn(world, &mut Facts::default(), |world, _| queries(world, group)).await?;
     let docker = &session.cluster.docker;
     Ok(fresh(world, group, docker.clock().now(), settled, &docker.process().operator()))
 }

@@ -49,10 +49,10 @@ pub async fn run(cli: &CliContext, args: &ReportArgs) -> Result<Exit, Failure> {
     let query = measure::query_for_limits(&session, &world, &ids);
     measure::by_engines(&session, &mut world, &query).await;
     for stack in charted_stacks(&world, only) {
-        session.cluster.learn_chart(&stack, &mut world).await;
+        diagnoses::read_chart(&session, &mut world, &stack).await;
     }
     let period = ReportPeriod::until(clock.now(), since, offset());
-    session.cluster.learn(&deploy_queries(&world, only, period), &mut world, &mut Facts::default()).await?;
+    session.cluster.learn(&mut world, &mut Facts::default(), |world, _| deploy_queries(world, only, period)).await?;
     let invocation = if args.json { &session.out.invocation.for_json() } else { &*session.out.invocation };
     let mut report = Handover::new(&session.name, &world, &facts, only, period, args.logs, invocation);
     if args.logs {
@@ -78,8 +78,8 @@ async fn logs(
 ) -> Result<BTreeMap<String, Vec<String>>, Failure> {
     let unread =
         restarted(world, only, period).into_iter().take(RESTARTED).filter(|service| !world.knows_history(&service.id));
-    let wants = unread.map(|service| FactQuery::Tasks(service.id.clone())).collect();
-    session.cluster.learn(&wants, world, &mut Facts::default()).await?;
+    let wants: Vec<_> = unread.map(|service| FactQuery::Tasks(service.id.clone())).collect();
+    session.cluster.read(world, wants).await?;
     let world = &*world;
 
     let mut failing = services_needing_attention(world, only);

@@ -50,7 +50,7 @@ impl Candidates {
         };
         let mut facts = session.facts();
         let unread = queries(world, group, &service, &facts);
-        session.cluster.learn(&unread, world, &mut facts).await?;
+        session.cluster.learn(world, &mut facts, |_, _| unread.clone()).await?;
         let now = session.cluster.docker.clock().now();
         let list = |world: &World, facts: &Facts| earlier(world, &service, facts, now);
         // Look up only a few images first, to learn whether the registry limits pulls.
@@ -66,10 +66,10 @@ impl Candidates {
                 };
                 rows.filter(|(_, row)| is_wanted(row)).flat_map(|(_, row)| wants_of(&row, facts)).collect()
             };
-            session.cluster.learn_all(&mut facts, asked).await;
+            session.cluster.look_up(&mut facts, asked).await;
         }
         if session.is_verbose {
-            session.cluster.learn_all(&mut facts, |facts| date_queries(&service, facts)).await;
+            session.cluster.look_up(&mut facts, |facts| date_queries(&service, facts)).await;
         }
         let images = list(world, &facts);
         let builds = builds_without_shared_commits(

@@ -21,7 +21,7 @@ pub async fn keep(
     let docker = &session.cluster.docker;
     let since = world.heard?.before(session.config.settings.settle());
     let mut world = world.clone();
-    Box::pin(session.cluster.learn_logs_of_deploys(group, &mut world)).await;
+    Box::pin(session.cluster.read_logs_of_deploys(group, &mut world)).await;
     let capture = Capture::of(&world, group, since, watched)?;
     Box::pin(docker.keep_release(&capture)).await.unwrap_or_else(|error| {
         session.out.warn(&format!("{group}: {error}"), "");

@@ -52,18 +52,18 @@ pub(super) fn advise(command: &Command, global: &[&str], spelling: &str, meaning
         names.truncate(1);
     }
     // A new image restarts the tasks anyway.
-    if chosen.iter().any(|(pattern, _)| pattern.starts_with("update ")) {
+    if chosen.iter().any(|(pattern, _)| pattern.contains("--image")) {
         chosen.retain(|(pattern, _)| *pattern != "restart @");
     }
     if names.is_empty() {
         names.push("NAME");
     }
     if sends_login && chosen.is_empty() && edits == OF_SERVICE {
-        chosen.push(("set @", ""));
+        chosen.push(("update @", ""));
     }
     let mut lines = command_lines(command, &chosen, &names);
     for line in &mut lines {
-        if sends_login && ["update", "restart", "rollback", "set"].contains(&line[1].as_str()) {
+        if sends_login && ["update", "restart", "rollback"].contains(&line[1].as_str()) {
             line.push("--send-credentials".to_owned());
         }
         line.extend(flags.iter().map(|flag| (*flag).to_owned()));

@@ -55,10 +55,7 @@ pub(super) fn translate(command: &Command, args: Vec<OsString>) -> Result<Vec<Os
         (Some((spelling, meaning, rest)), _) => {
             let hint = advise(command, &global[1..], spelling, meaning, rest);
             let problem = match spelling {
-                "update" => match surplus_word(command, &words).filter(|word| word.starts_with('-')) {
-                    Some(flag) => format!("`update` changes only the image, and has no option `{flag}`"),
-                    None => "`update` takes one service".to_owned(),
-                },
+                "update" => format!("`update` has no option `{}`", surplus_word(command, &words).unwrap_or_default()),
                 "restart" => "`restart` takes one service, stack or database".to_owned(),
                 _ => format!("pinnace has no command `{spelling}`"),
             };
@@ -117,7 +114,6 @@ fn find_of_kubernetes<'a>(command: &Command, line: &[&str], typed: &'a [&'a str]
         ["set", kind @ ("env" | "resources"), rest @ ..] if lacks_argument(command, line) || has_namespace(rest) => {
             Some((if *kind == "env" { "set env" } else { "set resources" }, &SET_SETTINGS, rest))
         }
-        ["set", rest @ ..] if has_flag(rest, &["--image"]) => Some(("set --image", &SET_FLAGS, rest)),
         ["logs", rest @ ..] if has_flag(rest, &["--previous", "-p"]) => Some(("logs --previous", &EARLIER_LOGS, rest)),
         ["apply", rest @ ..] if has_flag(rest, &["-f", "--filename", "-k"]) => Some(("apply -f", &APPLY_FILE, rest)),
         ["scale", rest @ ..] if has_flag(rest, &["--replicas"]) => Some(("scale --replicas", &SCALE_REPLICAS, rest)),
@@ -273,13 +269,13 @@ mod tests {
             ),
             (
                 "service update --env-add A=hunter2 --replicas 3 --limit-cpu 2 api",
-                "set api --env-add A --limit-cpu 2 && pinnace scale api=3",
+                "update api --env-add A --limit-cpu 2 && pinnace scale api=3",
             ),
             ("service update --force api --context prod", "restart api --context prod"),
             ("service update --image r/a:2 --publish-add 80 api", "update SERVICE --image IMAGE"),
             ("update api --image r/a:2 --force", "update api --image r/a:2"),
             ("update api --replicas 3", "scale api=3"),
-            ("update api web --image r/a:2", "update api --image r/a:2 && pinnace update web --image r/a:2"),
+            ("service update --image r/a:2 --env-rm A api", "update api --image r/a:2 --env-rm A"),
             ("service scale api=2", "scale api=2"),
             ("restart api web", "restart api && pinnace restart web"),
             ("stop pg1 pg2", "scale pg1=0 pg2=0"),

@@ -24,12 +24,12 @@ pub(super) type Edit = (&'static str, &'static str);
 pub(super) const OF_SERVICE: &[Edit] = &[
     ("--image", "update @ --image %"),
     ("--replicas", "scale @=%"),
-    ("--env-add", "set @ --env-add %"),
-    ("--env-rm", "set @ --env-rm %"),
-    ("--limit-memory", "set @ --limit-memory %"),
-    ("--limit-cpu", "set @ --limit-cpu %"),
-    ("--constraint-add", "set @ --constraint-add %"),
-    ("--constraint-rm", "set @ --constraint-rm %"),
+    ("--env-add", "update @ --env-add %"),
+    ("--env-rm", "update @ --env-rm %"),
+    ("--limit-memory", "update @ --limit-memory %"),
+    ("--limit-cpu", "update @ --limit-cpu %"),
+    ("--constraint-add", "update @ --constraint-add %"),
+    ("--constraint-rm", "update @ --constraint-rm %"),
     ("--force", "restart @"),
     ("--rollback", "rollback @"),
 ];

@@ -291,7 +291,7 @@ fn a_local_build_stays_in_a_restart_and_does_not_leave_its_node_unasked() {
     stack.deploy(&image("dev")).exit(0);
     let second = stack.build(&image("dev"), 2);
     for (options, id) in [(&[][..], &first), (&[], &first), (&["--newest"], &second)] {
-        stack.change("redeploy", options).exit(0);
+        stack.change("restart", options).exit(0);
         assert_eq!(stack.running_id(), *id, "{options:?}");
     }
     stack.build(&image("other"), 3);

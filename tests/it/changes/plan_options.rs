@@ -95,7 +95,7 @@ fn a_saved_plan_runs_once_and_tasks_start_anew() {
     assert!(stale.err.contains(&format!("is stale: change {}#1 by", group.name)), "{}", stale.err);
     let before = group.tasks();
     assert_eq!(before[0][0].1, new.pinned());
-    let again = other.run(&["redeploy", &group.name, "--settle", "0", "--json"]).exit(0).json();
+    let again = other.run(&["restart", &group.name, "--settle", "0", "--json"]).exit(0).json();
     assert_eq!(again["outcome"], "done");
     let after = group.tasks();
     assert!(after[0][0].1 == new.pinned() && after[0][0].0 != before[0][0].0, "{before:?} {after:?}");

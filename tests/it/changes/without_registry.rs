@@ -98,7 +98,7 @@ fn images_that_were_built_on_the_node_are_pinned_restarted_and_restored() {
     };
     let typo = program.run(&["apply", service, "--pin", &built("3"), "--ack", "--unverified"]).exit(1);
     assert!(typo.out.contains("error image-not-found"), "its only node does not have it: {typo:?}");
-    after_one_acknowledgement(&["redeploy", service], &built("1"));
+    after_one_acknowledgement(&["restart", service], &built("1"));
     let id = lab.engine(1).get(&format!("/images/{}/json", built("2")))["Id"].as_str().unwrap().to_owned();
     after_one_acknowledgement(&["apply", service, "--pin", &id], &id);
     after_one_acknowledgement(&["apply", service, "--pin", &built("2")], &built("2"));

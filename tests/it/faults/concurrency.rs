@@ -56,7 +56,7 @@ fn verb(lab: &Lab, group: &Group, images: &[Image; 2], dice: &mut Dice) -> (Stri
     let args = match dice.below(10) {
         0..=3 => vec!["apply", name, "--pin", &pins[0], "--pin", &pins[1], "--ack", "--settle", "0"],
         4 => vec!["rollback", name, "--ack", "--settle", "0"],
-        5 => vec!["redeploy", name, "--ack", "--settle", "0"],
+        5 => vec!["restart", name, "--ack", "--settle", "0"],
         6 => vec!["status", name],
         7 => vec!["history", name],
         way => match open(&changes(lab, group)) {

@@ -49,7 +49,7 @@ const READING: [(&str, i32, &str); 25] = [
     ("plan", 0, "plan shop --pin api=APP:1.2.0 --start-first"),
     ("plan-pins", 0, "plan db --pins DATA/pins.toml"),
     ("rollback", 0, "rollback shop_api --dry-run"),
-    ("redeploy", 0, "redeploy shop --dry-run"),
+    ("restart", 0, "restart shop --dry-run"),
     ("scale", 0, "scale shop_api=1 --dry-run"),
     ("drain", 0, "node drain wrk-1 --dry-run"),
     ("history", 0, "history"),
@@ -303,7 +303,7 @@ async fn every_field_is_printed_and_what_was_stored_opens_whole() {
 #[tokio::test(start_paused = true)]
 async fn what_was_stored_can_be_applied_resumed_and_rolled_back() {
     let swarm = StoredSwarm::restore().await;
-    assert!(swarm.run("redeploy saved --ack").await.exit(3).err.contains("cluster prod is protected"));
+    assert!(swarm.run("restart saved --ack").await.exit(3).err.contains("cluster prod is protected"));
     swarm.check_output("apply", 0, &format!("apply DATA/stored/saved.plan {CONSENT}")).await;
     assert_eq!(swarm.tag("saved").await, "1.2.0");
     let history = swarm.run("history half --json").await.json();

@@ -110,7 +110,7 @@ fn the_json_shown_is_the_json_printed() {
     holds::<v1::JournalFaultReport>(&text, "journal");
     holds::<v1::ImageInspectOutput>(&text, "inspect");
     let plan: v1::Plan = serde_json::from_str(example(&text, "plan")).unwrap();
-    assert!(plan.extra.is_empty() && plan.steps.iter().all(|unit| unit.extra.is_empty()));
+    assert!(plan.steps.iter().all(|unit| unit.extra.is_empty()));
     let check: serde_json::Value = serde_json::from_str(example(&text, "check")).unwrap();
     let findings: Vec<Finding> = serde_json::from_value(check["findings"].clone()).unwrap();
     assert_eq!(serde_json::to_value(&findings).unwrap(), check["findings"]);

@@ -188,26 +188,21 @@ fn the_labels_of_a_node_keep_their_keys_and_their_id() {
 }
 
 #[test]
-fn format_4_holds_every_earlier_plan_with_its_id() {
+fn every_earlier_plan_is_written_with_gates_and_keeps_its_id() {
     for sample in [RECORD, DRAIN, REVISION, PATRONI, DELEGATED, CANARY] {
         let old: ChangeRecord = serde_json::from_value(config(sample).data).unwrap();
-        let policy = PolicyChoice { on_failure: Some(OnFailure::Continue), ..PolicyChoice::default() };
-        let stored = serde_json::to_value(ChangeRecord::new(old.change, old.plan.clone(), policy)).unwrap();
-        assert!(stored["v"] == 4 && stored["plan"]["units"][0]["gates"].is_array(), "{stored}");
-        let mut new = serde_json::from_value::<ChangeRecord>(stored).unwrap().plan;
-        assert_eq!(identity(&new), identity(&old.plan));
-        new.use_oldest_format();
-        assert_eq!(new, old.plan);
+        let stored = serde_json::to_value(&old).unwrap();
+        assert!(stored["plan"]["units"][0]["gates"].is_array(), "{stored}");
+        assert_eq!(serde_json::from_value::<ChangeRecord>(stored).unwrap(), old);
+        assert_eq!(identity(&old.plan), old.plan.id);
     }
 }
 
 #[test]
-fn a_question_counts_in_any_words_until_an_older_program_writes_the_ticket() {
+fn a_question_counts_in_any_words() {
     let mut ticket = ticket(HELD);
     ticket.labels.set_question(Some(OpenQuestion::new(Question::Held { unit: 0 }, None, "other words")), String::new());
     assert_eq!(ticket.held_unit(), Some(0));
-    ticket.labels.summary = "front to 2".to_owned();
-    assert_eq!((ticket.held_unit(), ticket.labels.question()), (None, None));
 }
 
 #[test]

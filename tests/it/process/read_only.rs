@@ -12,7 +12,7 @@ use crate::support::simulated::START;
 
 const SCALE: &[&str] = &["scale", "shop_a=2", "--ack", "--settle", "0"];
 
-const RESTART: &[&str] = &["redeploy", "shop_a", "--ack", "--settle", "0"];
+const RESTART: &[&str] = &["restart", "shop_a", "--ack", "--settle", "0"];
 
 const ANOTHER: &str = "swarm = 'w4vz1ka0f3qj8x5tn2ldy7hce'";
 

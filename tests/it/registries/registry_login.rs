@@ -71,6 +71,6 @@ async fn an_answer_is_asked_for_again_if_a_login_came_meanwhile() {
     });
     cluster.login("reg.example", "ops".into(), Redacted::new("wrong")).await;
     let mut facts = Facts::default();
-    cluster.learn_all(&mut facts, |_| [FactQuery::Image("reg.example/pg:1".into())].into()).await;
+    cluster.look_up(&mut facts, |_| [FactQuery::Image("reg.example/pg:1".into())].into()).await;
     assert_eq!(facts.image("reg.example/pg:1").failed(), Some(&LookupError::NotFound));
 }

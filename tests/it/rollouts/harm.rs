@@ -61,8 +61,8 @@ fn docker_waits_only_a_minute_for_a_database_to_stop() {
     });
     group.wait_until_up();
     let (program, service) = (lab.program(1), &group.services[0]);
-    assert!(program.run(&["redeploy", service]).exit(3).has("warning database-slow-stop"));
-    let said = program.run(&["redeploy", service, "--ack", "--settle", "0"]).exit(0);
+    assert!(program.run(&["restart", service]).exit(3).has("warning database-slow-stop"));
+    let said = program.run(&["restart", service, "--ack", "--settle", "0"]).exit(0);
     assert!(said.has("the new server started while the old one still ran"), "{said:?}");
     let states = docker(&lab, &["service", "ps", "--format", "{{.CurrentState}}", service]);
     assert_eq!((states.matches("Running").count(), most_servers(&lab, service).as_str()), (1, "servers=2"), "{states}");

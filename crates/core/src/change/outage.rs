@@ -1,4 +1,4 @@
-//! Decides whether a deploy is rolled back if it causes an outage without crashing: its version fails most requests, or
+//! Decides whether an update is rolled back if it causes an outage without crashing: its version fails most requests, or
 //! is stuck while no task runs.
 
 use super::Progress;
@@ -6,12 +6,13 @@ use crate::plan::{Plan, Step, StepState};
 use crate::swarm::TaskState;
 
 impl Progress {
-    /// True if an outage rolls the deploy back.
+    /// True if an outage rolls the update back.
     ///
     /// A job may have migrated the data, so that the previous version no longer works. The decision is then left to the
     /// operator.
     pub fn undoes_outage(&self, plan: &Plan) -> bool {
-        plan.replaces_version() && self.started_job(plan).is_none() && !self.has_started_irreversible_step(plan)
+        let has_earlier_version = plan.is_update() && plan.deploy.as_ref().is_none_or(|source| !source.is_first);
+        has_earlier_version && self.started_job(plan).is_none() && !self.has_started_irreversible_step(plan)
     }
 
     /// Returns the first job of the plan that has run, or is still running.

@@ -72,13 +72,6 @@ impl PolicyChoice {
             stuck_seconds: self.stuck_seconds.or(earlier.stuck_seconds),
         }
     }
-
-    /// True if the operator chose a failure policy other than the group's default. An older pinnace that ignores this
-    /// choice would roll back different steps, so it must not continue the change. A different timeout alone is not
-    /// binding.
-    pub(crate) fn is_binding(self, group: &GroupKey) -> bool {
-        self.on_failure.is_some_and(|chosen| chosen != OnFailure::of(group))
-    }
 }
 
 /// Returns the policy that applies unless the operator overrides it. `asks` is true if somebody can answer questions.

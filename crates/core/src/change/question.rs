@@ -31,16 +31,9 @@ pub enum Question {
 }
 
 impl Question {
-    /// Older pinnace versions recognize a change that is paused after its canary by this suffix of the stored question.
-    pub(crate) const STORED_HOLD: &str = " is held: release the rest, or take the canary back";
-
     pub fn worded(&self, plan: &Plan) -> OpenQuestion {
         let name = |at: &usize| plan.steps.get(*at).map_or("a service", |step| &step.name).to_owned();
-        let text = match self {
-            Self::Held { unit } => format!("{:.100}{}", name(unit), Self::STORED_HOLD),
-            _ => self.describe(name),
-        };
-        OpenQuestion::new(self.clone(), None, &text)
+        OpenQuestion::new(self.clone(), None, &self.describe(name))
     }
 
     /// Returns the question's text. `name` maps a step's index to the name to show.
@@ -134,7 +127,6 @@ pub enum OperatorCommand {
     /// Gives up ownership of the unfinished change, so that any manager can resume it.
     Detach,
     /// Skips the rest of the time in which pinnace watches the services for new problems, and ends the change as done.
-    /// This command is never written to an event, because older pinnace versions could not read it.
     EndWatch,
 }
 

@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::json;
 
 use crate::change::PolicyChoice;
-use crate::plan::{GATED_VERSION, Plan, UnknownKeys};
+use crate::plan::{Plan, UnknownKeys};
 use crate::swarm::id::ChangeId;
 
 const POLICY: &str = "policy";
@@ -15,20 +15,16 @@ pub struct ChangeRecord {
     pub v: u32,
     pub change: ChangeId,
     pub plan: Plan,
-    /// All other JSON keys, kept exactly as stored because a newer pinnace may have written them. The operator's
-    /// `PolicyChoice` is stored here too.
+    /// All other JSON keys, such as the operator's `PolicyChoice`.
     #[serde(flatten)]
     pub extra: UnknownKeys,
 }
 
 impl ChangeRecord {
-    pub fn new(change: ChangeId, mut plan: Plan, policy: PolicyChoice) -> Self {
+    pub fn new(change: ChangeId, plan: Plan, policy: PolicyChoice) -> Self {
         let mut extra = UnknownKeys::new();
         if policy != PolicyChoice::default() {
             extra.insert(POLICY.to_owned(), json!(policy));
-        }
-        if policy.is_binding(&plan.group) {
-            plan.use_format(plan.v.max(GATED_VERSION));
         }
         Self { v: plan.v, change, plan, extra }
     }

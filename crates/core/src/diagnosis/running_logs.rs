@@ -39,6 +39,10 @@ pub const TASKS: usize = 8;
 const ROUND: Duration = Duration::from_secs(50);
 /// The minimum interval between two reads of the same log.
 const MIN_READ_INTERVAL: Duration = Duration::from_secs(4);
+/// The timeout for the logs of a service that is being diagnosed.
+const SLOW: Duration = Duration::from_secs(60);
+/// The timeout for the logs of all running services in an overview.
+pub(super) const SURVEY: Duration = Duration::from_secs(8);
 
 fn runs(world: &World, service: &Service) -> bool {
     !world.state(&service.id).is_trouble() && world.running_tasks(&service.id).next().is_some()
@@ -46,11 +50,15 @@ fn runs(world: &World, service: &Service) -> bool {
 
 /// Returns the log queries for a command, which cover the most recently updated services. The answers may lead to
 /// further queries.
-pub fn queries(world: &World, services: &[&Service]) -> BTreeSet<FactQuery> {
+pub fn queries(world: &World, services: &[&Service], timeout: Duration) -> BTreeSet<FactQuery> {
     let mut running: Vec<_> = services.iter().filter(|service| runs(world, service)).collect();
     running.sort_by_key(|service| (Reverse(service.last_update()), &service.name));
     running.truncate(LOGS);
-    running.into_iter().filter_map(|service| running_log(world, service, None)).collect()
+    let timed = |want| match want {
+        FactQuery::Logs(query) => LogQuery { timeout, ..*query }.into(),
+        other => other,
+    };
+    running.into_iter().filter_map(|service| running_log(world, service, None)).map(timed).collect()
 }
 
 /// Lists the running services that were deployed so recently that their logs help to show whether the new revision
@@ -86,7 +94,7 @@ pub(crate) fn blame_queries<'a>(
     for service in deployed {
         all.extend(world.clients_of(service).take(BUDGET).chain([service]).map(|service| (&service.id, service)));
     }
-    queries(world, &all.into_values().collect::<Vec<_>>())
+    queries(world, &all.into_values().collect::<Vec<_>>(), SLOW)
 }
 
 /// Returns the console's routine log queries: for the services whose turn it is, and for the services whose last read
@@ -250,6 +258,7 @@ pub(super) fn log_query(world: &World, service: &Service) -> Option<LogQuery> {
         u32::try_from(log.tasks.values().map(rate).max().unwrap_or_default()).unwrap_or(u32::MAX)
     });
     Some(LogQuery {
+        timeout: SLOW,
         service: service.id.clone(),
         after: world.last_log_read(&service.id),
         is_routine: false,

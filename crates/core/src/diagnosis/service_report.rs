@@ -14,10 +14,10 @@ use std::collections::BTreeSet;
 use super::cause::{self, diagnose};
 use super::concerns::{self, Concern, ConcernKind};
 use super::remedy::step;
-use super::running_logs::BUDGET;
+use super::running_logs::{self, BUDGET, SURVEY};
 use super::{Attribution, Diagnosis, NEIGHBOURS, NextStep, Remedy, circumstances, rejections};
 use crate::image::registry::{FactQuery, Facts};
-use crate::swarm::{GroupKey, HealthState, Service};
+use crate::swarm::{GroupKey, HealthState, Service, ServiceId};
 use crate::text::command::Command;
 use crate::world::World;
 use crate::world::rejections::Rejections;
@@ -129,6 +129,12 @@ pub enum Attention {
     Wrong,
     /// Services that have a problem now, and services that have recovered from one.
     All,
+}
+
+/// Returns the queries that tell which of these services have a problem, and why. Only resource usage is left out.
+pub fn survey_queries(world: &World, facts: &Facts, ids: &[ServiceId]) -> BTreeSet<FactQuery> {
+    let services = world.services_by_id(ids);
+    &queries(world, facts, &services, Attention::Wrong) | &running_logs::queries(world, &services, SURVEY)
 }
 
 /// Returns the queries that the reports of these services still need. The logs of running services and resource usage

@@ -13,41 +13,22 @@ use crate::text::sanitize::clean;
 const QUESTION: &str = "pinnace.question";
 const ANSWERED: &str = "pinnace.answered";
 
-#[derive(Serialize, Deserialize)]
-struct StoredQuestion {
-    #[serde(flatten)]
-    open: OpenQuestion,
-    /// A hash of the change's summary at the time when the question was stored. A mismatch means that the question is
-    /// stale: an older pinnace that takes over the change rewrites the summary, but leaves the stored question in
-    /// place.
-    beside: String,
-}
-
 impl TicketContent {
-    fn summary_hash(&self) -> String {
-        sorted_hash(&clean(self.stored_summary()).into())[..16].to_owned()
-    }
-
-    fn stored_question(&self) -> Option<OpenQuestion> {
-        let stored: StoredQuestion = self.json(QUESTION)?;
-        (stored.beside == self.summary_hash()).then_some(stored.open)
-    }
-
     pub fn question(&self) -> Option<OpenQuestion> {
-        self.stored_question().or_else(|| sentences::question(self))
+        self.json(QUESTION).or_else(|| sentences::question(self))
     }
 
     /// Stores or clears the change's open question. The change's stored summary becomes the question's text, or
     /// `summary` if no question is open.
     pub fn set_question(&mut self, open: Option<OpenQuestion>, summary: String) {
         self.summary = open.as_ref().map_or(summary, |open| format!("waits for an answer: {}", open.text));
-        self.set_json(QUESTION, open.map(|open| StoredQuestion { open, beside: self.summary_hash() }));
+        self.set_json(QUESTION, open);
     }
 
     /// Returns the open question if it asks the operator to accept a `ChangeRisk`, such as a conflicting change or an
     /// absent node.
     pub fn halt(&self, plan: &Plan) -> Option<OpenQuestion> {
-        self.stored_question().or_else(|| sentences::halt(self, plan)).filter(|open| open.concern.is_some())
+        self.json(QUESTION).or_else(|| sentences::halt(self, plan)).filter(|open| open.concern.is_some())
     }
 
     pub fn answered(&self) -> BTreeSet<ChangeRisk> {

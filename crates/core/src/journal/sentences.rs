@@ -13,7 +13,7 @@ pub(super) fn question(labels: &TicketContent) -> Option<OpenQuestion> {
     let text = labels.summary.strip_prefix("waits for an answer: ")?;
     let held = (0..labels.units.len()).find(|at| labels.units[*at] == StepState::Updating && labels.hold(*at).stands());
     let question = match held {
-        Some(unit) if text.ends_with(Question::STORED_HOLD) => Question::Held { unit },
+        Some(unit) if text.ends_with(" is held: release the rest, or take the canary back") => Question::Held { unit },
         _ => Question::Stopped,
     };
     Some(OpenQuestion::new(question, None, text))
@@ -62,6 +62,10 @@ impl ChangeTicket {
     pub(crate) fn may_be_rollback(&self) -> bool {
         // Earlier versions labelled the restore of a release as a deploy.
         self.may_be("rollback") || self.labels.summary.starts_with("restore release ")
+    }
+
+    pub(crate) fn may_be_deploy(&self) -> bool {
+        self.labels.kind().is_none_or(|kind| matches!(kind, "pin" | "rollback"))
     }
 
     pub(crate) fn may_be_drain(&self) -> bool {

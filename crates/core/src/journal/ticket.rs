@@ -14,9 +14,7 @@ use serde::de::DeserializeOwned;
 
 use super::{LABEL_GROUP, LABEL_V, TICKET, TemporaryPolicy, UpdateIntent};
 use crate::change::{ChangeRecord, ChangeState, PolicyChoice, Progress, StepMark};
-use crate::plan::{
-    Direction, FIRST_VERSION, GATED_VERSION, NodeAction, Plan, PlanKind, StepState, TAGGED_VERSION, VERSION,
-};
+use crate::plan::{Direction, NodeAction, Plan, PlanKind, StepState, VERSION};
 use crate::swarm::GroupKey;
 use crate::swarm::id::ChangeId;
 use crate::text::sanitize::{clean, without_middle};
@@ -83,12 +81,6 @@ impl TicketContent {
     /// Serializes the ticket into the labels of its Docker config.
     pub fn write(&self, v: u32, group_hash: &str, change: &str) -> BTreeMap<String, String> {
         let mut labels = self.extra.clone();
-        // Raise the version, because an older pinnace would end the change and leave the temporary policy in the spec.
-        let v = if labels.contains_key(POLICIES) { v.max(TAGGED_VERSION) } else { v };
-        let v = match (self.json::<PolicyChoice>(EXECUTION), GroupKey::parse(&self.group)) {
-            (Some(choice), Some(group)) if choice.is_binding(&group) => v.max(GATED_VERSION),
-            _ => v,
-        };
         let steps: String = self.units.iter().map(|step| step.letter()).collect();
         let pairs = [
             (LABEL_V, v.to_string()),
@@ -110,7 +102,7 @@ impl TicketContent {
         labels
     }
 
-    pub(super) fn stored_summary(&self) -> &str {
+    fn stored_summary(&self) -> &str {
         &self.summary[..self.summary.floor_char_boundary(200)]
     }
 
@@ -297,13 +289,13 @@ impl ChangeTicket {
 
     /// True if the ticket has a protocol version that this pinnace does not know, or has no valid version label.
     pub fn is_foreign(&self) -> bool {
-        !(FIRST_VERSION..=VERSION).contains(&self.v)
+        !(1..=VERSION).contains(&self.v)
     }
 
-    /// Returns the policy with which the change would be resumed. Returns `None` if the change has a format, step, gate
-    /// or policy that only a newer pinnace knows.
+    /// Returns the policy with which the change would be resumed. Returns `None` if the change has a format or a
+    /// policy that only a newer pinnace knows.
     pub fn resumable_policy(&self, record: &ChangeRecord) -> Option<PolicyChoice> {
-        if self.is_foreign() || record.v > VERSION || record.plan.has_unknown_step() {
+        if self.is_foreign() || record.v > VERSION {
             return None;
         }
         let recorded = record.policy()?;

@@ -2,6 +2,7 @@
 //!
 //! Error messages never repeat text that may be the value of an environment variable.
 
+use crate::reference::Platform;
 use crate::text::redacted::Redacted;
 use crate::text::{clean, size};
 
@@ -14,6 +15,11 @@ const CPU: u64 = 1_000_000_000;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Hotfix {
+    /// Sets the image, and the platforms that it supports if they are known.
+    Image {
+        image: String,
+        platforms: Option<Vec<Platform>>,
+    },
     SetVariable {
         name: String,
         value: Redacted,

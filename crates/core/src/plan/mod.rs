@@ -37,10 +37,6 @@ pub use document::{Detail, Difference, PlanDocument, PlanNote, StepEntry, other_
 pub use edits::{SpecEdit, edits};
 pub use ended_hold::EndedHold;
 pub use format::VERSION;
-pub(crate) use format::{
-    BACKUP_VERSION, DEPLOY_VERSION, FINISH_VERSION, FIRST_VERSION, GATED_VERSION, JOBS_VERSION, REBUILT_VERSION,
-    REPLICATION_VERSION, STAY_VERSION, TAGGED_VERSION, VERIFIED_VERSION,
-};
 pub use goal::{DriftResolution, Goal, RedeployImage, ReplicaTarget, RollbackChoice};
 pub use hotfix::{Hotfix, HotfixTargets};
 pub use model::{Acceptance, PlacedImageStep, Plan, PlanKind, ServicesBefore, WaitingUpdates, identity};
@@ -76,7 +72,6 @@ pub use steps::revision::{PlannedPart, Restore, RestoreEnd, StepParts};
 pub use steps::rewrite::{ChangeRow, PartChange, PartEdit, Replaced, Rewrite, RewriteEnd};
 pub use steps::scale::{Replicas, ScaleStep, counted_replicas};
 pub use steps::state::{Direction, StepState};
-pub use steps::unknown::UnknownStep;
 pub use steps::{
     CandidateNode, DelegatedStep, EditedObject, HeldValues, ImageRecord, Inverse, SpecChange, SpecImage, Step,
     StepAction, StepKind, StepService, Target, TaskImpact, TaskWords, UnknownKeys, Values,

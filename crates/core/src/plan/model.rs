@@ -9,10 +9,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use sha2::{Digest as _, Sha256};
 
-use super::steps::StepForm;
-use super::{
-    DEPLOY_VERSION, FIRST_VERSION, ImageStep, Inverse, Step, StepAction, StepKind, Target, UnknownKeys, stored,
-};
+use super::{ImageStep, Inverse, Step, StepAction, StepKind, Target, UnknownKeys, VERSION, stored};
 use crate::finding::{Code, Finding, Guess, Severity};
 use crate::pins;
 use crate::swarm::{ChangeId, GroupKey, Naming, Service, ServiceId, SpecCopy};
@@ -32,9 +29,9 @@ pub enum PlanKind {
     Rollback,
     /// A restart of tasks, with the same image or with the image that the tag currently points to.
     Redeploy,
-    /// A change of the number of replicas. Requires plan format 2.
+    /// A change of the number of replicas.
     Scale,
-    /// An edit of the availability, role or labels of nodes. Requires plan format 2.
+    /// An edit of the availability, role or labels of nodes.
     #[serde(rename = "node")]
     #[strum(serialize = "node")]
     Nodes,
@@ -45,15 +42,6 @@ pub enum PlanKind {
 }
 
 impl PlanKind {
-    /// Returns the oldest format version that supports this kind of plan. Version 1 is used wherever possible, so that
-    /// an older pinnace can finish the plan.
-    pub fn format(self) -> u32 {
-        match self {
-            Self::Pin | Self::Rollback | Self::Redeploy | Self::ExternalDeploy => FIRST_VERSION,
-            Self::Scale | Self::Nodes => 2,
-        }
-    }
-
     pub fn as_str(self) -> &'static str {
         self.into()
     }
@@ -62,7 +50,7 @@ impl PlanKind {
 /// A complete description of a change. The executor makes no decision that is not in the plan.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Plan {
-    /// The format version that the plan needs, from [`PlanKind::format`] and its steps.
+    /// The format version in which the plan was first stored.
     pub v: u32,
     /// A hash of everything that determines what the plan does. Equal inputs give an equal id.
     pub id: String,
@@ -98,8 +86,7 @@ pub struct Plan {
     /// Other unfinished changes that affect the same tasks as this plan. The plan has a warning about them.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub concurrent: Vec<ChangeId>,
-    /// The source of a deploy or hotfix; `None` for other plans. A deploy has the kind `Pin`, which older pinnace
-    /// versions can read.
+    /// The source of a deploy or hotfix; `None` for other plans. A deploy has the kind `Pin`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub deploy: Option<super::DeploySource>,
     /// True if the plan is one of the updates that `pinnace refresh` applies. Such an update is also rolled back if the
@@ -117,9 +104,6 @@ pub struct Plan {
     #[serde(default, skip_serializing_if = "ServicesBefore::is_empty")]
     pub before: ServicesBefore,
     pub findings: Vec<Finding>,
-    /// Unknown JSON keys that a newer pinnace wrote. These keys are preserved when the plan is written again.
-    #[serde(flatten)]
-    pub extra: UnknownKeys,
 }
 
 /// How many updates of a refresh are still to come.
@@ -179,7 +163,7 @@ pub struct PlacedImageStep<'a> {
 impl Plan {
     pub(crate) fn empty(group: GroupKey, kind: PlanKind, created: Time) -> Self {
         Self {
-            v: FIRST_VERSION,
+            v: VERSION,
             id: String::new(),
             created,
             swarm: String::new(),
@@ -199,7 +183,6 @@ impl Plan {
             refresh_waiting: WaitingUpdates::default(),
             before: ServicesBefore::default(),
             findings: Vec::new(),
-            extra: UnknownKeys::new(),
         }
     }
 
@@ -218,12 +201,6 @@ impl Plan {
         !read(&self.pins_before).means_as(&read(&self.pins_after))
     }
 
-    /// Selects the oldest format that can represent the plan, so that an older pinnace can finish the change.
-    pub fn use_oldest_format(&mut self) {
-        let least = if self.deploy.is_some() { DEPLOY_VERSION } else { self.kind.format() };
-        self.use_format(self.steps.iter().map(stored::oldest_format).fold(least, u32::max));
-    }
-
     /// True if the journal must record which steps caused a failure, because several steps may run at once.
     pub fn names_culprits(&self) -> bool {
         self.deploy.is_some() || self.steps.iter().any(|step| step.wave.is_some())
@@ -231,13 +208,6 @@ impl Plan {
 
     pub(crate) fn changes_services(&self) -> bool {
         self.active().any(|(_, step)| step.changes_service())
-    }
-
-    pub(crate) fn use_format(&mut self, format: u32) {
-        self.v = format;
-        for step in &mut self.steps {
-            step.form = StepForm::of(format);
-        }
     }
 
     /// Returns the steps that are carried out, with their index in the plan. Unchanged and blocked steps are skipped.
@@ -249,10 +219,6 @@ impl Plan {
     pub fn prelude(&self, at: usize) -> Vec<String> {
         let own = self.steps.get(at).map_or_default(|step| step.prelude(self.steps[..at].last()));
         [if at == 0 && !self.steps.is_empty() { self.opening() } else { Vec::new() }, own].concat()
-    }
-
-    pub(crate) fn has_unknown_step(&self) -> bool {
-        self.steps.iter().any(|step| matches!(step.kind, StepKind::Unknown(_)))
     }
 
     pub(crate) fn finds(&self, code: Code, service: &str) -> bool {
@@ -472,16 +438,4 @@ pub fn identity(plan: &Plan) -> String {
     let all = plan.ends_hold.as_ref().map_or_else(|| all.clone(), |hold| serde_json::json!([all, hold]));
     let all = if plan.refresh { serde_json::json!([all, "refresh"]) } else { all };
     hex(&Sha256::digest(sorted_hash(&all).as_bytes()))[..12].to_owned()
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn only_what_needs_it_is_written_in_the_new_format() {
-        let kinds = [PlanKind::Pin, PlanKind::Rollback, PlanKind::Redeploy, PlanKind::ExternalDeploy];
-        assert!(kinds.iter().all(|kind| kind.format() == 1));
-        assert_eq!([PlanKind::Scale, PlanKind::Nodes].map(PlanKind::format), [2, 2]);
-    }
 }

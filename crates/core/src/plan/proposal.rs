@@ -194,7 +194,7 @@ pub enum ServiceFate {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct DeploySource {
     /// The names of the stack files; empty for a hotfix. When a release is restored, this holds a name such as
-    /// `release 3`, so that older pinnace versions, which know no releases, treat the plan as a deploy.
+    /// `release 3`.
     pub files: Vec<String>,
     /// The number of the release that is restored.
     #[serde(default, skip_serializing_if = "Option::is_none")]

@@ -5,16 +5,12 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::stored::Unit;
-use super::{
-    DEPLOY_VERSION, FIRST_VERSION, Goal, Plan, PlanOptions, RollbackChoice, TAGGED_VERSION, VERSION, Via, identity,
-};
+use super::{Goal, Plan, PlanOptions, VERSION, Via, identity};
 use crate::text::hash::sorted_hash;
 
 /// The content of a plan file: the plan, and the input that it was made from.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SavedPlan {
-    /// The format version that the plan, its goal and its options need.
     pub v: u32,
     /// A SHA-256 over the other fields with sorted keys, to detect damage and edits.
     pub sum: String,
@@ -47,31 +43,14 @@ impl SavedPlanError {
 }
 
 impl SavedPlan {
-    /// Prepares a plan for saving, by choosing the format version and computing the checksum.
+    /// Prepares a plan for saving, by computing the checksum.
     pub fn new(goal: Goal, mut options: PlanOptions, plan: Plan) -> Self {
         // If the console chose the control plane, the CLI command that applies the file must use it too.
         if std::mem::take(&mut options.is_interactive) && plan.is_delegated() && matches!(goal, Goal::Pins { .. }) {
             options.via = Some(Via::ControlPlane);
         }
-        // An older pinnace would report a file with these options or goals as damaged, so raise the format version.
-        let is_newer = !options.rollback.is_default()
-            || !options.care.is_default()
-            || options.via.is_some()
-            || options.spec_file.is_some()
-            || matches!(
-                goal,
-                Goal::Back { to: Some(RollbackChoice::Revision(_) | RollbackChoice::Refresh(_)), .. }
-                    | Goal::Permanent { .. }
-            );
-        let v = if is_newer { plan.v.max(TAGGED_VERSION) } else { plan.v };
-        let v = if options.parallel { v.max(DEPLOY_VERSION) } else { v };
-        let mut saved = Self { v, sum: String::new(), goal, options, plan };
-        saved.sum = saved.checksum();
-        saved
-    }
-
-    fn checksum(&self) -> String {
-        sorted_hash(&serde_json::json!([self.v, self.goal, self.options, self.plan]))
+        let sum = sorted_hash(&serde_json::json!([VERSION, goal, options, plan]));
+        Self { v: VERSION, sum, goal, options, plan }
     }
 
     pub fn write(&self) -> String {
@@ -100,18 +79,13 @@ impl SavedPlan {
         let value: serde_json::Value = serde_json::from_str(text)
             .map_err(|error| SavedPlanError::NoPlan(format!("invalid JSON (line {})", error.line())))?;
         match value.get("v").and_then(serde_json::Value::as_u64) {
-            Some(v) if (u64::from(FIRST_VERSION)..=u64::from(VERSION)).contains(&v) => {}
+            Some(v) if (1..=u64::from(VERSION)).contains(&v) => {}
             Some(v) if v > u64::from(VERSION) => return Err(SavedPlanError::Newer(v)),
             _ => return Err(SavedPlanError::NoPlan("the format version is missing".into())),
         }
         let saved = Self::deserialize(&value).map_err(|error| SavedPlanError::NoPlan(error.to_string()))?;
-        if saved.plan.has_unknown_step() {
-            return Err(SavedPlanError::Newer(saved.v.into()));
-        }
-        // A step keeps only the keys of its own kind, so the checksum would miss an edit of the other keys.
-        let stored = Vec::<Unit>::deserialize(&value["plan"]["units"]).ok();
-        let is_as_stored = stored == Some(saved.plan.steps.iter().map(Unit::from).collect());
-        let whole = is_as_stored && saved.checksum() == saved.sum && identity(&saved.plan) == saved.plan.id;
+        let sum = sorted_hash(&["v", "goal", "manner", "plan"].map(|key| value[key].clone()).into());
+        let whole = sum == saved.sum && identity(&saved.plan) == saved.plan.id;
         if whole { Ok(saved) } else { Err(SavedPlanError::Edited) }
     }
 }
@@ -143,19 +117,12 @@ mod tests {
     }
 
     #[test]
-    fn a_precaution_that_is_turned_off_needs_the_newer_format() {
-        let SavedPlan { goal, mut options, plan, .. } = saved();
-        options.care.pull_first = Some(false);
-        assert_eq!(SavedPlan::new(goal, options, plan).v, TAGGED_VERSION);
-    }
-
-    #[test]
     fn what_is_not_what_was_written_is_refused() {
         let text = saved().write();
         assert_eq!(SavedPlan::read(&text.replace("r/a:2", "r/a:3")), Err(SavedPlanError::Edited));
         assert_eq!(SavedPlan::read(&text.replace("\"parent\": 3", "\"parent\": 4")), Err(SavedPlanError::Edited));
         assert_eq!(
-            SavedPlan::read(&text.replace("\"v\": 1,\n  \"sum\"", "\"v\": 99,\n  \"sum\"")),
+            SavedPlan::read(&text.replace(&format!("\"v\": {VERSION},\n  \"sum\""), "\"v\": 99,\n  \"sum\"")),
             Err(SavedPlanError::Newer(99))
         );
         for cut in [0, 1, text.len() / 2, text.len() - 3] {

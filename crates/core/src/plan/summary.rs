@@ -84,9 +84,6 @@ impl Plan {
         if self.kind == PlanKind::Nodes {
             return self.describe_nodes();
         }
-        if self.has_unknown_step() {
-            return "made by a newer pinnace".to_owned();
-        }
         if let Some(summary) = self.deploy_summary() {
             return summary;
         }

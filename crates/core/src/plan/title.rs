@@ -28,9 +28,6 @@ impl Plan {
 
     fn title_with(&self, names_target: bool) -> String {
         let group = clean(&self.group.name);
-        if self.has_unknown_step() {
-            return format!("A change to {group}, made by a newer pinnace");
-        }
         if let Some(title) = self.deploy_title() {
             return title;
         }

@@ -118,7 +118,6 @@ fn plan_as_asked(goal: &Goal, options: &PlanOptions, world: &World, facts: &Fact
         findings: gathered(without_echoes(draft.findings)),
         ..Plan::empty(input.group.clone(), input.kind, now)
     };
-    plan.use_oldest_format();
     plan.id = identity(&plan);
     let mut record =
         ChangeRecord { v: plan.v, change: "0".repeat(CHANGE_ID).into(), plan, extra: serde_json::Map::new() };

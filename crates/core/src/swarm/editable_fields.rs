@@ -24,13 +24,12 @@ pub const WHOLE_NODE: &str = "";
 pub const PLACEMENT: &str = "/TaskTemplate/Placement";
 pub const PLATFORMS: &str = "/TaskTemplate/Placement/Platforms";
 
-/// Returns a copy of `now` with a new image and its platforms. If the platforms are unknown, the platform filter is
-/// removed from the spec.
+/// Returns the platform filter for an image, or `None` if its platforms are unknown.
 ///
 /// The platforms are written as `{Architecture, OS}` without variants, sorted and without duplicates. The Docker CLI
 /// writes this form, and the scheduler compares these two values. For 32-bit ARM the CLI omits the architecture,
 /// because such a node reports `armv7l`, which never equals `arm` (moby/swarmkit#2294).
-pub(crate) fn with_image(now: &EditableFields, image: &str, platforms: Option<&[Platform]>) -> EditableFields {
+pub fn platform_filter(platforms: Option<&[Platform]>) -> Option<Value> {
     let mut list: Vec<&Platform> =
         platforms.unwrap_or_default().iter().filter(|platform| !platform.is_unknown()).collect();
     list.sort();
@@ -39,8 +38,12 @@ pub(crate) fn with_image(now: &EditableFields, image: &str, platforms: Option<&[
         "arm" => serde_json::json!({ "OS": platform.os }),
         architecture => serde_json::json!({ "Architecture": architecture, "OS": platform.os }),
     };
-    let value = (!list.is_empty()).then(|| list.iter().map(written).collect::<Value>());
-    let target = match value {
+    (!list.is_empty()).then(|| list.iter().map(written).collect())
+}
+
+/// Returns a copy of `now` with a new image and its platforms.
+pub(crate) fn with_image(now: &EditableFields, image: &str, platforms: Option<&[Platform]>) -> EditableFields {
+    let target = match platform_filter(platforms) {
         Some(value) => SpecField { path: PLATFORMS.to_owned(), value: Some(value), alone: now.platforms.alone },
         None if now.platforms.path == PLATFORMS => SpecField { value: None, ..now.platforms.clone() },
         None => now.platforms.clone(),

@@ -69,7 +69,7 @@ pub(crate) use database::{Database, MemberRole};
 pub use databases::control_plane::settings::ControlPlaneSettings;
 pub use editable_fields::{
     AVAILABILITY, CONSTRAINTS, CPU_LIMIT, FORCE, IMAGE, MEMORY_LIMIT, MODE, PLACEMENT, PLATFORMS, REPLICAS,
-    ROLLBACK_POLICY, STACK_IMAGE_LABEL, UPDATE_POLICY, WHOLE_NODE,
+    ROLLBACK_POLICY, STACK_IMAGE_LABEL, UPDATE_POLICY, WHOLE_NODE, platform_filter,
 };
 pub(crate) use editable_fields::{NODE_ROLE, with_image};
 pub use group::{COMPONENT, DATABASE, DB_NODE, GroupKey, GroupKind, HOST, ROLE, STACK, is_postgres, member_of};

@@ -24,30 +24,15 @@ impl DurationError {
 }
 
 /// Parses a duration written as numbers with units (`1h30m`) or in ISO 8601 (`PT90S`). A day has 24 hours.
-///
-/// The units come from jiff, which is given one term at a time. Given the whole text, jiff would reject `1.5d` and
-/// `30m1h`, and would accept `03:10:00` as a duration.
 pub(crate) fn read(text: &str) -> Result<Duration, DurationError> {
-    let mut rest = text.trim();
-    if rest.starts_with('P') {
-        return length_of(rest);
+    let text = text.trim();
+    if !text.starts_with('P') && text.split(|c: char| !c.is_alphabetic()).any(|unit| unit == "M") {
+        return Err(DurationError::CapitalM);
     }
-    let mut sum = Duration::ZERO;
-    loop {
-        let (number, after) = split_while(rest, |c| c.is_ascii_digit() || c == '.');
-        let (unit, after) = split_while(after.trim_start(), char::is_alphabetic);
-        if unit == "M" {
-            return Err(DurationError::CapitalM);
-        }
-        let unit = length_of(&format!("1{}", unit.to_lowercase()))?;
-        let term =
-            number.parse().ok().and_then(|count: f64| Duration::try_from_secs_f64(count * unit.as_secs_f64()).ok());
-        sum = term.and_then(|term| sum.checked_add(term)).ok_or(DurationError::Unreadable)?;
-        if after.is_empty() {
-            return Ok(sum);
-        }
-        rest = after.trim_start_matches([',', ' ', '\t']).trim_start_matches("and ");
-    }
+    // jiff also takes `03:10:00`, which is a time of day here.
+    let span = text.to_lowercase().parse::<Span>().ok().filter(|span| !span.is_negative() && !text.contains(':'));
+    let length = span.ok_or(DurationError::Unreadable)?.to_duration(SpanRelativeTo::days_are_24_hours());
+    Ok(length.map_err(|_| DurationError::MonthsOrYears)?.unsigned_abs())
 }
 
 /// Parses a duration or a bare number of seconds, and rounds up to whole seconds.
@@ -62,16 +47,6 @@ pub fn parse_seconds(text: &str) -> Result<u64, String> {
     }
     let duration = read(text).map_err(|error| error.hint(USUAL))?;
     Ok(duration.as_secs() + u64::from(duration.subsec_millis() > 0))
-}
-
-fn split_while(text: &str, belongs: impl Fn(char) -> bool) -> (&str, &str) {
-    text.split_at(text.find(|c| !belongs(c)).unwrap_or(text.len()))
-}
-
-fn length_of(text: &str) -> Result<Duration, DurationError> {
-    let span: Span = text.parse().map_err(|_| DurationError::Unreadable)?;
-    let length = span.to_duration(SpanRelativeTo::days_are_24_hours()).map_err(|_| DurationError::MonthsOrYears)?;
-    Ok(length.unsigned_abs())
 }
 
 #[cfg(test)]

@@ -1,6 +1,8 @@
 //! Decodes files in the encodings and line endings that editors and shells produce, and sets a size limit for each kind
 //! of file.
 
+use std::string::FromUtf8Error;
+
 use crate::text::size::size;
 
 /// A kind of input file. The kind determines the file's size limit.
@@ -61,7 +63,7 @@ impl InputFileKind {
     }
 }
 
-/// Decodes UTF-8 or UTF-16, with or without a byte order mark, and converts line endings to line feeds.
+/// Decodes UTF-8, or UTF-16 with a byte order mark, and converts line endings to line feeds.
 ///
 /// # Errors
 ///
@@ -86,19 +88,14 @@ impl Encoding {
 ///
 /// A clause that says where the bytes are not valid text.
 pub fn decode_exactly(bytes: Vec<u8>) -> Result<(String, Encoding), String> {
-    // Every format that pinnace reads starts with an ASCII character, so a zero byte next to the first character
-    // indicates UTF-16.
-    Ok(match bytes[..] {
-        [0xff, 0xfe, 0, 0, ..] | [0, 0, 0xfe, 0xff, ..] => {
-            return Err("the file is UTF-32: save it as UTF-8".to_owned());
-        }
-        [0xff, 0xfe, ..] | [1..=0x7f, 0, ..] => (utf16(&bytes, u16::from_le_bytes)?, Encoding(Some(u16::to_le_bytes))),
-        [0xfe, 0xff, ..] | [0, 1..=0x7f, ..] => (utf16(&bytes, u16::from_be_bytes)?, Encoding(Some(u16::to_be_bytes))),
-        _ => String::from_utf8(bytes).map(|text| (text, Encoding(None))).map_err(|error| {
-            let good = &error.as_bytes()[..error.utf8_error().valid_up_to()];
-            not_text(good.split(|byte| *byte == b'\n').count(), "UTF-8")
-        })?,
-    })
+    let (text, encoding) = match bytes[..] {
+        [0xff, 0xfe, ..] => (String::from_utf16le(&bytes).ok(), Encoding(Some(u16::to_le_bytes))),
+        [0xfe, 0xff, ..] => (String::from_utf16be(&bytes).ok(), Encoding(Some(u16::to_be_bytes))),
+        _ => (Some(String::from_utf8(bytes).map_err(|error| not_utf8(&error))?), Encoding(None)),
+    };
+    // Zero bytes are the sign of UTF-32, or of UTF-16 without its mark.
+    let text = text.filter(|text| !text.contains('\0'));
+    Ok((text.ok_or("the file has an unsupported encoding: save it as UTF-8")?, encoding))
 }
 
 /// Decodes a file like [`decode`], but replaces invalid UTF-8 instead of failing.
@@ -118,18 +115,9 @@ fn tidy(mut text: String) -> String {
     }
 }
 
-fn utf16(bytes: &[u8], unit: fn([u8; 2]) -> u16) -> Result<String, String> {
-    let (pairs, rest) = bytes.as_chunks();
-    let mut text = String::with_capacity(pairs.len());
-    let broken = |text: &str| not_text(text.split('\n').count(), "UTF-16");
-    for decoded in char::decode_utf16(pairs.iter().copied().map(unit)) {
-        text.push(decoded.map_err(|_| broken(&text))?);
-    }
-    if rest.is_empty() { Ok(text) } else { Err(broken(&text)) }
-}
-
-fn not_text(line: usize, encoding: &str) -> String {
-    format!("line {line} is not valid {encoding}: save the file as UTF-8")
+fn not_utf8(error: &FromUtf8Error) -> String {
+    let line = error.as_bytes()[..error.utf8_error().valid_up_to()].split(|byte| *byte == b'\n').count();
+    format!("line {line} is not valid UTF-8: save the file as UTF-8")
 }
 
 #[cfg(test)]

@@ -458,6 +458,11 @@ impl World {
         }
     }
 
+    /// Returns those of the services that exist, in the order of `ids`.
+    pub fn services_by_id(&self, ids: &[ServiceId]) -> Vec<&Service> {
+        ids.iter().filter_map(|id| self.services.get(id)).collect()
+    }
+
     pub fn service_named(&self, name: &str) -> Option<&Service> {
         self.services.values().find(|service| service.name == name)
     }

@@ -154,8 +154,8 @@ impl ChangeRun {
 
     /// Fails the finished steps that are blamed for making a service worse off.
     ///
-    /// In `pinnace refresh`, any harm counts. Other updates fail for crashes, and a deploy also for an outage.
-    /// `--on-errors` overrides which errors fail a deploy.
+    /// In `pinnace refresh`, any harm counts. Other updates fail for crashes and for an outage. `--on-errors`
+    /// overrides which errors count.
     async fn fail_harmful_steps(&mut self) -> Result<(), LeaseLost> {
         let record = self.record.clone();
         let plan = &record.plan;

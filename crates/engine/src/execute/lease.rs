@@ -174,9 +174,7 @@ impl TicketWriterTask {
                 match self.journal.ticket(&self.ticket.config).await {
                     Ok(Some(now)) if now.index == self.ticket.index => break,
                     Ok(Some(now)) if now.labels.is_stored_as(labels) => {
-                        // Keep our format version. The stored version is higher while the ticket lists a policy that
-                        // older programs would ignore.
-                        self.ticket = ChangeTicket { v: self.ticket.v, ..now };
+                        self.ticket = now;
                         // Any of the attempts may have succeeded, so use the time of the first.
                         self.show.send_modify(|shown| {
                             shown.sent = began;

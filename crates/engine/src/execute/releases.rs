@@ -42,7 +42,7 @@ async fn capture(
         return Ok(None);
     }
     let mut world = cluster.world().await?;
-    cluster.learn_logs_of_deploys(&plan.group, &mut world).await;
+    cluster.read_logs_of_deploys(&plan.group, &mut world).await;
     // Cap the settle time. A long watch of this change's steps is no reason to doubt the services that ran before.
     Ok(Capture::of(&world, &plan.group, cluster.docker.clock().now().before(settle.min(SETTLED)), watched))
 }

@@ -150,9 +150,7 @@ impl ChangeRun {
         self.obeyed.insert(order.command);
         let (at, order) = (self.cluster.docker.clock().now(), order.command);
         self.pressed.push(OperatorCommandEntry { at, order: order.code().to_owned(), by });
-        if order != OperatorCommand::EndWatch {
-            self.emit(ChangeEventKind::Ordered { order });
-        }
+        self.emit(ChangeEventKind::Ordered { order });
     }
 
     /// Applies an event to the change's progress, logs the event, and sends it to the front end.

@@ -5,6 +5,7 @@ use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use bytes::Bytes;
 use http::{HeaderMap, HeaderValue, Method, Request, StatusCode, Uri, header};
+use http_auth::ChallengeParser;
 use oci_distribution::token_cache::RegistryToken;
 use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
 
@@ -34,69 +35,16 @@ impl Challenge {
     ///
     /// Returns `None` if there is no usable challenge. A `Bearer` challenge without a realm is unusable.
     pub fn of(headers: &HeaderMap) -> Option<Self> {
-        let mut basic = None;
-        for value in headers.get_all(header::WWW_AUTHENTICATE) {
-            for (scheme, params) in challenges(&String::from_utf8_lossy(value.as_bytes())) {
-                let param = |name: &str| params.iter().find(|(key, _)| key == name).map(|(_, value)| value.clone());
-                match (scheme.as_str(), param("realm")) {
-                    ("bearer", Some(realm)) => {
-                        return Some(Self::Bearer { realm, service: param("service"), scope: param("scope") });
-                    }
-                    ("basic", _) => basic = Some(Self::Basic),
-                    _ => {}
-                }
-            }
-        }
-        basic
+        let values = headers.get_all(header::WWW_AUTHENTICATE).into_iter().filter_map(|value| value.to_str().ok());
+        let offered: Vec<_> = values.flat_map(|text| ChallengeParser::new(text).flatten()).collect();
+        let of = |scheme| offered.iter().filter(move |challenge| challenge.scheme.eq_ignore_ascii_case(scheme));
+        let bearer = of("bearer").find_map(|challenge| {
+            let param = |name| challenge.params.iter().find(|(key, _)| key.eq_ignore_ascii_case(name));
+            let text = |name| param(name).map(|(_, value)| value.to_unescaped());
+            Some(Self::Bearer { realm: text("realm")?, service: text("service"), scope: text("scope") })
+        });
+        bearer.or_else(|| of("basic").next().map(|_| Self::Basic))
     }
-}
-
-type AuthParams = Vec<(String, String)>;
-
-/// Parses a `WWW-Authenticate` value of the form `Scheme key="value", key=value, Scheme …` (RFC 9110 §11.6.1). Schemes
-/// and keys are lowercased, and values are unquoted.
-fn challenges(text: &str) -> Vec<(String, AuthParams)> {
-    let mut found: Vec<(String, AuthParams)> = Vec::new();
-    let mut rest = text.trim_start_matches([' ', ',', '\t']);
-    while !rest.is_empty() {
-        let end = rest.find(['=', ' ', ',', '\t']).unwrap_or(rest.len());
-        let word = rest[..end].to_ascii_lowercase();
-        let after = rest[end..].trim_start();
-        rest = match (after.strip_prefix('='), found.last_mut()) {
-            (Some(value), Some((_, params))) => {
-                let (value, left) = value_of(value.trim_start());
-                params.push((word, value));
-                left
-            }
-            // A parameter before any scheme is ignored, together with its value.
-            (Some(value), None) => value_of(value.trim_start()).1,
-            (None, _) => {
-                if !word.is_empty() {
-                    found.push((word, AuthParams::new()));
-                }
-                after
-            }
-        }
-        .trim_start_matches([' ', ',', '\t']);
-    }
-    found
-}
-
-fn value_of(text: &str) -> (String, &str) {
-    let Some(quoted) = text.strip_prefix('"') else {
-        let end = text.find([',', ' ', '\t']).unwrap_or(text.len());
-        return (text[..end].to_owned(), &text[end..]);
-    };
-    let mut value = String::new();
-    let mut chars = quoted.char_indices();
-    while let Some((at, c)) = chars.next() {
-        match c {
-            '"' => return (value, &quoted[at + 1..]),
-            '\\' => value.extend(chars.next().map(|(_, c)| c)),
-            c => value.push(c),
-        }
-    }
-    (value, "")
 }
 
 /// Builds the `Authorization` value for basic authentication, marked as sensitive.

@@ -8,25 +8,12 @@ use std::sync::OnceLock;
 
 use super::inheritance::{FileCatalog, ParsedFile};
 use super::key::{Key, KeySequence};
-use super::original_keys::is_original;
 use super::source_text::{ConfigPosition, ConfigWarning, SourceText};
 use super::{Action, KeyContext, builtin};
 use pinnace_core::text::toml_entry::TomlEntry;
 
 /// The action name with which a keymap file unbinds a key.
 const UNBOUND: &str = "none";
-
-/// Old action names that keymap files may still use. Hints and `pinnace keys` do not show them.
-const ACTION_ALIASES: [(&str, Action); 5] = [
-    ("earlier", Action::Candidates),
-    ("leave-text", Action::LeaveEditor),
-    ("unchecked", Action::AcceptUnverified),
-    ("resume-leave", Action::ResumeKeep),
-    ("resume-put-back", Action::ResumeRollBack),
-];
-
-/// Old section names that keymap files may still use.
-const SECTION_ALIASES: [(&str, KeyContext); 1] = [("earlier", KeyContext::Candidates)];
 
 /// All key bindings in file order, which is also their order in the footer and the help.
 #[derive(Debug, Clone)]
@@ -51,8 +38,7 @@ struct KeymapEntry {
 impl KeymapEntry {
     /// True if this is a built-in binding that conflicts with the user's binding, and must therefore be ignored.
     fn yields_to(&self, users: &Self) -> bool {
-        let hides =
-            self.keys == users.keys && users.context == KeyContext::Global && !is_original(self.context, &self.keys);
+        let hides = self.keys == users.keys && users.context == KeyContext::Global;
         let overlaps =
             self.keys.has_proper_prefix(users.keys.as_slice()) || users.keys.has_proper_prefix(self.keys.as_slice());
         self.is_built_in && (hides || overlaps)
@@ -208,9 +194,8 @@ impl Keymap {
             if section.key == "inherits" {
                 continue;
             }
-            let Some(context) = KeyContext::from_name(section.key).or_else(|| aliased(&SECTION_ALIASES, section.key))
-            else {
-                warnings.push(section.unknown("section", KeyContext::names().chain(["inherits"])));
+            let Some(context) = section.key.parse::<KeyContext>().ok() else {
+                warnings.push(section.unknown("section", KeyContext::NAMES.iter().copied().chain(["inherits"])));
                 continue;
             };
             let Some(entries) = section.entries() else {
@@ -286,10 +271,6 @@ fn collision(short: &KeymapEntry, long: &KeymapEntry, newest: &str) -> ConfigWar
     at.warning(message, Some("unbind one of them with `\"KEY\" = \"none\"`".to_owned()))
 }
 
-fn aliased<T: Copy>(aliases: &[(&str, T)], name: &str) -> Option<T> {
-    aliases.iter().find(|(alias, _)| *alias == name).map(|(_, meant)| *meant)
-}
-
 /// Parses one `"KEY" = "action"` line of a keymap section.
 fn row(context: KeyContext, entry: &TomlEntry<'_>, is_built_in: bool) -> Result<KeymapEntry, ConfigWarning> {
     let keys: KeySequence = entry.key.parse().map_err(|error: super::KeyParseError| {
@@ -299,10 +280,10 @@ fn row(context: KeyContext, entry: &TomlEntry<'_>, is_built_in: bool) -> Result<
         entry.text.warning(&(start..entry.key_span.end), error.to_string(), error.hint())
     })?;
     let name = entry.value.as_str().ok_or_else(|| entry.mistyped("the name of an action"))?;
-    let action = match Action::from_name(name).or_else(|| aliased(&ACTION_ALIASES, name)) {
+    let action = match name.parse::<Action>().ok() {
         Some(action) => Some(action),
         None if name == UNBOUND => None,
-        None => return Err(entry.unknown_value("action", Action::names().chain([UNBOUND]))),
+        None => return Err(entry.unknown_value("action", Action::NAMES.iter().copied().chain([UNBOUND]))),
     };
     let at = entry.text.place(entry.key_span.start);
     Ok(KeymapEntry { context, keys, action, at, is_built_in })
@@ -377,20 +358,6 @@ mod tests {
             }
         }
         assert_eq!(Keymap::names(&[]), ["default", "vim", "emacs"]);
-    }
-
-    #[test]
-    fn earlier_names_of_actions_and_sections_are_taken() {
-        for (name, action) in [
-            ("earlier", Action::Candidates),
-            ("leave-text", Action::LeaveEditor),
-            ("unchecked", Action::AcceptUnverified),
-            ("resume-leave", Action::ResumeKeep),
-            ("resume-put-back", Action::ResumeRollBack),
-        ] {
-            let (map, warnings) = keymap(&format!("[earlier]\nf9 = '{name}'\n"));
-            assert_eq!((press(&map, KeyContext::Candidates, "f9"), warnings), (KeyMatch::Run(action), vec![]));
-        }
     }
 
     #[test]

@@ -4,14 +4,12 @@
 //! the rest is used. If a mistake could disable a write protection, the settings become read-only.
 //!
 //! `key.rs` parses key names, `keymap.rs` and `theme.rs` load their kind of file, `inheritance.rs` resolves `inherits`
-//! for both, and `builtin.rs` embeds the built-in files. `original_keys.rs` keeps users' keymaps compatible with new
-//! default keys.
+//! for both, and `builtin.rs` embeds the built-in files.
 
 pub mod builtin;
 mod inheritance;
 mod key;
 mod keymap;
-mod original_keys;
 mod theme;
 
 pub use crate::action::{Action, KeyContext};

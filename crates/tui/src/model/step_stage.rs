@@ -43,7 +43,7 @@ pub(crate) fn is_starting(task: &TaskLine) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use pinnace_core::plan::{StepAction, StepKind, UnknownStep};
+    use pinnace_core::plan::{ObjectStep, StepAction, StepKind};
     use pinnace_core::time::Time;
 
     use super::StepStage::{Done, Restarting, Waiting, Watching};
@@ -51,7 +51,7 @@ mod tests {
 
     #[test]
     fn phases_waits_and_tasks_decide_the_stage() {
-        let kind = StepKind::Unknown(UnknownStep { kind: String::new(), stored: serde_json::Map::new() });
+        let kind = StepKind::Object(ObjectStep::Verify);
         let mut planned = Step::new("api", StepAction::Update, kind);
         planned.effect.restarts = 1;
         for (state, phase, wait, task, expected) in [

@@ -14,7 +14,7 @@
 //! summary below a change's steps. `live_log.rs` shows the newest log lines in a pane, with secrets masked.
 
 pub(crate) mod change_page;
-pub(crate) mod chart;
+pub mod chart;
 pub(crate) mod counts;
 pub mod editor;
 pub(crate) mod finding;

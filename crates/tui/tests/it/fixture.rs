@@ -394,7 +394,6 @@ pub fn change(
         concurrent: Vec::new(),
         steps: units.iter().map(|one| Step { action, ..unit(one) }).collect(),
         findings: Vec::new(),
-        extra: serde_json::Map::new(),
     };
     let record = ChangeRecord { v: 1, change: id.clone().into(), plan, extra: serde_json::Map::new() };
     vec![

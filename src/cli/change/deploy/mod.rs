@@ -1,8 +1,8 @@
-//! `pinnace deploy`, `pinnace set` and `pinnace rollback --release`.
+//! `pinnace deploy` and `pinnace rollback --release`.
 //!
 //! Each command builds a *proposal*: the service specs that a stack file, a hotfix or a release would produce. The
-//! proposal is then planned and applied like any other change. Start at [`deploy`]; all three commands end in
-//! `carry_out`.
+//! proposal is then planned and applied like any other change. Start at [`deploy`]; both commands end in
+//! `carry_out`, as a hotfix does.
 //!
 //! `unfinished.rs` deals with an earlier change that has not ended, `docker_errors.rs` explains failures of the Docker
 //! CLI, and `old_versions.rs` cleans up rotated configs.
@@ -31,7 +31,7 @@ use pinnace_engine::change_watch::ChangeWatcher;
 use pinnace_engine::docker::{NotRestorable, Rotate, StackCommand, StackInput};
 
 use self::unfinished::{DeployWait, Earlier, NextDeploy};
-use crate::cli::args::{DeployArgs, OnErrors, PlanApplyArgs, PlanArgs, ProposalArgs, RollbackArgs, SetArgs};
+use crate::cli::args::{DeployArgs, OnErrors, PlanApplyArgs, PlanArgs, ProposalArgs, RollbackArgs};
 use crate::cli::change::planning::PlanWithInput;
 use crate::cli::change::progress_text::awaiting;
 use crate::cli::change::{apply, planning, scale, stack_file};
@@ -46,10 +46,8 @@ pub async fn deploy(cli: &CliContext, args: &DeployArgs) -> Result<Exit, Failure
     if args.detach == Some(true) {
         session.out.remark("`--detach` is ignored: pinnace waits, so that it can roll back a deploy that fails");
     }
-    let docker = &session.cluster.docker.clone();
-    session.deadline =
-        args.timeout.map(|seconds| docker.clock().boottime().saturating_add(Duration::from_secs(seconds)));
-    session.on_errors = args.on_errors;
+    session.apply_safeguards(args.safeguards);
+    let docker = &session.cluster.docker;
     // Read the swarm before running the Docker CLI. This selects a manager, and reports a faulty one more clearly than
     // Docker would.
     let world = session.world().await?;
@@ -136,70 +134,22 @@ pub async fn restore(
             }
         })
     };
-    let PlanApplyArgs { dry_run, plan, apply, json, .. } = args.clone();
-    let how = ProposalArgs { dry_run, exit_code: false, allow: plan.allow, care: plan.care, apply, json };
+    let how = ProposalArgs::from(args.clone());
     let choices = ProposalOptions { plan: &args.plan, skip: &[], all_at_once: rollback.all_at_once };
     let attempt = |turn| Box::pin(carry_out(&session, group.clone(), &how, &choices, turn, &propose));
-    unfinished::in_turn(&session, world.clone(), &group, dry_run, attempt).await
-}
-
-pub async fn set(cli: &CliContext, args: &SetArgs) -> Result<Exit, Failure> {
-    if !args.stray.is_empty() {
-        return Err(usage(
-            "`set` takes one service",
-            "give each variable its own `--env-add`, and quote a value with spaces",
-        ));
-    }
-    let mut edits: Vec<Hotfix> = args.env_rm.iter().cloned().map(Hotfix::RemoveVariable).collect();
-    for text in &args.env_add {
-        let inherited = if text.is_empty() || text.contains('=') { None } else { std::env::var(text).ok() };
-        let text = inherited.map_or_else(|| text.clone(), |value| format!("{text}={value}"));
-        let hint = "to pass NAME without a value, export that variable in your shell first";
-        edits.push(Hotfix::variable(&text).map_err(|why| usage(format!("`--env-add`: {why}"), hint))?);
-    }
-    edits.extend(args.limit_memory.iter().chain(&args.limit_cpu).cloned());
-    edits.extend(args.constraint_rm.iter().cloned().map(Hotfix::RemoveConstraint));
-    edits.extend(args.constraint_add.iter().cloned().map(Hotfix::AddConstraint));
-    edits.extend(args.send_credentials.then_some(Hotfix::SendLogin));
-    if args.env_rm.iter().any(|name| name.contains('=')) {
-        return Err(usage("`--env-rm` takes a name without a value", "remove the `=` and the value"));
-    }
-    let session = Session::open(cli)?;
-    let world = session.world().await?;
-    let (group, service) = scale::service(&world, &args.service)?;
-    for name in args.env_rm.iter().filter(|name| service.names.environment.iter().all(|own| own != *name)) {
-        let meant = nearest(name, service.names.environment.iter()).map(|meant| format!("; did you mean {meant}?"));
-        session.out.remark(&format!(
-            "{} has no environment variable {name}{}",
-            service.name,
-            meant.unwrap_or_default()
-        ));
-    }
-    for rule in &args.constraint_rm {
-        if !service.constraints.iter().any(|own| Hotfix::constraint(own).as_ref() == Ok(rule)) {
-            session.out.remark(&format!("{} has no constraint {rule}", service.name));
-        }
-    }
-    let propose = || async {
-        let mut proposal = session.cluster.docker.propose_hotfix(&service.id, &edits).await?;
-        let added = session.cluster.add_logins(&mut proposal, &edits).await;
-        added.map_err(|problem| trouble(problem.why, problem.hint).not_started())?;
-        Ok(proposal)
-    };
-    let choices = ProposalOptions { plan: &args.how.plan(), skip: &[], all_at_once: false };
-    Box::pin(carry_out(&session, group, &args.how, &choices, None, propose)).await
+    unfinished::in_turn(&session, world.clone(), &group, how.dry_run, attempt).await
 }
 
 /// The command-line options that affect the plan for a stack file, a stored release or a hotfix.
-struct ProposalOptions<'a> {
-    plan: &'a PlanArgs,
-    skip: &'a [String],
-    all_at_once: bool,
+pub(super) struct ProposalOptions<'a> {
+    pub plan: &'a PlanArgs,
+    pub skip: &'a [String],
+    pub all_at_once: bool,
 }
 
 /// Plans and applies the new specs that `propose` returns, after dealing with any unfinished change of the group.
 /// `turn` is the result of waiting for earlier changes. It is `None` for a hotfix and for a dry run, which do not wait.
-async fn carry_out<F>(
+pub(super) async fn carry_out<F>(
     session: &Session,
     group: GroupKey,
     how: &ProposalArgs,
@@ -245,7 +195,7 @@ where
     if is_rest && plan.has_nothing_to_do() && plan.count(Severity::Error) == 0 {
         return Ok(Exit::Done);
     }
-    let needs_decision = plan_needs(&drawn.draft, &consent(&how.apply)).iter().any(|need| *need != Need::NothingToDo);
+    let needs_decision = drawn.needs_decision(&how.apply);
     let is_only_busy = is_busy
         && plan
             .findings

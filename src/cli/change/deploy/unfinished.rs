@@ -25,7 +25,7 @@ use crate::cli::connect::session::Session;
 use crate::cli::failure::{Exit, Failure};
 
 /// What a deploy saw while it waited for the earlier changes of its group.
-pub(super) struct DeployWait {
+pub(in crate::cli::change) struct DeployWait {
     /// The number of the group's newest change when the deploy began to wait. A different number afterwards means that
     /// another change started first.
     behind: Option<u64>,
@@ -120,7 +120,7 @@ pub(in crate::cli::change) async fn plan_of(
     group: &GroupKey,
     ticket: &ChangeTicket,
 ) -> Result<Option<Plan>, Failure> {
-    session.cluster.learn(&[FactQuery::Record(ticket.change.clone())].into(), world, &mut Facts::default()).await?;
+    session.cluster.read(world, [FactQuery::Record(ticket.change.clone())]).await?;
     Ok(world.history(group).unfinished().and_then(|entry| entry.record.as_ref()).map(|record| record.plan.clone()))
 }
 

@@ -12,6 +12,7 @@ use std::collections::BTreeSet;
 use std::sync::{Mutex, PoisonError};
 
 use pinnace_core::change::OperatorCommand;
+use pinnace_core::diagnosis::service_report::survey_queries;
 use pinnace_core::history::RolledBack;
 use pinnace_core::image::registry::Facts;
 use pinnace_core::image::registry::tags::DateReach;
@@ -122,8 +123,8 @@ pub async fn run(cli: &CliContext, asked: &RefreshOptions) -> Result<Exit, Failu
     let mut run = RefreshRun::new(session, asked, options);
     let began = refresh::next_began(&world, session.cluster.docker.clock().now());
     Box::pin(run.end_interrupted(&mut world, &groups, OperatorCommand::Continue)).await?;
-    let records = groups.iter().flat_map(|group| RolledBack::queries(&world, group)).collect();
-    session.cluster.learn(&records, &mut world, &mut run.facts).await?;
+    let records: Vec<_> = groups.iter().flat_map(|group| RolledBack::queries(&world, group)).collect();
+    session.cluster.read(&mut world, records).await?;
     let plan = Box::pin(plan(session, asked, &services, began, &run.options, &mut world, &mut run.facts)).await?;
     if asked.output == Output::Text {
         text::print_plan(session, asked, &plan);
@@ -189,7 +190,7 @@ async fn plan(
     let mut refreshed = listed(world, services);
     refreshed.retain(|service| refresh::refreshed_by(world, service).is_some());
     let refreshed: Vec<ServiceId> = refreshed.into_iter().map(|service| service.id.clone()).collect();
-    Box::pin(session.cluster.learn_reports(&refreshed, world, facts)).await;
+    let _ = session.cluster.learn(world, facts, |world, facts| survey_queries(world, facts, &refreshed)).await;
 
     let survey = Mutex::new(UpdateFinder::reaching(DateReach::None));
     let choose = |world: &World, facts: &Facts| {
@@ -201,7 +202,7 @@ async fn plan(
         wants.append(&mut base_queries);
         wants
     };
-    session.cluster.learn_rounds(world, facts, wants).await?;
+    session.cluster.learn(world, facts, wants).await?;
     let Refresh { rows, chosen, mut remarks, .. } = choose(world, facts);
 
     let goals = refresh::goals(world, &chosen, began);

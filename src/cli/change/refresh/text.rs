@@ -257,7 +257,7 @@ async fn is_barred(session: &Session, plan: &Plan) -> Option<bool> {
     let services = plan.image_updates().filter_map(|placed| world.services.get(&placed.image.service));
     let mut wants = RolledBack::queries(&world, &plan.group);
     wants.extend(services.filter_map(|service| RolledBack::task_query(&world, service)));
-    session.cluster.learn(&wants, &mut world, &mut Facts::default()).await.ok()?;
+    session.cluster.read(&mut world, wants).await.ok()?;
     Some(plan.image_updates().any(|placed| {
         let found = world.services.get(&placed.image.service).zip(ImageRef::parse(&placed.image.to.image).ok());
         found.is_some_and(|(service, to)| {

@@ -21,7 +21,7 @@ pub async fn run(cli: &CliContext, asked: &RefreshOptions) -> Result<Exit, Failu
     session.need_journal(&mut world).await?;
     let services = chosen_services(&world, asked)?;
     let mut run = RefreshRun::new(session, asked, planning::options(&world, &GroupKey::nodes(), &asked.ways)?);
-    read_records(session, &mut world, &mut run).await?;
+    read_records(session, &mut world).await?;
 
     let is_chosen = |service: &Service| services.contains(&service.id);
     // Ignore `--skip` when looking for the last refresh. Otherwise, skipping its services would select an earlier
@@ -31,7 +31,7 @@ pub async fn run(cli: &CliContext, asked: &RefreshOptions) -> Result<Exit, Failu
     let unfinished = began.map_or_default(|began| RefreshUndo::unfinished_groups(&world, began, is_chosen));
     if !unfinished.is_empty() {
         Box::pin(run.end_interrupted(&mut world, &unfinished, OperatorCommand::RollBack)).await?;
-        read_records(session, &mut world, &mut run).await?;
+        read_records(session, &mut world).await?;
     }
     let undo = began.map(|began| RefreshUndo::of(&world, began, is_chosen));
     let (goals, remarks) = undo.map_or_default(|undo| (undo.goals, undo.remarks));
@@ -55,9 +55,9 @@ pub async fn run(cli: &CliContext, asked: &RefreshOptions) -> Result<Exit, Failu
     }
 }
 
-async fn read_records(session: &Session, world: &mut World, run: &mut RefreshRun<'_>) -> Result<(), Failure> {
-    let records = world.groups().flat_map(|(group, _)| RolledBack::queries(world, group)).collect();
-    Ok(session.cluster.learn(&records, world, &mut run.facts).await?)
+async fn read_records(session: &Session, world: &mut World) -> Result<(), Failure> {
+    let records: Vec<_> = world.groups().flat_map(|(group, _)| RolledBack::queries(world, group)).collect();
+    Ok(session.cluster.read(world, records).await?)
 }
 
 /// Applies the rollbacks. All of them are checked first, for example for unacknowledged warnings, and none starts if

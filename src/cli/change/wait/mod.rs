@@ -13,7 +13,6 @@ use std::time::Duration;
 
 use pinnace_core::change::ServiceEffect;
 use pinnace_core::diagnosis::change_watch::{Patience, WatchedChange};
-use pinnace_core::history::CHANGES;
 use pinnace_core::history::external_deploy_detection::workload_queries;
 use pinnace_core::image::registry::{FactQuery, Facts};
 use pinnace_core::journal::KeptRelease;
@@ -389,12 +388,12 @@ async fn read_timelines(
         rows.keys().filter(|id| !world.knows_history(id)).cloned().map(FactQuery::Tasks).collect();
     // Read the engine's events too: a node that has just come back may explain a failure.
     wants.extend(world.failing().any(|service| rows.contains_key(&service.id)).then_some(FactQuery::EngineEvents));
-    session.cluster.learn(&wants, world, &mut Facts::default()).await?;
+    session.cluster.read(world, wants).await?;
     let workloads = |world: &World, _: &Facts| {
         let services = rows.keys().filter_map(|id| world.services.get(id)).filter(|_| world.knows_journal());
         services.flat_map(|service| workload_queries(world, service)).collect()
     };
-    Ok(session.cluster.learn_within(CHANGES - 1, world, &mut Facts::default(), workloads).await?)
+    Ok(session.cluster.learn(world, &mut Facts::default(), workloads).await?)
 }
 
 async fn record_what_worked(

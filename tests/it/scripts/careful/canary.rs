@@ -95,7 +95,7 @@ async fn another_deploy_supersedes_a_hold() {
                 let order = if way == "resume" { "--keep" } else { "--continue" };
                 says(&resume(&operator, "shop", &[order]).await.exit(1), "and ended the canary hold");
             } else {
-                says(&operator.run(&["redeploy", "shop_api", "--ack"]).await.exit(0), "which another tool superseded");
+                says(&operator.run(&["restart", "shop_api", "--ack"]).await.exit(0), "which another tool superseded");
             }
             pass(120).await;
             assert_eq!((running(&swarm, tag).await.len(), &policies(&swarm).await[0]), (6, &before[0]), "{tag}, {way}");

@@ -59,7 +59,7 @@ async fn errors_are_as_old_as_they_are_through_any_manager() {
 async fn a_repair_is_judged_alike() {
     for ahead in SHIFTS {
         for (command, exit, words) in
-            [("redeploy", 5, "the errors continue"), ("rollback", 0, "the errors have stopped")]
+            [("restart", 5, "the errors continue"), ("rollback", 0, "the errors have stopped")]
         {
             let incident = Incident::with_clock(ahead, "1000 POST /orders 500", 30).await;
             let said = incident.swarm.at("node-1").run(&[command, FILES]).await.exit(exit);
@@ -78,7 +78,7 @@ async fn a_change_through_a_manager_without_tasks_is_judged_alike() {
         incident.set_clock(ahead);
         incident.edit_container("shop_docs", &json!({ "Env": ["SIM_LOGS=POST /orders 500"] }));
         pass(60).await;
-        let said = incident.swarm.at("node-3").run(&["redeploy", "shop_docs"]).await.exit(5);
+        let said = incident.swarm.at("node-3").run(&["restart", "shop_docs"]).await.exit(5);
         assert!(said.has("the errors continue"), "{ahead} s: {said:?}");
     }
 }

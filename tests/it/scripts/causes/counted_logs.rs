@@ -142,7 +142,7 @@ async fn the_failed_requests_of_a_proxy_lead_to_the_release_behind_it() {
 
 #[tokio::test(start_paused = true)]
 async fn a_repair_ends_with_what_became_of_the_error() {
-    let (rollback, restart) = (&["rollback", DOCS, "--last-deploy", "--ack"][..], &["redeploy", DOCS][..]);
+    let (rollback, restart) = (&["rollback", DOCS, "--last-deploy", "--ack"][..], &["restart", DOCS][..]);
     let fix = ["set", DOCS, "--env-add", ORDERS];
     let no_orders = ["set", DOCS, "--env-rm", "SIM_LOGS_EVERY_ORDER"];
     for (before, command, exit, words) in [
@@ -205,7 +205,7 @@ async fn a_row_does_not_say_no_error_above_a_fresh_one() {
 async fn a_rollback_passes_over_the_repairs_that_did_not_help() {
     let incident = Incident::of_failed_orders(ORDERS).await;
     let operator = incident.swarm.at("node-1");
-    operator.run(&["redeploy", DOCS]).await.exit(5);
+    operator.run(&["restart", DOCS]).await.exit(5);
     operator.run(&["set", DOCS, "--env-add", "LOG_LEVEL=debug"]).await.exit(5);
     let said = operator.run(&["rollback", DOCS]).await.exit(0);
     assert!(said.has("the errors have stopped") && incident.swarm.spec(DOCS).await.contains(GOOD), "{said:?}");
@@ -215,7 +215,7 @@ async fn a_rollback_passes_over_the_repairs_that_did_not_help() {
 async fn a_restart_or_a_hotfix_does_not_make_a_silent_worker_well() {
     let incident = Incident::of_releases(&["SIM_LOGS=INFO job done"], &["SIM_LOGS=GET /healthz 200"], 1).await;
     let operator = incident.swarm.at("node-1");
-    for command in [&["redeploy", DOCS][..], &["set", DOCS, "--env-add", "LOG_LEVEL=debug"]] {
+    for command in [&["restart", DOCS][..], &["set", DOCS, "--env-add", "LOG_LEVEL=debug"]] {
         operator.run(command).await.exit(0);
         pass(60).await;
         let said = ask(&operator, &["why", DOCS]).await;

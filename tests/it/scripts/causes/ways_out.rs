@@ -183,7 +183,7 @@ async fn the_hints_about_a_constraint_that_no_node_meets_work() {
     incident.edit_task("s_api", &json!({ "Placement": { "Constraints": [rule] } }));
     pass(60).await;
     assert!(
-        operator.run(&["redeploy", "s_api"]).await.exit(1).has(&format!("`pinnace set s_api --constraint-rm {rule}`"))
+        operator.run(&["restart", "s_api"]).await.exit(1).has(&format!("`pinnace set s_api --constraint-rm {rule}`"))
     );
     operator.run(&["set", "s_api", "--constraint-rm", rule]).await.exit(0);
 }

@@ -42,7 +42,7 @@ async fn the_pause_after_a_finished_run_is_no_rollout() {
         swarm.deploy("it", "job:2");
         sleep(Duration::from_secs(30)).await;
         assert_eq!(update_state(&swarm).await, "paused");
-        for verb in [["scale", "it=2"], ["scale", "it=0"], ["redeploy", "it"], ["rollback", "it"]] {
+        for verb in [["scale", "it=2"], ["scale", "it=0"], ["restart", "it"], ["rollback", "it"]] {
             let plan = operator.run(&[&verb[..], &["--dry-run", "--json"]].concat()).await.exit(0);
             assert!(!plan.out.contains("rollout-active"), "{restart}: {}", plan.out);
             assert_eq!(plan.out.contains("will-run-again"), verb[0] != "scale", "{restart}: {}", plan.out);
@@ -128,7 +128,7 @@ async fn an_update_delay_is_in_the_plan_and_is_not_stuck() {
     // Docker waits out the delay once more after the last task. That wait must not block other changes.
     assert_eq!(update_state(&swarm).await, "updating");
     sleep(Duration::from_secs(1)).await;
-    for verb in [["scale", "it=6"], ["redeploy", "it"]] {
+    for verb in [["scale", "it=6"], ["restart", "it"]] {
         let plan = operator.run(&[&verb[..], &["--dry-run", "--verbose"]].concat()).await.exit(0);
         assert!(!plan.out.contains("rollout-active"), "{}", plan.out);
     }

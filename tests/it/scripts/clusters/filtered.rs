@@ -38,7 +38,7 @@ async fn without_configs_the_journal_is_unknown() {
         let said = operator.run(&["rollback", "shop_a", "--ack"]).await;
         is_honest(&said);
         assert!(said.code != Some(0) && format!("{}{}", said.out, said.err).contains("--journal disk"), "{said:?}");
-        let fault = operator.run(&["redeploy", "shop_a", "--dry-run", "--json"]).await.json();
+        let fault = operator.run(&["restart", "shop_a", "--dry-run", "--json"]).await.json();
         assert!(fault["findings"].to_string().contains("journal-unreadable"), "{fault:#}");
         assert!(operator.writes().is_empty());
         // The suggested workaround succeeds.

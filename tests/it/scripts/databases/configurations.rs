@@ -11,7 +11,7 @@ async fn no_member_stops_in_failsafe_mode() {
     let swarm = stack(Reach::Exec).led_by(1);
     swarm.sim.with(|world| world.patroni("db").is_failsafe = true);
     let operator = swarm.at("node-1");
-    for verb in [&["redeploy", "db_pg-2"][..], &["scale", "db_pg-3=0"], &["node", "drain", "node-2"]] {
+    for verb in [&["restart", "db_pg-2"][..], &["scale", "db_pg-3=0"], &["node", "drain", "node-2"]] {
         says(
             &operator.run(&[verb, &["--ack", "--allow", "cluster-not-whole"]].concat()).await.exit(1),
             "error dcs-down",
@@ -51,7 +51,7 @@ async fn the_priority_chooses_the_candidate() {
         [(["", "", "SIM_PRIORITY=2"], "db_pg-3"), (["", "SIM_PRIORITY=-1", ""], "db_pg-3"), (["", "", ""], "db_pg-2")]
     {
         let swarm = Stack { variables, ..Stack::default() }.led_by(1);
-        swarm.at("node-1").run(&["redeploy", "db_pg-1"]).await.exit(0);
+        swarm.at("node-1").run(&["restart", "db_pg-1"]).await.exit(0);
         assert_eq!(primary(&swarm), next, "{variables:?}");
     }
 }

@@ -82,7 +82,7 @@ async fn a_good_update_needs_no_acknowledgement_and_stores_no_command() {
     let variables = job["ContainerSpec"]["Env"].to_string();
     assert!(variables.contains("OWN=1") && variables.contains("PINNACE_MEMBER=10."), "{job}");
     assert!(job["Networks"][0].is_object() && job["ContainerSpec"]["Mounts"].is_null(), "{job}");
-    assert_eq!(operator.run(&["redeploy", "kv", "--dry-run", "--json"]).await.json()["v"], 4);
+    assert_eq!(operator.run(&["restart", "kv", "--dry-run", "--json"]).await.json()["v"], 4);
 }
 
 /// Returns the spec of the first job that ran the step-down command.
@@ -98,7 +98,7 @@ async fn a_step_down_runs_once_under_a_manager_that_leads_again() {
         swarm.sim.with(|world| world.elect(node)).unwrap();
     }
     let operator = swarm.at("node-1");
-    operator.run(&["redeploy", "kv_b"]).await.exit(0);
+    operator.run(&["restart", "kv_b"]).await.exit(0);
     assert_eq!(stepped_down(&swarm), ["kv_b"]);
 
     let mut control = step_down_job(&operator);
@@ -115,7 +115,7 @@ async fn a_job_that_is_left_running_is_hidden_and_repaired_in_either_mode() {
     for mode in [json!({ "Replicated": { "Replicas": 1 } }), json!({ "ReplicatedJob": {} })] {
         let swarm = usual();
         let operator = swarm.at("node-1");
-        operator.run(&["redeploy", "kv_b"]).await.exit(0);
+        operator.run(&["restart", "kv_b"]).await.exit(0);
         let mut left = step_down_job(&operator);
         left["Mode"] = mode;
         left["TaskTemplate"]["ContainerSpec"]["Command"] = json!([]);
@@ -144,7 +144,7 @@ async fn a_step_down_whose_node_is_drained_is_not_repeated() {
         }
         swarm.fault(swarm_sim::Fault::Node { name: "node-2".into(), to: "drain".into() });
     };
-    let (said, ()) = tokio::join!(operator.run(&["redeploy", "kv_b", "--stuck", "30"]), drain);
+    let (said, ()) = tokio::join!(operator.run(&["restart", "kv_b", "--stuck", "30"]), drain);
     says(&said, "its node was drained");
     assert_eq!((stepped_down(&swarm).len(), jobs(&swarm).await), (1, 0));
 }
@@ -192,12 +192,12 @@ async fn a_member_outside_the_plan_has_to_pass_for_every_verb() {
     let swarm = cluster("sim-ready", "sim-step-down");
     give(&swarm, &["kv_c"], "deaf").await;
     let operator = swarm.at("node-1");
-    for verb in [&["redeploy", "kv_a"][..], &["scale", "kv_b=0"], &["node", "drain", "node-2"]] {
+    for verb in [&["restart", "kv_a"][..], &["scale", "kv_b=0"], &["node", "drain", "node-2"]] {
         says(&operator.run(&[verb, &["--ack"]].concat()).await.exit(1), "`pinnace.ready` of c exits with 1");
     }
     assert!(updated(&operator).is_empty() && stepped_down(&swarm).is_empty());
     operator.run(&["scale", "kv_b=0", "--allow", "cluster-not-whole"]).await.exit(0);
-    says(&operator.run(&["redeploy", "kv_a", "--ack"]).await.exit(1), "of b has no task to run in");
+    says(&operator.run(&["restart", "kv_a", "--ack"]).await.exit(1), "of b has no task to run in");
     says(&operator.run(&["scale", "kv_a=0", "--ack"]).await.exit(1), "error cluster-not-whole");
     // The broken member can still be fixed, even though another member is down.
     operator.run(&["apply", "kv", &format!("--pin=c={HUB}/etcd:2"), "--ack"]).await.exit(0);
@@ -224,7 +224,7 @@ async fn the_error_of_a_job_does_not_quote_its_command() {
             spec["Labels"]["pinnace.ready"] = json!(format!(r#"["/nonexistent -a {PASSWORD}"]"#));
         });
     }
-    let said = swarm.at("node-1").run(&["redeploy", "kv_a"]).await.exit(1);
+    let said = swarm.at("node-1").run(&["restart", "kv_a"]).await.exit(1);
     assert!(said.has("of b cannot be run") && !said.has(PASSWORD), "{said:?}");
 }
 
@@ -232,9 +232,9 @@ async fn the_error_of_a_job_does_not_quote_its_command() {
 async fn a_step_down_that_fails_keeps_a_working_member() {
     let swarm = cluster("sim-ready", "exit 3");
     let operator = swarm.at("node-1");
-    says(&operator.run(&["redeploy", "kv_b"]).await.exit(1), "`pinnace.step-down` of b exits with 3");
+    says(&operator.run(&["restart", "kv_b"]).await.exit(1), "`pinnace.step-down` of b exits with 3");
     assert!(updated(&operator).is_empty());
-    operator.run(&["redeploy", "kv_b", "--allow", "cluster-not-whole"]).await.exit(0);
+    operator.run(&["restart", "kv_b", "--allow", "cluster-not-whole"]).await.exit(0);
     give(&swarm, &["kv_b"], "deaf").await;
     operator.run(&["apply", "kv", &format!("--pin=b={HUB}/etcd:2")]).await.exit(0);
 }

@@ -12,7 +12,7 @@ fn with_rewind(seconds: u64) -> Swarm {
 async fn no_verb_stops_it_before_it_has_rejoined() {
     let update = format!("--pin=db_pg-1={HUB}/patroni:2");
     let commands: [&[&str]; 4] =
-        [&["apply", "db", &update], &["redeploy", "db_pg-1"], &["scale", "db_pg-1=0"], &["node", "drain", "node-1"]];
+        [&["apply", "db", &update], &["restart", "db_pg-1"], &["scale", "db_pg-1=0"], &["node", "drain", "node-1"]];
     for command in commands {
         let swarm = with_rewind(50);
         let said = swarm.at("node-2").run(&[command, &["--ack"]].concat()).await;

@@ -22,7 +22,7 @@ async fn a_good_build_reaches_the_primary_last_with_one_switchover() {
             assert!(said.took < Duration::from_secs(600), "a passed gate replaces the settle time");
 
             let (operator, last) = (swarm.at("node-1"), primary(&swarm));
-            operator.run(&["redeploy", "db", "--ack"]).await.exit(0);
+            operator.run(&["restart", "db", "--ack"]).await.exit(0);
             assert_eq!(
                 (updated(&operator).iter().rfind(|name| *name != "db_web"), harm(&swarm)),
                 (Some(&last), (2, 0))
@@ -116,7 +116,7 @@ async fn only_the_code_of_the_finding_restarts_a_primary_without_replicas() {
                     "no replica is streaming",
                 );
             }
-            says(&operator.run(&["redeploy", "db_pg-1", "--ack"]).await.exit(1), "no replica is streaming");
+            says(&operator.run(&["restart", "db_pg-1", "--ack"]).await.exit(1), "no replica is streaming");
             assert!(updated(&operator).is_empty(), "{reach:?}");
 
             operator.run(&["apply", "db", &only, "--ack", "--allow", "no-replica-streams"]).await;

@@ -121,10 +121,10 @@ async fn no_verb_is_silent_and_no_harmless_plan_warns() {
         let pin = format!("--pin=it={HUB}/{}:b", case.image);
         let check = operator.run(&["check", "x_it"]).await.exit(0);
         let update = dry(&["apply", "x", &pin]).await;
-        let node = operator.run(&["redeploy", "x_it", "--dry-run", "--json"]).await.json()["units"][0]["node"].take();
+        let node = operator.run(&["restart", "x_it", "--dry-run", "--json"]).await.json()["units"][0]["node"].take();
         let drain = dry(&["node", "drain", node.as_str().unwrap()]).await;
         operator.run(&["apply", "x", &pin, "--ack", "--ack=data-ends:it"]).await.exit(0);
-        let (rollback, redeploy) = (dry(&["rollback", "x_it"]).await, dry(&["redeploy", "x_it"]).await);
+        let (rollback, redeploy) = (dry(&["rollback", "x_it"]).await, dry(&["restart", "x_it"]).await);
         let stop = operator.run(&["scale", "x_it=0", "--ack", "--ack=data-ends:it", "--verbose"]).await.exit(0);
         let all = [update, rollback, redeploy, stop, drain, dry(&["scale", "x_it=start"]).await, check];
         for (nth, (said, wanted)) in all.iter().zip(case.wanted).enumerate() {
@@ -153,11 +153,11 @@ async fn the_hints_end_their_warnings() {
     assert_eq!(stakes(&operator.run(&["check", "x_it"]).await.exit(0)), "");
 
     let swarm = free(String::new());
-    says(&swarm.at("node-1").run(&["redeploy", "x_it"]).await.exit(3), "--label-add pinnace.data=disposable x_it");
+    says(&swarm.at("node-1").run(&["restart", "x_it"]).await.exit(3), "--label-add pinnace.data=disposable x_it");
     meddle(&swarm, "x_it", |spec| spec["Labels"]["pinnace.data"] = json!("dispensable"));
-    says(&swarm.at("node-1").run(&["redeploy", "x_it"]).await.exit(3), "warning label-ignored");
+    says(&swarm.at("node-1").run(&["restart", "x_it"]).await.exit(3), "warning label-ignored");
     meddle(&swarm, "x_it", |spec| spec["Labels"]["pinnace.data"] = json!("disposable"));
-    swarm.at("node-1").run(&["redeploy", "x_it"]).await.exit(0);
+    swarm.at("node-1").run(&["restart", "x_it"]).await.exit(0);
 }
 
 #[tokio::test(start_paused = true)]

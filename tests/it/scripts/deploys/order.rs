@@ -26,7 +26,7 @@ async fn pins_and_restarts_go_after_jobs_and_after_what_a_service_uses() {
         let args = [&["plan", "shop", "--json"], options, &pins.each_ref().map(String::as_str)].concat();
         assert_eq!(order(&run(&operator, &args).await.exit(0)), ["migrate", "search", "api", "check"], "{options:?}");
     }
-    let restart = run(&operator, &["redeploy", "shop", "--dry-run", "--json"]).await.exit(0);
+    let restart = run(&operator, &["restart", "shop", "--dry-run", "--json"]).await.exit(0);
     let servers: Vec<String> = order(&restart).into_iter().filter(|name| name == "api" || name == "search").collect();
     assert_eq!(servers, ["search", "api"]);
 }

@@ -69,6 +69,6 @@ async fn a_retry_is_not_green_while_a_client_that_it_broke_stays_down() {
     says(&deploy(&operator, &file("2", 0), &[]).await.exit(5), &["broken by an earlier deploy"]);
     assert_eq!(tag(&swarm, "db").await, "7.2.2");
     deploy(&operator, &file("2", 0), &[]).await.exit(1);
-    run(&operator, &["redeploy", "shop_web"]).await.exit(0);
+    run(&operator, &["restart", "shop_web"]).await.exit(0);
     says(&deploy(&operator, &file("2", 0), &[]).await.exit(0), &["nothing to do"]);
 }

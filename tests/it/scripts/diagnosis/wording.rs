@@ -33,7 +33,7 @@ async fn only_a_rollback_is_called_one() {
     pin(&operator, "2", &[]).await.exit(0);
     let again = pin(&operator, "1", &["--json"]).await.exit(0).json();
     assert_eq!((&again["plan"]["units"][0]["action"], steps(&again)[0]), (&json!("new"), "verify"));
-    let redeploy = operator.run(&["redeploy", "cron-box", "--json"]).await.exit(0).json();
+    let redeploy = operator.run(&["restart", "cron-box", "--json"]).await.exit(0).json();
     assert_eq!(redeploy["plan"]["units"][0]["action"], "new");
     for args in [&["history"][..], &["history", "--json"], &["events", "cron-box", "--json"]] {
         let said = operator.run(args).await.exit(0);
@@ -106,7 +106,7 @@ async fn what_an_update_replaced_before_a_drain_did_not_move() {
     let swarm = Swarm::of(&format!("{WORLD}\n[[service]]\nname = 'it'\nimage = '{HUB}/app:1'\n"));
     let operator = swarm.at("node-1");
     let host = async || {
-        let plan = operator.run(&["redeploy", "it", "--dry-run", "--json"]).await.exit(0).json();
+        let plan = operator.run(&["restart", "it", "--dry-run", "--json"]).await.exit(0).json();
         plan["units"][0]["node"].as_str().unwrap().to_owned()
     };
     let first = host().await;

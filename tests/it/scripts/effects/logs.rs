@@ -68,7 +68,7 @@ async fn a_repair_reports_on_the_errors_of_another_service() {
         (&["1000@100..305 GET / 502"], 0, "! edge_proxy: too early to tell", "errors"),
     ] {
         let swarm = with_proxy(lines).await;
-        says(&swarm.at("node-1").run(&["redeploy", STORE]).await.exit(exit), &[verdict]);
+        says(&swarm.at("node-1").run(&["restart", STORE]).await.exit(exit), &[verdict]);
         assert_eq!(state(&swarm, "edge_proxy").await, after, "{lines:?}");
     }
 }
@@ -85,7 +85,7 @@ async fn an_update_does_not_wait_for_errors_that_it_was_not_meant_to_end() {
 async fn errors_that_had_stopped_before_a_change_hide_nothing_and_alarm_nobody() {
     let bursts = [format!("1000@200..210 {TIMEOUT}"), format!("1000@255..280 {TIMEOUT}")];
     let swarm = with_proxy(&[&bursts[0], &bursts[1]]).await;
-    let said = swarm.at("node-1").run(&["redeploy", STORE]).await.exit(0);
+    let said = swarm.at("node-1").run(&["restart", STORE]).await.exit(0);
     assert!(!said.has("edge_proxy") && said.took.as_secs() < 20, "{said:?}");
 
     let swarm = with_proxy(&[&bursts[0], &bursts[1], &format!("1000@305.. {TIMEOUT}")]).await;
@@ -98,7 +98,7 @@ async fn errors_that_had_stopped_before_a_change_hide_nothing_and_alarm_nobody()
 #[tokio::test(start_paused = true)]
 async fn status_agrees_that_errors_have_stopped_although_they_came_in_bursts() {
     let swarm = with_proxy(&[&format!("1000@200..210 {TIMEOUT}"), &format!("1000@255..305 {TIMEOUT}")]).await;
-    says(&swarm.at("node-1").run(&["redeploy", STORE]).await.exit(0), &["✓ edge_proxy: the errors have stopped"]);
+    says(&swarm.at("node-1").run(&["restart", STORE]).await.exit(0), &["✓ edge_proxy: the errors have stopped"]);
     assert_eq!(state(&swarm, "edge_proxy").await, "ok");
 }
 

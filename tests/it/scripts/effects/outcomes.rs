@@ -53,7 +53,7 @@ async fn play(kind: Kind, client: Client) -> (Swarm, Said) {
         Kind::Deploy => &["deploy", "shop", "-c", &file],
         Kind::Set => &["set", STORE, "--env-add", "MODE=strict"],
         Kind::Rollback => &["rollback", STORE, "--ack"],
-        Kind::Redeploy => &["redeploy", STORE],
+        Kind::Redeploy => &["restart", STORE],
         Kind::Scale => &["scale", "shop_store=2"],
         Kind::Drain => &["node", "drain", &node, "--ack"],
     };
@@ -153,7 +153,7 @@ async fn a_client_that_has_only_just_recovered_is_not_taken_to_be_failing() {
     set_variables(&swarm, STORE, &["SIM_STARTS=20"]);
     pass(900).await;
     let operator = swarm.at("node-1");
-    operator.run(&["redeploy", STORE]).await.exit(0);
+    operator.run(&["restart", STORE]).await.exit(0);
     says(&operator.run(&UPDATE).await.exit(1), &["shop_worker: began to crash after this change"]);
 }
 

@@ -27,7 +27,7 @@ const CHANGES: [&[&str]; 7] = [
     &UPDATE,
     &REFRESH,
     &["rollback", STORE, "--ack"],
-    &["redeploy", STORE],
+    &["restart", STORE],
     &["set", STORE, "--env-add", "PORT=9"],
     &["scale", "shop_store=0", "--ack"],
     &["apply", "shop", "--pin", "store=1.0.1", "--pin", "docs=1.0.1", "--ack"],

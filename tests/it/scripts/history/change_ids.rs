@@ -89,7 +89,7 @@ async fn a_name_stands_for_the_id() {
         &["report"],
         &["resume", "whole#1"],
         &["resume", "service/whole#1"],
-        &["redeploy", "whole"],
+        &["restart", "whole"],
     ] {
         let said = operator.run(verb).await;
         let text = said.out + &said.err;

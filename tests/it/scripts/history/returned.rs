@@ -156,7 +156,7 @@ async fn neither_a_restart_nor_another_change_accepts_it() {
     let (swarm, operator) = rolled_back().await;
     deploy(&swarm, "1.1.0", &["A=1"]).await;
     let pin = format!("web={HUB}/app:1.1.0");
-    for verb in [&["redeploy", "shop_api"][..], &["scale", "shop_api=3"], &["apply", "shop", "--pin", &pin]] {
+    for verb in [&["restart", "shop_api"][..], &["scale", "shop_api=3"], &["apply", "shop", "--pin", &pin]] {
         operator.run(&[verb, &["--ack", "--settle", "0"]].concat()).await.exit(0);
         assert_eq!(status(&swarm).await.1["returned"]["reason"], REASON, "{verb:?}");
     }
@@ -184,7 +184,7 @@ async fn status_reads_only_the_records_of_rollbacks_and_pins_while_nothing_is_ba
         operator.run(&["apply", group, "--pin", &format!("{HUB}/app:1.1.0"), "--ack", "--settle", "0"]).await.exit(0);
     }
     for _ in 0..3 {
-        operator.run(&["redeploy", "shop_web", "--ack", "--settle", "0"]).await.exit(0);
+        operator.run(&["restart", "shop_web", "--ack", "--settle", "0"]).await.exit(0);
     }
     let reader = swarm.at("node-2");
     reader.run(&["status"]).await.exit(0);

@@ -24,7 +24,7 @@ async fn each_brief_note_is_in_the_full_plan_and_in_json() {
         &format!("apply worker-notifications-sms --pin {good} --canary 1 --start-first"),
         &format!("apply postgres --pin {HUB}/library/postgres:17.2-bookworm --allow major-jump"),
         "rollback checkout-api --all-at-once",
-        "redeploy commerce-prod",
+        "restart commerce-prod",
         "set scheduler --env-add BATCH=20",
         "scale docs=0",
         "node drain prod-swarm-manager-02 prod-swarm-worker-01",

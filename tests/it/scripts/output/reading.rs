@@ -125,7 +125,7 @@ async fn a_short_name_means_what_the_full_one_does() {
         &["pins"],
         &["outdated"],
         &["rollback", "--dry-run"],
-        &["redeploy", "--dry-run"],
+        &["restart", "--dry-run"],
     ] {
         for member in ["checkout-api", "scheduler"] {
             let short = terminal.operator.run(&[verb, &[member]].concat()).await;

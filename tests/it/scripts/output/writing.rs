@@ -40,9 +40,9 @@ async fn rollback() {
 #[tokio::test(start_paused = true)]
 async fn redeploy() {
     let mut terminal = Terminal::after_bad_deploy();
-    terminal.run("redeploy scheduler", 0).await;
-    terminal.run("redeploy scheduler --read-only", 3).await;
-    terminal.run("redeploy checkout-api --ack", 5).await;
+    terminal.run("restart scheduler", 0).await;
+    terminal.run("restart scheduler --read-only", 3).await;
+    terminal.run("restart checkout-api --ack", 5).await;
     insta::assert_snapshot!(terminal.shown);
 }
 
@@ -119,7 +119,7 @@ async fn mistakes_in_the_command_line() {
         "rollback scheduler --dryrun",
         "apply scheduler --settle soon",
         "apply commerce-prod --pin schedular=1.0",
-        "redeploy commerce-prod --order schedular",
+        "restart commerce-prod --order schedular",
         "service rm scheduler",
     ] {
         terminal.run(line, 2).await;

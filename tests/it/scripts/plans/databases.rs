@@ -57,7 +57,7 @@ async fn no_plan_replaces_a_database_start_first() {
         meddle(&swarm, "db", |spec| spec["TaskTemplate"]["ContainerSpec"]["Image"] = json!(newer));
         tokio::time::sleep(Duration::from_secs(60)).await;
         meddle(&swarm, "db", |spec| spec["UpdateConfig"]["Order"] = json!("start-first"));
-        for verb in [&["apply", "db", "--pin", &pin][..], &["redeploy", "db"]] {
+        for verb in [&["apply", "db", "--pin", &pin][..], &["restart", "db"]] {
             let said = operator.run(&[verb, &["--ack", "--settle", "0"]].concat()).await.exit(i32::from(is_shared));
             assert_eq!(said.out.contains("error database-start-first"), is_shared, "{}", said.out);
             assert_eq!(said.out.contains("`--stop-first`"), is_shared, "{}", said.out);
@@ -88,7 +88,7 @@ async fn a_database_that_may_stop_later_than_docker_waits_is_warned_of() {
 
     let swarm = slow_to_stop(90);
     let (operator, most) = (swarm.at("node-1"), most_servers(&swarm));
-    for verb in [&apply[..], &["redeploy", "db"]] {
+    for verb in [&apply[..], &["restart", "db"]] {
         let said = operator.run(verb).await.exit(3);
         assert!(said.has(warning) && said.has("`pinnace scale db=0`"), "{said:?}");
     }

@@ -77,7 +77,7 @@ async fn a_rule_of_trust_is_never_lost_in_silence() {
 async fn each_command_warns_once_of_a_mistake_in_the_configuration() {
     let operator = shop();
     let config = option(&operator, "config", "setle_seconds = 1\n");
-    for verb in ["status", "check", "history", "outdated", "redeploy"] {
+    for verb in ["status", "check", "history", "outdated", "restart"] {
         let said = operator.run(&[&config, verb, "shop"]).await;
         assert_eq!(said.err.matches("setle_seconds").count(), 1, "{said:?}");
     }

@@ -58,7 +58,7 @@ async fn the_plan_says_first_what_else_changed() {
     pass(60).await;
     let healthy = swarm.tasks(&["web"]).await;
     let newer = format!("{HUB}/app:1.2.0");
-    for verb in [&["rollback", "web", "--image-only"][..], &["redeploy", "web"], &["apply", "web", "--pin", &newer]] {
+    for verb in [&["rollback", "web", "--image-only"][..], &["restart", "web"], &["apply", "web", "--pin", &newer]] {
         let said = operator.run(verb).await.exit(3);
         let lines: Vec<&str> = said.out.lines().map(str::trim).filter(|line| !line.is_empty()).collect();
         assert!(lines[1].starts_with("warning other-edit: web: environment (SIM_BEHAVIOUR) changed"), "{}", said.out);
@@ -91,7 +91,7 @@ async fn a_rollback_is_advised_also_after_a_further_update() {
         pass(8).await;
         edit(&swarm);
         pass(8).await;
-        let said = operator.run(&["redeploy", "web"]).await.exit(3);
+        let said = operator.run(&["restart", "web"]).await.exit(3);
         assert!(said.out.contains("environment (SIM_BEHAVIOUR) changed"), "{}", said.out);
         assert!(said.out.contains("`pinnace rollback web`"), "{}", said.out);
         operator.run(&["rollback", "web", "--settle", "0"]).await.exit(0);

@@ -135,7 +135,7 @@ async fn tasks_start_anew() {
     let (_, pinned) = swarm.image("app:1");
     let before = swarm.tasks(&["cron-box"]).await;
     assert_eq!(before[0].2, pinned);
-    let done = operator.run(&["redeploy", "cron-box", "--settle", "0", "--json"]).await.exit(0).json();
+    let done = operator.run(&["restart", "cron-box", "--settle", "0", "--json"]).await.exit(0).json();
     assert_eq!((&done["plan"]["kind"], &done["outcome"]), (&json!("redeploy"), &json!("done")));
     let after = swarm.tasks(&["cron-box"]).await;
     assert_eq!(after[0].2, pinned, "the same digest");

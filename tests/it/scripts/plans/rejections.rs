@@ -48,7 +48,7 @@ async fn piled_up() -> Operator {
 const PLANS: [(&[&str], &str); 4] = [
     (&["node", "drain", "node-1"], "warning task-stranded"),
     (&["scale", "shop_web=4"], "warning node-rejects"),
-    (&["redeploy", "shop_web"], "warning node-rejects"),
+    (&["restart", "shop_web"], "warning node-rejects"),
     (&["set", "shop_web", "--constraint-add", "node.hostname!=node-1"], "warning node-rejects"),
 ];
 
@@ -80,7 +80,7 @@ async fn plans_warn_until_the_hint_was_followed() {
 async fn a_plan_that_removes_the_cause_does_not_warn() {
     let operator = piled_up().await;
     for words in [
-        &["redeploy", "shop_web", "--send-credentials"][..],
+        &["restart", "shop_web", "--send-credentials"][..],
         &["apply", "shop_web", "--pin", "2"],
         &["set", "shop_web", "--constraint-add", "node.hostname==node-1"],
         &["scale", "shop_web=2"],

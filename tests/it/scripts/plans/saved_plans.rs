@@ -131,7 +131,7 @@ async fn a_rollback_and_a_redeploy_can_be_saved_too() {
     let back = operator.home().join("back.plan").display().to_string();
     operator.run(&["rollback", "shop", "--out", &back]).await.exit(0);
     let again = operator.home().join("again.plan").display().to_string();
-    operator.run(&["redeploy", "shop_a", "--out", &again]).await.exit(0);
+    operator.run(&["restart", "shop_a", "--out", &again]).await.exit(0);
     operator.run(&["apply", &back, "--settle", "0"]).await.exit(0);
     assert_eq!(swarm.specs(&SHOP).await, specs, "to the letter");
     let stale = operator.run(&["apply", &again]).await.exit(3);

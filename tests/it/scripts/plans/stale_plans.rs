@@ -67,6 +67,6 @@ async fn no_plan_waits_for_the_tasks_of_a_service_that_was_removed_meanwhile() {
     let id = world.service_named("shop_a").unwrap().id.clone();
     assert!(!world.knows_history(&id));
     swarm.sim.with(|world| world.remove_service("shop_a")).unwrap();
-    cluster.learn(&[FactQuery::Tasks(id.clone())].into(), &mut world, &mut Facts::default()).await.unwrap();
+    cluster.read(&mut world, [FactQuery::Tasks(id.clone())]).await.unwrap();
     assert!(world.knows_history(&id));
 }

@@ -157,10 +157,10 @@ async fn a_version_behind_a_tag_is_found_in_the_images_variables() {
     ] {
         let operator = moved(name, data, old, new).at("node-1");
         let pin = format!("{HUB}/{name}");
-        assert_eq!(verdict(&operator, &["redeploy", "db", "--newest", "--dry-run"]).await, wanted, "{name} {new}");
+        assert_eq!(verdict(&operator, &["restart", "db", "--newest", "--dry-run"]).await, wanted, "{name} {new}");
         assert_eq!(verdict(&operator, &["plan", "db", "--pin", &pin]).await, wanted, "{name} {new}");
         assert_eq!(verdict(&operator, &["check", "db"]).await, wanted.replace("error", "warning"), "{name} {new}");
-        assert_eq!(verdict(&operator, &["redeploy", "db", "--dry-run"]).await, "", "{name}: the digest stays");
+        assert_eq!(verdict(&operator, &["restart", "db", "--dry-run"]).await, "", "{name}: the digest stays");
         let advice = operator.run(&["check", "db"]).await.out.contains("pin the tag to run the new build");
         assert_eq!(advice, wanted.is_empty(), "{name} {new}");
     }
@@ -169,7 +169,7 @@ async fn a_version_behind_a_tag_is_found_in_the_images_variables() {
 #[tokio::test(start_paused = true)]
 async fn a_new_build_whose_version_cannot_be_read_needs_consent() {
     let swarm = moved("mariadb:latest", "/var/lib/mysql", "MARIADB_VERSION=1:10.6.1", "MARIADB_VERSION=1:10.6.2");
-    let newest = ["redeploy", "db", "--newest", "--dry-run"];
+    let newest = ["restart", "db", "--newest", "--dry-run"];
     let mut operator = swarm.at("node-1");
     assert_eq!(verdict(&operator, &newest).await, "");
 

@@ -51,7 +51,7 @@ async fn a_plan_says_that_it_overwrites_the_last_copy() {
     let cases: [(&[&str], bool); 5] = [
         (&["set", "web", "--env-add", "A=2"], true),
         (&["apply", "web", "--pin", "1.2.0"], true),
-        (&["redeploy", "web"], true),
+        (&["restart", "web"], true),
         (&["apply", "web", "--pin", "1.0.0"], false),
         (&["rollback", "web"], false),
     ];

@@ -335,7 +335,7 @@ async fn every_write_that_drops_the_last_copy_has_a_warning() {
     meddle(&swarm, "web", crash);
     pass(120).await;
     let (operator, newer) = (swarm.at("node-1"), format!("{HUB}/app:1.2.0"));
-    for verb in [&["scale", "web=0"][..], &["scale", "web=2"], &["redeploy", "web"], &["apply", "web", "--pin", &newer]]
+    for verb in [&["scale", "web=0"][..], &["scale", "web=2"], &["restart", "web"], &["apply", "web", "--pin", &newer]]
     {
         let said = operator.run(verb).await.exit(3);
         assert!(

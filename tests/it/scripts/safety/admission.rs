@@ -97,10 +97,10 @@ async fn verbs_admit_by_the_table() {
         let tickets = operator.given.cluster.journal.tickets().await.unwrap();
         let change = tickets.last().map_or("", |ticket| &ticket.change);
         let mut args = match attempt {
-            Attempt::Redeploy => vec!["redeploy", "shop_a"],
+            Attempt::Redeploy => vec!["restart", "shop_a"],
             Attempt::StopDatabase => vec!["scale", "postgres-n1-a=0"],
             Attempt::Overtaken => {
-                operator.run(&["redeploy", "shop_a", "--out", &saved]).await.exit(0);
+                operator.run(&["restart", "shop_a", "--out", &saved]).await.exit(0);
                 swarm.deploy("shop_a", "app:2");
                 vec!["apply", &saved]
             }

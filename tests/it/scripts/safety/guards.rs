@@ -32,7 +32,7 @@ async fn a_guard_in_doubt_stops_every_write_and_no_reading() {
     for (text, line) in texts {
         let file = configure(&operator, text);
         let place = format!("{file}:{line}:");
-        for verb in [&["redeploy", "shop", "--ack", "--ack-cluster", "given", "--reason", "x"][..], &["record"]] {
+        for verb in [&["restart", "shop", "--ack", "--ack-cluster", "given", "--reason", "x"][..], &["record"]] {
             let said = operator.run(&[verb, &["--config", &file]].concat()).await.exit(3);
             assert!(said.err.contains("is read-only, because") && said.err.contains(&place), "{said:?}");
         }
@@ -41,14 +41,14 @@ async fn a_guard_in_doubt_stops_every_write_and_no_reading() {
     }
     assert!(operator.writes().is_empty());
     let file = configure(&operator, "theme = 'nihgt'\nsettle_seconds = 0\n");
-    operator.run(&["redeploy", "shop", "--ack", "--config", &file]).await.exit(0);
+    operator.run(&["restart", "shop", "--ack", "--config", &file]).await.exit(0);
 }
 
 #[tokio::test(start_paused = true)]
 async fn a_named_configuration_must_exist() {
     let operator = Swarm::start().at("node-1");
     let file = operator.home().join("nosuch.toml").display().to_string();
-    for verb in [&["redeploy", "shop", "--ack"][..], &["status"], &["inspect", "r.example:5000/app:1"], &["keys"]] {
+    for verb in [&["restart", "shop", "--ack"][..], &["status"], &["inspect", "r.example:5000/app:1"], &["keys"]] {
         let said = operator.run(&[verb, &["--config", &file]].concat()).await.exit(2);
         assert!(said.err.contains("nosuch.toml does not exist"), "{said:?}");
     }

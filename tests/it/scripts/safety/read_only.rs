@@ -37,7 +37,7 @@ const VERBS: &[&[&str]] = &[
     &["plan", "shop", "--pin", "a=r.example:5000/app:2"],
     &["apply", "shop", "--pin", "a=r.example:5000/app:2", "--ack"],
     &["rollback", "shop", "--ack"],
-    &["redeploy", "shop", "--ack"],
+    &["restart", "shop", "--ack"],
     &["restart", "shop", "--ack"],
     &["update", "shop_a", "--image", "r.example:5000/app:2", "--ack"],
     &["node", "drain", "node-3", "--ack"],

@@ -84,7 +84,7 @@ async fn the_names_of_a_service_are_one_pin() {
     run(&operator, &format!("apply cron-box --pins {own}")).await.exit(0);
     run(&operator, &format!("apply cron-box --pin {ONE} --ack")).await.exit(0);
     assert_eq!(runs(&swarm, "cron-box").await, ONE);
-    let plan = run(&operator, "redeploy shop --order b,shop_a --dry-run --json").await.exit(0).json();
+    let plan = run(&operator, "restart shop --order b,shop_a --dry-run --json").await.exit(0).json();
     assert_eq!(plan["units"][0]["service"], "shop_b");
 }
 
@@ -232,12 +232,12 @@ async fn a_saved_plan_replaces_no_other_file() {
     let operator = Swarm::start().at("node-1");
     for text in ["services:\n  api: {}\n", r#"{"v": 3, "plan": "basic"}"#] {
         let path = file(&operator, text);
-        let said = run(&operator, &format!("redeploy shop --out {path}")).await.exit(2);
+        let said = run(&operator, &format!("restart shop --out {path}")).await.exit(2);
         assert!(said.err.contains("exists and is not a saved plan"), "{said:?}");
         assert_eq!(std::fs::read_to_string(path).unwrap(), text);
     }
     let path = file(&operator, "");
-    run(&operator, &format!("redeploy shop --out {path}")).await.exit(0);
+    run(&operator, &format!("restart shop --out {path}")).await.exit(0);
     run(&operator, &format!("scale whole=+1 --out {path}")).await.exit(0);
     run(&operator, &format!("apply {path}")).await.exit(0);
     run(&operator, &format!("apply {path}")).await.exit(3);
@@ -246,7 +246,7 @@ async fn a_saved_plan_replaces_no_other_file() {
 #[tokio::test(start_paused = true)]
 async fn resume_prints_json_also_where_it_changes_nothing() {
     let operator = Swarm::start().at("node-1");
-    run(&operator, "redeploy shop --step --ack").await.exit(5);
+    run(&operator, "restart shop --step --ack").await.exit(5);
     let history = run(&operator, "history shop --json").await.json();
     let resume = format!("resume {} --json", history["changes"][0]["id"].as_str().unwrap());
     assert_eq!(run(&operator, &resume).await.exit(3).json()["choices"][2]["option"], "--keep");

@@ -42,7 +42,7 @@ async fn no_verb_prints_one() {
         (&["apply", "shop", &pin], "done"),
         (&["apply", "shop", &pin], "nothing-to-do"),
         (&["apply", "shop", &missing], "not-started"),
-        (&["redeploy", "shop"], "done"),
+        (&["restart", "shop"], "done"),
         (&["scale", "shop_api=2"], "done"),
         (&["node", "drain", "node-3"], "done"),
     ] {

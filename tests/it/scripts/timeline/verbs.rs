@@ -269,7 +269,7 @@ async fn a_service_that_a_reboot_has_stopped_is_down_and_the_hint_starts_it() {
         assert_eq!([&row["state"], &row["next"]["command"]], ["failing", "pinnace restart s_worker"], "{row}");
         // A service that is never restarted could be a long job, so the plan asks before running the service again.
         let consent: &[&str] = if condition == "none" { &["--ack=will-run-again"] } else { &[] };
-        swarm.at("node-1").run(&[&["redeploy", "s_worker"], consent].concat()).await.exit(0);
+        swarm.at("node-1").run(&[&["restart", "s_worker"], consent].concat()).await.exit(0);
         assert_eq!(ask(&swarm, &["status"]).await.exit(0).json()["services"][0]["running"], 2);
     }
 }

@@ -8,7 +8,7 @@ use serde_json::Value;
 use crate::change::ChangeRecord;
 use crate::image::registry::FactQuery;
 use crate::journal::{ExternalDeploy, GroupHistory};
-use crate::plan::{FIRST_VERSION, PlacedImageStep, Plan, PlanKind, StepState};
+use crate::plan::{PlacedImageStep, Plan, PlanKind, StepState, VERSION};
 use crate::reference::digest_of;
 use crate::swarm::{ChangeId, EditableFields, GroupKey, Service, ServiceId, Task, member_of};
 use crate::time::Time;
@@ -46,7 +46,7 @@ pub fn record(id: &ChangeId, group: &GroupKey, world: &World, sightings: &[Exter
         ..Plan::empty(group.clone(), PlanKind::ExternalDeploy, first.and_then(|seen| seen.at).unwrap_or_default())
     };
     let by = first.map_or_default(|seen| Value::from(seen.by.as_str()));
-    ChangeRecord { v: FIRST_VERSION, change: id.to_owned(), plan, extra: [("by".to_owned(), by)].into_iter().collect() }
+    ChangeRecord { v: VERSION, change: id.to_owned(), plan, extra: [("by".to_owned(), by)].into_iter().collect() }
 }
 
 /// Returns the journal queries that show whether a service with failed tasks is a one-off service. The tasks alone may

@@ -7,7 +7,7 @@ use crate::history::past::Past;
 use crate::history::past::earlier_fields::undone;
 use crate::history::{CandidateSource, RollbackTarget};
 use crate::journal::{ChangeEntry, GroupHistory, JournaledStep, ServiceChange};
-use crate::plan::{DEPLOY_VERSION, ObjectStep, PartChange, Plan, Step, StepState};
+use crate::plan::{ObjectStep, PartChange, Plan, Step, StepState};
 use crate::swarm::{GroupKey, Service, SpecCopy};
 use crate::time::Time;
 use crate::world::World;
@@ -61,7 +61,7 @@ pub(in crate::history) fn is_by_deploy(world: &World, group: &GroupKey, service:
     world.history(group).newest_first().any(|ChangeEntry { ticket, record, .. }| {
         let was_open = ticket.created <= Some(at) && ticket.ended().is_none_or(|ended| at.since(ended) <= NOTICED);
         was_open
-            && record.as_ref().map_or(ticket.v >= DEPLOY_VERSION, |record| {
+            && record.as_ref().map_or(ticket.may_be_deploy(), |record| {
                 record
                     .plan
                     .active()

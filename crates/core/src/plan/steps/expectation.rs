@@ -37,12 +37,6 @@ pub struct Expectation {
 }
 
 impl Expectation {
-    /// True if this expectation affects how the step is applied, which every field except `is_checked` does. An older
-    /// pinnace ignores expectations, and so would apply such a step differently.
-    pub(crate) fn is_binding(&self) -> bool {
-        *self != Self { is_checked: self.is_checked, ..Self::default() }
-    }
-
     /// Returns the kind of workload; `None` if the service is only assumed to be long-running, and its tasks may yet
     /// show otherwise.
     pub fn known_workload(&self) -> Option<Workload> {

@@ -73,14 +73,10 @@ impl Step {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::plan::{AllAtOnceCost, Note, StepAction, StepKind, UnknownKeys, UnknownStep};
+    use crate::plan::{AllAtOnceCost, Note, ObjectStep, StepAction, StepKind};
 
     fn step(notes: &[Note]) -> Step {
-        let mut step = Step::new(
-            "web",
-            StepAction::Update,
-            StepKind::Unknown(UnknownStep { kind: String::new(), stored: UnknownKeys::new() }),
-        );
+        let mut step = Step::new("web", StepAction::Update, StepKind::Object(ObjectStep::Verify));
         step.add_notes(notes.iter().cloned());
         step
     }

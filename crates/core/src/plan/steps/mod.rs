@@ -30,13 +30,12 @@ pub mod revision;
 pub mod rewrite;
 pub mod scale;
 pub(super) mod state;
-pub mod unknown;
 
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 use strum::IntoStaticStr;
 
-use crate::plan::{Direction, GATED_VERSION, ImageStep, NodeStep, ScaleStep, SpecEdit, TAGGED_VERSION, UnknownStep};
+use crate::plan::{Direction, ImageStep, NodeStep, ScaleStep, SpecEdit};
 use crate::reference::Digest;
 use crate::swarm::databases::control_plane::Delegation;
 use crate::swarm::databases::patroni::{MemberRule, PlannedRole};
@@ -75,8 +74,7 @@ pub struct Step {
     /// True if the image was built on its node. pinnace first gives the image an extra tag, so that a rebuild does not
     /// delete the image.
     pub keeps_build: bool,
-    pub form: StepForm,
-    /// Keys of the stored form that this version does not know.
+    /// Further keys of the stored form, which the record of an external deploy uses.
     pub extra: UnknownKeys,
 }
 
@@ -91,8 +89,6 @@ pub enum StepKind {
     Node(NodeStep),
     /// A deploy's step that does something other than editing a spec, such as creating a network or removing a service.
     Object(object::ObjectStep),
-    /// A step that only a newer pinnace knows how to apply.
-    Unknown(UnknownStep),
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -101,27 +97,6 @@ pub struct DelegatedStep {
     pub request: Box<Delegation>,
     /// The image that the service is expected to get, and what is needed to roll it back without the control plane.
     pub image: ImageStep,
-}
-
-/// How a step is serialized, which depends on the plan's format version.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum StepForm {
-    /// Formats 1 and 2: the step's kind is inferred from its keys.
-    Untagged,
-    /// Format 3: the step names its kind. A prefix such as `patroni-` shows that the step has gates.
-    Tagged,
-    /// Format 4 and later: the step names its kind, and lists its gates (the checks before and after the step).
-    Gated,
-}
-
-impl StepForm {
-    pub(super) fn of(format: u32) -> Self {
-        match format {
-            ..TAGGED_VERSION => Self::Untagged,
-            TAGGED_VERSION => Self::Tagged,
-            GATED_VERSION.. => Self::Gated,
-        }
-    }
 }
 
 /// The behavior that every kind of step implements. Views, commands and the executor's decisions see steps only through
@@ -327,7 +302,6 @@ impl Step {
             wave: None,
             expects: expectation::Expectation::default(),
             keeps_build: false,
-            form: StepForm::Untagged,
             extra: UnknownKeys::new(),
         }
     }
@@ -339,7 +313,6 @@ impl Step {
             StepKind::Scale(step) => step,
             StepKind::Node(step) => step,
             StepKind::Object(step) => step,
-            StepKind::Unknown(step) => step,
         }
     }
 

@@ -1,43 +1,38 @@
 //! Serializes a step as a `Unit`, which is one flat object with the keys of all kinds of step. The journal, saved
 //! plans, `--json` and the plan's id use this form, and nothing else does.
 //!
-//! In formats 1 and 2, the kind is inferred from the keys. Format 3 names the kind in `kind`, and format 4 also lists
-//! the `gates`. If a step has an unknown kind or gate, pinnace reads only the fields that every row of a plan shows.
+//! Older formats are read too. In formats 1 and 2, the kind is inferred from the keys. Format 3 names the kind, with a
+//! prefix if the step has gates, and has its gates only under `care` and `patroni`.
 //!
-//! Start at `Unit`. `format_3.rs` stores gates the way format 3 did, and `notes.rs` stores notes.
+//! Start at `Unit`. `notes.rs` stores notes.
 
-mod format_3;
 mod notes;
 
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use serde_json::{Value, json};
 
-use self::format_3::{Care, PREFIXED_KINDS};
 use self::notes::StoredNotes;
-use super::steps::StepForm;
 use crate::plan::{
-    CandidateNode, CredentialOrigin, DEPLOY_VERSION, DelegatedStep, FIRST_VERSION, GATED_VERSION, ImageRecord,
-    ImageStep, NodeStep, Pace, PlannedGate, ScaleStep, SpecEdit, SpecImage, Stage, Step, StepAction, StepKind,
-    StepParts, TAGGED_VERSION, TaskForecast, TaskImpact, UnknownKeys, UnknownStep, risks,
+    Canary, CandidateNode, CredentialOrigin, DelegatedStep, ImageRecord, ImageStep, NodeStep, Pace, PlannedGate, Pull,
+    ScaleStep, SpecEdit, SpecImage, Step, StepAction, StepKind, StepParts, TaskForecast, TaskImpact, UnknownKeys,
+    risks,
 };
 use crate::swarm::databases::control_plane::Delegation;
 use crate::swarm::databases::patroni::MemberRule;
-use crate::swarm::{REPLICAS, UntouchedHash};
-use crate::timeline::Workload;
+use crate::swarm::{Probe, REPLICAS, UntouchedHash};
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 enum UnitObject {
     #[default]
     Service,
-    /// The step acts on a node. Supported since format version 2.
     Node,
 }
 
 /// A step in the form in which it is stored. `docs/reference/json.md` describes the keys.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[expect(clippy::struct_excessive_bools, reason = "each is a key of its own in the format")]
-pub(super) struct Unit {
+struct Unit {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     kind: Option<String>,
     /// For a node, `service` holds the host name, `service_id` holds the node's id, and the images are empty.
@@ -116,19 +111,19 @@ pub(super) struct Unit {
     extra: UnknownKeys,
 }
 
-const KINDS: [&str; 11] = [
-    "image",
-    "revision",
-    "rewrite",
-    "object",
-    "watch",
-    "verify",
-    "finish",
-    "control-plane",
-    "scale",
-    "node",
-    "node-labels",
-];
+/// The precautions of a step. They repeat the gates of the same names, in the place where the manual shows them.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+struct Care {
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pull: Option<Pull>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    canary: Option<Canary>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    probe: Option<Probe>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    health_check: Option<bool>,
+}
 
 fn kind(step: &Step) -> &str {
     match &step.kind {
@@ -143,63 +138,7 @@ fn kind(step: &Step) -> &str {
         StepKind::Scale(_) => "scale",
         StepKind::Node(node) if node.edits_labels() => "node-labels",
         StepKind::Node(_) => "node",
-        StepKind::Unknown(step) => &step.kind,
     }
-}
-
-fn tag(step: &Step) -> Option<String> {
-    match step.form {
-        StepForm::Untagged => None,
-        StepForm::Tagged if let Some(prefixed) = format_3::prefixed(kind(step), step) => Some(prefixed),
-        StepForm::Tagged | StepForm::Gated => Some(kind(step).to_owned()),
-    }
-}
-
-/// Returns the oldest format in which older pinnace versions would apply the step exactly as this version does.
-pub(super) fn oldest_format(step: &Step) -> u32 {
-    // The step involves the control plane, or has a format 3 gate that must not be skipped.
-    let has_party = format_3::prefixed(kind(step), step).is_some();
-    let parks = step.stage() == Stage::Logins && step.expects.workload == Workload::Periodic;
-    let asks_control_plane = |gate: &PlannedGate| matches!(gate, PlannedGate::Replication(_) | PlannedGate::Cancel(_));
-    let is_guarded_request = step.via().is_some_and(|request| request.first.is_some() || step.member_rule().is_some());
-    if step.stay().is_some() {
-        super::STAY_VERSION
-    } else if step.backup().is_some() {
-        super::BACKUP_VERSION
-    } else if is_guarded_request || step.gates.iter().any(asks_control_plane) {
-        super::REPLICATION_VERSION
-    } else if step.finishes_update() {
-        super::FINISH_VERSION
-    } else if parks
-        || step.verifies()
-        || step.probe().is_some_and(|probe| probe.host.is_some())
-        || (step.removes_service() && step.rolls_out())
-    {
-        super::VERIFIED_VERSION
-    } else if step.image().is_some_and(|image| image.rebuilt.is_some()) {
-        super::REBUILT_VERSION
-    } else if step.only_watches() || step.expects.is_binding() || (step.is_job() && step.action.is_active()) {
-        super::JOBS_VERSION
-    } else if step.wave.is_some() || step.labels_node() || step.image().is_some_and(ImageStep::restores_settings) {
-        DEPLOY_VERSION
-    } else if !step.gates.iter().all(format_3::holds) {
-        GATED_VERSION
-    } else if has_party || step.image().is_some_and(ImageStep::needs_format_3) {
-        TAGGED_VERSION
-    } else {
-        FIRST_VERSION
-    }
-}
-
-/// Reads a step that this version does not know. The step counts as an update unless it has a known `action`.
-fn unknown(kind: String, stored: UnknownKeys) -> Step {
-    let text = |key: &str| stored.get(key).and_then(Value::as_str).unwrap_or_default().to_owned();
-    let notes = StoredNotes::deserialize(&stored).unwrap_or_default().into_notes();
-    let action = stored.get("action").and_then(|word| StepAction::deserialize(word).ok()).unwrap_or(StepAction::Update);
-    let (name, member, hosts) = (text("service"), text("member"), text("node"));
-    let member = if member.is_empty() { name.clone() } else { member };
-    let kind = StepKind::Unknown(UnknownStep { kind, stored });
-    Step { member, hosts, notes, ..Step::new(&name, action, kind) }
 }
 
 /// Returns the fields of a step that are hashed into the plan's id. These include everything that determines what the
@@ -229,8 +168,14 @@ pub(super) fn identity(step: &Step) -> Value {
     }
     all.extend(step.via().map(|request| json!([request.after, request.rest, request.upgrade, request.spec_file])));
     all.extend(step.via().and_then(|request| request.first.as_ref()).map(|first| json!(first)));
-    all.extend(format_3::binding_care(step));
-    all.extend(step.gates.iter().filter(|gate| !format_3::holds(gate)).map(|gate| json!(gate)));
+    let pulls = step.pull().is_some_and(|pull| pull.is_required);
+    if pulls || step.canary().is_some() || step.probe().is_some() {
+        all.push(json!([pulls, step.canary(), step.probe()]));
+    }
+    let is_hashed_above = |gate: &PlannedGate| {
+        matches!(gate, PlannedGate::Pull(_) | PlannedGate::Patroni(_) | PlannedGate::Probe(_) | PlannedGate::Canary(_))
+    };
+    all.extend(step.gates.iter().filter(|gate| !is_hashed_above(gate)).map(|gate| json!(gate)));
     all.into()
 }
 
@@ -238,8 +183,8 @@ impl From<&Step> for Unit {
     fn from(step: &Step) -> Self {
         let service = step.service();
         let track_record = service.map_or_default(|service| service.track_record);
-        let mut common = Self {
-            kind: tag(step),
+        let common = Self {
+            kind: Some(kind(step).to_owned()),
             service: step.name.clone(),
             service_id: step.target().id().unwrap_or_default().to_owned(),
             member: step.member.clone(),
@@ -265,19 +210,16 @@ impl From<&Step> for Unit {
             operation: step.object().cloned(),
             control_plane: step.via().cloned().map(Box::new),
             extra: step.extra.clone(),
-            ..Self::default()
-        };
-        if step.form == StepForm::Gated {
-            common.gates = Some(step.gates.clone());
-        } else {
-            common.patroni = step.members().cloned().collect();
-            common.care = Care {
+            gates: Some(step.gates.clone()),
+            patroni: step.members().cloned().collect(),
+            care: Care {
                 pull: step.pull().cloned(),
                 canary: step.canary(),
                 probe: step.probe().cloned(),
                 health_check: None,
-            };
-        }
+            },
+            ..Self::default()
+        };
         match &step.kind {
             StepKind::Image(image) | StepKind::ControlPlane(DelegatedStep { image, .. }) => Self {
                 engine_rolls_back: image.engine_rolls_back,
@@ -297,7 +239,7 @@ impl From<&Step> for Unit {
                 care: Care { health_check: image.health_check, ..common.care },
                 ..common
             },
-            StepKind::Object(_) | StepKind::Scale(_) | StepKind::Unknown(_) => common,
+            StepKind::Object(_) | StepKind::Scale(_) => common,
             StepKind::Node(node) => Self { object: UnitObject::Node, tasks: node.tasks.clone(), ..common },
         }
     }
@@ -359,53 +301,41 @@ impl TryFrom<Unit> for Step {
             (StepKind::Image(image), Some(request)) => StepKind::ControlPlane(DelegatedStep { request, image }),
             _ => return Err("only an image step can have a control plane request"),
         };
-        let form = match (&unit.kind, &unit.gates) {
-            (_, Some(_)) => StepForm::Gated,
-            (Some(_), None) => StepForm::Tagged,
-            (None, None) => StepForm::Untagged,
-        };
         let Unit { service: name, member, node: hosts, action, notes, effect, seconds, extra, .. } = unit;
         let notes = notes.into_notes();
-        let mut step = Self { member, hosts, notes, effect, seconds, form, extra, ..Self::new(&name, action, kind) };
+        let mut step = Self { member, hosts, notes, effect, seconds, extra, ..Self::new(&name, action, kind) };
         (step.monitor_seconds, step.wave) = (unit.monitor_seconds, unit.wave);
         step.expects = unit.expects;
         step.keeps_build = unit.keeps_build;
-        step.add_gates(unit.gates.unwrap_or_default());
-        step.add_gates(unit.patroni.into_iter().map(PlannedGate::Patroni));
-        step.add_gates(unit.care.pull.map(PlannedGate::Pull));
-        step.add_gates(unit.care.probe.map(PlannedGate::Probe));
-        step.add_gates(unit.care.canary.map(PlannedGate::Canary));
-        if unit.kind != tag(&step) {
+        step.add_gates(unit.gates.unwrap_or_else(|| {
+            let Care { pull, canary, probe, .. } = unit.care;
+            let care = [pull.map(PlannedGate::Pull), probe.map(PlannedGate::Probe), canary.map(PlannedGate::Canary)];
+            unit.patroni.into_iter().map(PlannedGate::Patroni).chain(care.into_iter().flatten()).collect()
+        }));
+        if unit.kind.is_some_and(|stored| without_prefix(&stored) != self::kind(&step)) {
             return Err("a step's keys do not match its kind");
         }
         Ok(step)
     }
 }
 
+/// Returns today's name for a kind of format 3.
+fn without_prefix(kind: &str) -> &str {
+    match kind {
+        "control-plane-image" => "control-plane",
+        _ => kind.trim_start_matches("patroni-").trim_start_matches("careful-"),
+    }
+}
+
 impl Serialize for Step {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        match &self.kind {
-            StepKind::Unknown(step) => step.stored.serialize(serializer),
-            _ => Unit::from(self).serialize(serializer),
-        }
+        Unit::from(self).serialize(serializer)
     }
 }
 
 impl<'de> Deserialize<'de> for Step {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        let stored = UnknownKeys::deserialize(deserializer)?;
-        if let Some(kind) = stored.get("kind").and_then(Value::as_str)
-            && !KINDS.contains(&kind)
-            && !PREFIXED_KINDS.contains(&kind)
-        {
-            return Ok(unknown(kind.to_owned(), stored));
-        }
-        let mut gates = stored.get("gates").and_then(Value::as_array).into_iter().flatten();
-        if let Some(gate) = gates.find(|gate| PlannedGate::deserialize(*gate).is_err()) {
-            return Ok(unknown(format!("gate {}", gate["gate"].as_str().unwrap_or("?")), stored));
-        }
-        let unit = Unit::deserialize(Value::Object(stored)).map_err(serde::de::Error::custom)?;
-        unit.try_into().map_err(serde::de::Error::custom)
+        Unit::deserialize(deserializer)?.try_into().map_err(serde::de::Error::custom)
     }
 }
 

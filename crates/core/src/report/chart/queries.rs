@@ -31,9 +31,16 @@ pub(super) fn services<'a>(world: &'a World, group: &GroupKey) -> (Vec<&'a Servi
     (all, others)
 }
 
+/// Returns the queries for a chart that is drawn once.
+pub fn queries(world: &World, group: &GroupKey, now: Time) -> BTreeSet<FactQuery> {
+    let mut wants = task_queries(world, group, now);
+    wants.extend(world.chart_logs(group).is_none().then(|| log_query(world, group, now)));
+    wants
+}
+
 /// Returns the queries for the tasks, the engine's events and the journal. The tasks must be known before the chart's
 /// logs can be requested.
-pub fn task_queries(world: &World, group: &GroupKey, now: Time) -> BTreeSet<FactQuery> {
+fn task_queries(world: &World, group: &GroupKey, now: Time) -> BTreeSet<FactQuery> {
     let unknown = services(world, group).0.into_iter().filter(|service| !world.knows_history(&service.id));
     let tasks = unknown.map(|service| FactQuery::Tasks(service.id.clone()));
     let history = world.history(group);
@@ -44,7 +51,7 @@ pub fn task_queries(world: &World, group: &GroupKey, now: Time) -> BTreeSet<Fact
 }
 
 /// Returns the query for the log lines of a stack's tasks that the chart has not read yet.
-pub fn log_query(world: &World, group: &GroupKey, now: Time) -> FactQuery {
+fn log_query(world: &World, group: &GroupKey, now: Time) -> FactQuery {
     let from = chart_start(now);
     let mut tasks = Vec::new();
     for service in services(world, group).0.into_iter().filter(|service| service.unreadable_log.is_none()) {

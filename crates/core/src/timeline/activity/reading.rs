@@ -11,6 +11,8 @@ pub struct LogQuery {
     pub service: ServiceId,
     /// When the service's logs were last read. This makes each repeated read a distinct query.
     pub after: Option<Time>,
+    /// How long the read may take, including the wait for other reads.
+    pub timeout: Duration,
     /// True for a routine check of a service with no known problem. Routine checks have a separate budget.
     pub is_routine: bool,
     /// When the service was last updated. Logs that were read before a later update belong to other tasks.

@@ -35,6 +35,8 @@ mod stack_input;
 
 use std::collections::BTreeMap;
 
+use pinnace_core::swarm::PLATFORMS;
+
 pub(super) use crate::docker::spec_changes::changes;
 use crate::docker::stored_form::canonical;
 use crate::docker::stored_form::{as_stored, without_new_ids};
@@ -43,7 +45,9 @@ use pinnace_core::image::registry::LocalOrigin;
 use pinnace_core::plan::{Hotfix, ObjectStep, Proposal, ProposedService, Rebuilt, Resource, ServiceFate, Step};
 use pinnace_core::reference::{ImageRef, digest_of};
 use pinnace_core::swarm::id::ServiceId;
-use pinnace_core::swarm::{CONSTRAINTS, CPU_LIMIT, IMAGE, MEMORY_LIMIT, REPLICAS, STACK, STACK_IMAGE_LABEL, Service};
+use pinnace_core::swarm::{
+    CONSTRAINTS, CPU_LIMIT, IMAGE, MEMORY_LIMIT, REPLICAS, STACK, STACK_IMAGE_LABEL, Service, platform_filter,
+};
 use pinnace_core::text::hash::sorted_hash;
 use pinnace_core::text::problem::Problem;
 pub use release::NotRestorable;
@@ -208,6 +212,10 @@ impl Docker {
         let mut constraints = now.service.constraints.clone();
         for edit in edits {
             match edit {
+                Hotfix::Image { image, platforms } => {
+                    set(&mut spec, IMAGE, Some(json!(image)));
+                    set(&mut spec, PLATFORMS, platform_filter(platforms.as_deref()));
+                }
                 Hotfix::SetVariable { name, value } => set_variable(&mut spec, name, Some(value)),
                 Hotfix::RemoveVariable(name) => set_variable(&mut spec, name, None),
                 Hotfix::LimitMemory(bytes) => set(&mut spec, MEMORY_LIMIT, (*bytes > 0).then(|| json!(bytes))),

@@ -49,9 +49,9 @@ pub(super) async fn stop(run: &mut ChangeRun, turn: Turn<'_>) -> Result<(), Leas
 
 /// Diagnoses a service that is about to be stopped. The result has no advice, because the stop ends the problem.
 async fn diagnose(cluster: &Cluster, name: &str) -> Option<Diagnosis> {
-    let (mut world, mut facts) = (cluster.world().await.ok()?, Facts::default());
+    let mut world = cluster.world().await.ok()?;
     let id = world.service_named(name)?.id.clone();
-    cluster.learn_causes(std::slice::from_ref(&id), Attention::All, &mut world, &mut facts).await;
+    let facts = cluster.diagnose(&mut world, std::slice::from_ref(&id), Attention::All).await;
     let diagnosis = ServiceReport::of(&world, &facts, world.services.get(&id)?).diagnosis?;
     Some(Diagnosis { is_wrong: false, next: None, ..diagnosis })
 }

@@ -28,7 +28,7 @@ use crate::execute::watch::{Posted, converge};
 use async_trait::async_trait;
 use pinnace_core::change::{OpenQuestion, OperatorCommand, Question, StepMark, taken_with};
 use pinnace_core::journal::UpdateIntent;
-use pinnace_core::plan::{Direction, Step, StepKind, StepState, UnknownStep};
+use pinnace_core::plan::{Direction, Step, StepKind, StepState};
 
 use super::lease::LeaseLost;
 use super::run::{ChangeRun, Turn};
@@ -72,15 +72,6 @@ pub(super) fn driver(step: &Step) -> &dyn Driver {
         StepKind::Node(step) => step,
         StepKind::Object(_) if step.verifies() => &site::SiteDriver,
         StepKind::Object(step) => step,
-        StepKind::Unknown(step) => step,
-    }
-}
-
-/// A step from a newer version of pinnace. A change with such a step is never planned or taken over.
-#[async_trait]
-impl Driver for UnknownStep {
-    async fn begin<'a>(&'a self, _: &mut ChangeRun, _: Turn<'a>) -> Begun<'a> {
-        Err(LeaseLost::Stuck("this step needs a newer version of pinnace".to_owned()))
     }
 }
 

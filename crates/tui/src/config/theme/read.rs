@@ -42,9 +42,9 @@ pub(super) fn styles(layers: &[ParsedFile<'_>], warnings: &mut Vec<ConfigWarning
             ("palette", Some(entries)) => palette.extend(read_each(&entries, palette_color, warnings)),
             ("roles", Some(entries)) => {
                 for entry in entries {
-                    match StyleRole::from_name(entry.key) {
+                    match entry.key.parse::<StyleRole>().ok() {
                         Some(role) => _ = roles.insert(role, read_style(&entry, warnings)),
-                        None => warnings.push(entry.unknown("role", StyleRole::names())),
+                        None => warnings.push(entry.unknown("role", StyleRole::NAMES.iter().copied())),
                     }
                 }
             }

@@ -80,7 +80,7 @@ async fn what_the_control_plane_would_refuse_or_ignore_is_not_posted() {
     }
     let operator = operator("v0.10.0", "");
     apply(&operator, &["--pin", &image(OWN), "--skip", INSTANCES[0]]).await.exit(2);
-    operator.run(&["redeploy", "postgres-n2-a", "--ack"]).await.exit(0);
+    operator.run(&["restart", "postgres-n2-a", "--ack"]).await.exit(0);
     let other = format!("--pin=n1={}", image(OWN));
     says(
         &operator.run(&["plan", "shop", &other, "--via", "control-plane"]).await,

@@ -27,8 +27,7 @@ async fn a_change_keeps_what_it_finds_and_what_it_leaves() {
     set_variables(&swarm, "shop_web", &["A=1"]);
     pass(60).await;
     says(&hotfix(&operator, 1).await.exit(0), &["stored as release 3"]);
-    for args in
-        [&["scale", "shop_api=3"][..], &["redeploy", "shop_web"], &["scale", "shop_web=0", "--ack"], &["record"]]
+    for args in [&["scale", "shop_api=3"][..], &["restart", "shop_web"], &["scale", "shop_web=0", "--ack"], &["record"]]
     {
         run(&operator, args).await.exit(0);
     }

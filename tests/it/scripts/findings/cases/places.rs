@@ -152,7 +152,7 @@ pub(super) const ALL: &[Case] = &[
             [[image]]\nref = 'r.example:5000/shepherd:1.8.1'\n\
             [[service]]\nname = 'site'\nimage = 'r.example:5000/site:latest'\npinned = true\n\
             [[service]]\nname = 'shepherd'\nimage = 'r.example:5000/shepherd:1.8.1'\nenv = ['DOCKER_HOST=tcp://proxy:2375']\n",
-        before: &["redeploy site --newest --ack"],
+        before: &["restart site --newest --ack"],
         at: At::Back,
         fine: "",
         ..CASE

@@ -18,7 +18,7 @@ async fn has_build(swarm: &Swarm, image: &str) -> bool {
 #[tokio::test(start_paused = true)]
 async fn a_redeploy_keeps_the_build_that_runs() {
     let swarm = swarm(false, "");
-    swarm.at("node-1").run(&["redeploy", "db"]).await.exit(0);
+    swarm.at("node-1").run(&["restart", "db"]).await.exit(0);
     assert!(has_build(&swarm, "app:1.0.0").await);
 }
 
@@ -26,7 +26,7 @@ async fn a_redeploy_keeps_the_build_that_runs() {
 async fn a_failed_redeploy_does_not_return_to_the_moved_tag() {
     let web = format!("[[service]]\nname = 'web'\nstack = 's'\nimage = '{HUB}/web:1'\npinned = true\n");
     let swarm = swarm(false, &[web, image("web:1", "behaviour = 'exit:1'")].concat());
-    let said = swarm.at("node-1").run(&["redeploy", "s", "--ack"]).await;
+    let said = swarm.at("node-1").run(&["restart", "s", "--ack"]).await;
     assert!(said.code != Some(0) && has_build(&swarm, "app:1.0.0").await, "{said:#?}");
 }
 
@@ -34,9 +34,9 @@ async fn a_failed_redeploy_does_not_return_to_the_moved_tag() {
 async fn an_unknown_build_is_not_replaced_unasked() {
     let swarm = swarm(false, "");
     let operator = swarm.at("node-2");
-    let said = operator.run(&["redeploy", "db"]).await;
+    let said = operator.run(&["restart", "db"]).await;
     assert!(said.has("warning build-unknown") && !has_build(&swarm, "app:1.1.0").await, "{said:#?}");
-    operator.run(&["redeploy", "db", "--newest"]).await.exit(0);
+    operator.run(&["restart", "db", "--newest"]).await.exit(0);
     assert!(has_build(&swarm, "app:1.1.0").await);
 }
 
@@ -45,7 +45,7 @@ async fn what_a_tag_stands_for_is_said() {
     let (operator, pin) = (swarm(true, "").at("node-1"), format!("--pin={HUB}/app:1.0.0"));
     for (verb, words) in [
         (&["outdated"][..], "`latest` moves from 1.0.0 to 1.1.0"),
-        (&["redeploy", "db", "--newest", "--dry-run"], "latest (1.0.0) → latest (1.1.0)"),
+        (&["restart", "db", "--newest", "--dry-run"], "latest (1.0.0) → latest (1.1.0)"),
         (&["plan", "db", &pin], "`1.0.0` is the same image as `latest`"),
     ] {
         let said = operator.run(verb).await;

@@ -64,7 +64,7 @@ async fn check_and_every_plan_name_what_was_removed() {
         &["check", "db"][..],
         &["plan", "db", "--pin", &tag],
         &["rollback", "db", "--to", &first, "--dry-run"],
-        &["redeploy", "db", "--dry-run"],
+        &["restart", "db", "--dry-run"],
         &["scale", "db=0", "--dry-run"],
     ] {
         let found = missing(&operator, verb).await.unwrap_or_else(|| panic!("{verb:?}"));
@@ -75,11 +75,11 @@ async fn check_and_every_plan_name_what_was_removed() {
         let add = "`--secret-add source=NAME,target=key,mode=0400 --config-add source=NAME,target=/etc/app.conf`";
         assert!(hint.contains(add), "{hint}");
     }
-    operator.run(&["redeploy", "db", "--ack"]).await.exit(1);
+    operator.run(&["restart", "db", "--ack"]).await.exit(1);
     assert!(operator.writes().is_empty());
 
     update(&swarm, json!({ "Secrets": [], "Configs": [] }), false).await;
-    operator.run(&["redeploy", "db", "--ack"]).await.exit(0);
+    operator.run(&["restart", "db", "--ack"]).await.exit(0);
 }
 
 #[tokio::test(start_paused = true)]
@@ -94,7 +94,7 @@ async fn only_a_rolled_back_spec_costs_calls_and_a_refusal_is_no_error() {
     roll_back_without(&swarm, &[ConfigOrSecret::Secrets]).await;
     for refusal in [(403, "Forbidden"), (404, "404 page not found")] {
         let behind = swarm.filtered("node-1", move |call| call.path.contains("/secrets").then_some(refusal));
-        behind.run(&["redeploy", "db", "--dry-run"]).await.exit(0);
+        behind.run(&["restart", "db", "--dry-run"]).await.exit(0);
     }
 }
 

@@ -124,8 +124,7 @@ pub enum CredentialOrigin {
     Previous,
     /// Sends the operator's credentials, which replace the stored credentials (`X-Registry-Auth`).
     Operator,
-    /// Removes the stored credentials, which belong to another registry. Stored as `drops_credentials`, so that an
-    /// older pinnace can still apply the step.
+    /// Removes the stored credentials, which belong to another registry. Stored as `drops_credentials`.
     #[serde(skip)]
     Dropped,
 }
@@ -187,11 +186,6 @@ impl ImageStep {
     /// Describes the parts besides the image that the step restores; `None` if there are none.
     pub fn restored_parts(&self) -> Option<String> {
         Some(self.parts.as_ref()?.describe(true)).filter(|words| !words.is_empty())
-    }
-
-    /// True if a pinnace that knows only formats 1 and 2 would apply the step differently.
-    pub(crate) fn needs_format_3(&self) -> bool {
-        self.restore().is_some() || self.pace.is_some_and(|pace| pace.by == PaceMeans::TemporaryPolicy || pace.together)
     }
 
     /// Returns the new image for `Forward`, and the previous image for `Back`.
