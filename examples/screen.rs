@@ -61,7 +61,7 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
                 last = Some(style);
             }
             line.push_str(cell.symbol());
-            skip = pinnace_tui::wrap::width(cell.symbol()).saturating_sub(1);
+            skip = pinnace_pages::wrap::width(cell.symbol()).saturating_sub(1);
         }
         println!("{line}\x1b[0m");
     }

@@ -37,7 +37,6 @@ mod docker_plugin;
 mod failure;
 mod help;
 mod merged_lines;
-mod service_table;
 mod several_clusters;
 mod spellings;
 mod usage_error;

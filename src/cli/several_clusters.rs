@@ -7,14 +7,14 @@ use futures_util::stream::{FuturesUnordered, StreamExt as _};
 use pinnace_core::text::invocation::Invocation;
 use pinnace_core::text::sanitize::clean;
 use pinnace_core::wire::v1::{ClusterOutput, SeveralClustersOutput};
+use pinnace_pages::{Doc, Tone};
 use serde_json::Value;
 
 use super::args::{JournalVerb, NodeVerb, Verb};
 use super::connect::clusters::{self, ClusterChoice};
 use super::connect::session::{CliContext, Session};
 use super::{Exit, Failure, Out, usage, verb};
-use crate::out::Printer;
-use crate::out::{Document, Medium, Stream, Tone, Transcript};
+use crate::out::{Medium, Printer, Stream, Transcript};
 
 /// True if the command can print a separate answer for each of several clusters. Such a command only reads, and exits
 /// by itself.
@@ -74,7 +74,7 @@ impl ClusterAnswer {
 
     fn print(&self, out: &Printer) {
         let name = clean(&self.cluster);
-        let mut document = Document::default();
+        let mut document = Doc::default();
         let title = Tone::Strong.of(format!("cluster {name}"));
         match &self.done {
             Ok(_) => document.paragraph("", title),

@@ -13,8 +13,8 @@
 use ratatui::buffer::Cell;
 use ratatui::style::{Color, Modifier};
 
+use pinnace_pages::wrap::width;
 use pinnace_tui::config::ColorDepth;
-use pinnace_tui::wrap::width;
 
 /// The maximum number of unchanged cells that are rewritten instead of skipped with a cursor move.
 const GAP: u16 = 3;

@@ -5,6 +5,8 @@ use std::io::{self, IsTerminal as _};
 use std::sync::{Arc, Mutex, PoisonError};
 
 use anstream::{AutoStream, ColorChoice};
+use anstyle::{AnsiColor, Style};
+use pinnace_pages::{Text, Tone};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Stream {
@@ -25,6 +27,24 @@ pub(crate) struct Medium {
 }
 
 impl Medium {
+    /// Formats a line, with a colour for each tone if the stream has colours.
+    pub fn render(self, line: &Text) -> String {
+        let span = |(tone, text): &(Tone, String)| {
+            let style = match tone {
+                _ if !self.has_colour => Style::new(),
+                Tone::Plain | Tone::Changing | Tone::Unknown => Style::new(),
+                Tone::Strong => Style::new().bold(),
+                Tone::Quiet | Tone::Stopped => Style::new().dimmed(),
+                Tone::Good => AnsiColor::Green.on_default(),
+                Tone::Warning => AnsiColor::Yellow.on_default(),
+                Tone::Bad => AnsiColor::Red.on_default().bold(),
+                Tone::Command | Tone::Code => AnsiColor::Cyan.on_default(),
+            };
+            format!("{style}{text}{style:#}")
+        };
+        line.iter().map(span).collect::<String>().trim_end().to_owned()
+    }
+
     /// Detects the capabilities of the process's stdout or stderr. Colour support follows `--color`, `NO_COLOR` and
     /// `CLICOLOR_FORCE`.
     pub fn of_process(stream: Stream) -> Self {
@@ -72,5 +92,17 @@ impl Transcript {
     pub(crate) fn text_of(&self, streams: &[Stream]) -> String {
         let writes = self.writes.lock().unwrap_or_else(PoisonError::into_inner);
         writes.iter().filter(|(stream, _)| streams.contains(stream)).map(|(_, text)| text.as_str()).collect()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_tones_bring_escape_codes() {
+        let medium = Medium { has_colour: true, ..Medium::default() };
+        assert_eq!(medium.render(&(Tone::Good.of("ok") + " then")), "\x1b[32mok\x1b[0m then");
+        assert!(!medium.render(&Text::from("\x1b[2Jgone")).contains('\x1b'));
     }
 }

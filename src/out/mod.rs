@@ -1,33 +1,29 @@
 //! The output of all commands: text for people, and JSON for programs. Everything reaches stdout and stderr through
 //! this module.
 //!
-//! A command builds a [`Document`] of paragraphs and tables, and prints it with a [`Printer`]. Only this module knows
-//! about terminal widths and colours. The printer also adds the user's cluster options to every suggested command, so
-//! that a copied command reaches the same cluster.
+//! A command gets a `Doc` from a page, or builds a small one, and prints it with a [`Printer`]. The printer knows the
+//! terminal's width and colours. It also adds the user's cluster options to every suggested command, so that a copied
+//! command reaches the same cluster.
 //!
-//! [`Out`] is the destination. `text.rs` has coloured text and line wrapping, and `table.rs` fits tables to the
-//! terminal. `medium.rs` and `charset.rs` detect what a stream can show, and `standard_output.rs` handles write errors.
-//! `merge_buffer.rs` orders the lines of several clusters.
+//! [`Out`] is the destination. `medium.rs` and `charset.rs` detect what a stream can show, and `standard_output.rs`
+//! handles write errors. `merge_buffer.rs` orders the lines of several clusters.
 
 pub(crate) mod charset;
-mod document;
 mod json;
 mod medium;
 mod merge_buffer;
 mod printer;
 pub(crate) mod standard_output;
-mod table;
-mod text;
 
 use std::io::Write as _;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-pub(crate) use document::Document;
+use pinnace_pages::{Text, cut};
+
 pub use medium::Transcript;
 pub(crate) use medium::{Medium, Stream};
 pub(crate) use merge_buffer::MergeBuffer;
 use pinnace_core::finding::Finding;
-use pinnace_core::reference::digest_of;
 use pinnace_core::report::inspect::Section;
 use pinnace_core::swarm::Naming;
 use pinnace_core::text::sanitize::{self, clean};
@@ -35,8 +31,6 @@ use pinnace_core::time::Time;
 use pinnace_core::wire::v1::ClusterLine;
 pub(crate) use printer::Printer;
 use serde::Serialize;
-pub(crate) use table::{Shrink, TextTable};
-pub(crate) use text::{Text, Tone};
 
 /// The escape sequence that clears from the cursor to the end of the line.
 const CLEAR: &str = "\x1b[K";
@@ -197,21 +191,11 @@ impl Out {
     pub(crate) fn redraw(&self, text: &Text) {
         let medium = self.medium(Stream::Output);
         if let Some(columns) = medium.columns.filter(|_| medium.is_live) {
-            self.write(Stream::Output, &format!("{CLEAR}{}\r", text.cut(columns - 1).render(medium.has_colour)));
+            self.write(Stream::Output, &format!("{CLEAR}{}\r", medium.render(&cut(text, columns - 1))));
         }
     }
 
-    /// Formats an image for a table: name and tag on a terminal, and otherwise the full reference with a shortened
-    /// digest.
     pub(crate) fn image(&self, image: &str) -> String {
-        if self.naming() == Naming::Short { pinnace_core::reference::short_named(image) } else { short(image) }
-    }
-}
-
-/// Shortens the digest in an image reference to eight digits, as the console does.
-pub fn short(image: &str) -> String {
-    match (image.split_once('@'), digest_of(image)) {
-        (Some((name, _)), Some(digest)) => format!("{name}@{}", digest.short()),
-        _ => image.to_owned(),
+        pinnace_pages::signs::image(image, self.naming())
     }
 }

@@ -9,9 +9,10 @@ use pinnace_core::text::invocation::Invocation;
 use pinnace_core::text::passwords::without_logins;
 use pinnace_core::text::sanitize;
 use pinnace_core::time::Time;
+use pinnace_pages::{Doc, Fit, Table, Text, Tone};
 use serde::Serialize;
 
-use super::{Document, Out, Shrink, Stream, Text, TextTable, Tone, standard_output};
+use super::{Out, Stream, standard_output};
 
 #[derive(Clone, Debug, Default)]
 pub struct Printer {
@@ -48,21 +49,26 @@ impl Printer {
         standard_output::is_open()
     }
 
-    pub fn print_to(&self, stream: Stream, document: &Document) {
+    pub fn print_to(&self, stream: Stream, document: &Doc) {
         let medium = self.medium(stream);
-        let lines = document.completed(&self.invocation).lines(medium.columns);
-        let text: String = lines.iter().map(|line| line.render(medium.has_colour) + "\n").collect();
+        let completed = document.edited(|tone, text| match tone {
+            Tone::Command => self.invocation.complete(text),
+            Tone::Code => self.invocation.sentence(text),
+            _ => text.to_owned(),
+        });
+        let lines = completed.lines(medium.columns);
+        let text: String = lines.iter().map(|line| medium.render(line) + "\n").collect();
         if !text.is_empty() {
             self.out.write(stream, &text);
         }
     }
 
-    pub fn print(&self, document: &Document) {
+    pub fn print(&self, document: &Doc) {
         self.print_to(Stream::Output, document);
     }
 
-    fn compose(&self, stream: Stream, add: impl FnOnce(&mut Document)) {
-        let mut document = Document::default();
+    fn compose(&self, stream: Stream, add: impl FnOnce(&mut Doc)) {
+        let mut document = Doc::default();
         add(&mut document);
         self.print_to(stream, &document);
     }
@@ -101,7 +107,7 @@ impl Printer {
         self.hint(hint);
     }
 
-    pub fn print_table(&self, table: TextTable) {
+    pub fn print_table(&self, table: Table) {
         self.compose(Stream::Output, |document| document.table(table));
     }
 
@@ -115,9 +121,9 @@ impl Printer {
 
     /// Prints rows in columns, without headings.
     pub fn table(&self, rows: &[Vec<String>]) {
-        let mut columns = vec![("", Shrink::Cut); rows.iter().map(Vec::len).max().unwrap_or(1).saturating_sub(1)];
-        columns.push(("", Shrink::Wrap));
-        let mut table = TextTable::new(0, &columns);
+        let mut columns = vec![("", Fit::Text); rows.iter().map(Vec::len).max().unwrap_or(1).saturating_sub(1)];
+        columns.push(("", Fit::Wrap));
+        let mut table = Table::new(0, &columns);
         for row in rows {
             table.row(row);
         }

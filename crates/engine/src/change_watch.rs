@@ -5,7 +5,7 @@
 //! module only reads. Core's `diagnosis::change_watch` judges the services, and `execute/effects.rs` fails the steps
 //! that did harm.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use futures_util::FutureExt as _;

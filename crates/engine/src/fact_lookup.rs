@@ -15,21 +15,17 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::{FutureExt as _, StreamExt as _, stream};
-use pinnace_core::diagnosis::running_logs;
-use pinnace_core::diagnosis::service_report::{self, Attention};
 use pinnace_core::image::registry::{
     Fact, FactQuery, FactSource, FactUpdate, Facts, ImageFilesState, ImageInfo, LayerReadProgress, LookupError,
     PackageList, ResolvedImage, Tags, VersionManifest,
 };
 use pinnace_core::journal::GroupReleases;
-use pinnace_core::pins::PinDoc;
 use pinnace_core::plan::{Goal, PlanOptions};
-use pinnace_core::planner::{PlanDraft, check, plan};
+use pinnace_core::planner::{PlanDraft, plan};
 use pinnace_core::reference::ImageRef;
-use pinnace_core::report::chart;
+use pinnace_core::swarm::Checkup;
 use pinnace_core::swarm::id::ServiceId;
 use pinnace_core::swarm::postmortem::Postmortem;
-use pinnace_core::swarm::{Checkup, GroupKey, Service};
 use pinnace_core::world::{Observation, World};
 use tokio::time::Instant;
 

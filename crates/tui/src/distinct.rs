@@ -3,7 +3,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::wrap::{end, middle, width};
+use pinnace_pages::wrap::{end, middle, width};
 
 const SEPARATORS: [char; 6] = ['-', '_', '.', '/', ':', ' '];
 

@@ -17,7 +17,7 @@ use pinnace_core::swarm::logs::find;
 use pinnace_core::swarm::{GroupKey, HealthState, Service, member_of};
 use pinnace_core::world::World;
 
-use crate::model::badges::{Badge, badges, with_implied};
+use pinnace_pages::badges::{Badge, badges, with_implied};
 
 /// The field of a service that a term searches.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

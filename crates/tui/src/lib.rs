@@ -43,7 +43,6 @@ mod named_enum;
 pub mod prompts;
 pub mod screens;
 pub mod widgets;
-pub mod wrap;
 
 pub use app::State;
 pub use app::update::{TickRate, pace, update};

@@ -2,9 +2,7 @@
 
 use std::path::PathBuf;
 
-use clap::ArgGroup;
 use pinnace_core::finding::Code;
-use pinnace_core::plan::Hotfix;
 use pinnace_core::planner::GUESSES;
 use pinnace_engine::sites::{NamedSites, Site};
 

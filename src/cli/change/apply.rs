@@ -24,7 +24,7 @@ use tokio::sync::mpsc;
 
 use super::planning::{self, PlanWithInput};
 use super::result::ChangeResult;
-use super::{outcome_text, plan_text, progress_text};
+use super::{outcome_text, progress_text};
 use crate::cli::args::{OnErrors, OnFailureArg, PinArgs, PlanApplyArgs, PlanArgs, SharedApplyArgs};
 use crate::cli::connect::cluster_guard::{admit_change, admit_journal_write, consent};
 use crate::cli::connect::session::{CliContext, Session};
@@ -109,7 +109,7 @@ pub async fn show_or_apply(
         // have seen those plans, and gets all notes.
         let is_routine = (plan.deploys_file() || progress_text::is_logged(session)) && !session.is_verbose;
         let shown = plan.without_notes_of(if is_routine { &drawn.earlier } else { &[] });
-        plan_text::print(session, Stream::Output, &shown, planning::settle(session, how.settle));
+        planning::print(session, Stream::Output, &shown, how.settle);
     }
     let done = if plan.leaves_service_down() { Exit::Trouble } else { Exit::Done };
     let secrets = if let Goal::Deploy { proposal, .. } = &drawn.goal { &proposal.kept_secrets[..] } else { &[] };

@@ -3,9 +3,8 @@
 //! Most commands build a goal, turn the goal into a plan with `PlanWithInput` (`planning.rs`), and pass the plan to
 //! `show_or_apply` (`apply.rs`). Start reading there.
 //!
-//! The output has three parts: `plan_text.rs` prints the plan, `progress_text.rs` the progress, and `outcome_text.rs`
-//! the result, which `result.rs` collects. `pinnace_core::plan` (`document.rs`) decides what a printed plan contains,
-//! and `pinnace_core::report::outcome` does so for an outcome. The files here only lay out that content.
+//! The output has three parts: the plan's page, the progress (`progress_text.rs`), and the page of the outcome, which
+//! `result.rs` collects and prints.
 //!
 //! `pin_edit.rs`, `update.rs`, `paused_update.rs` and `trust_coverage.rs` are helpers. Each of the other modules
 //! implements the command that it is named after. `service.rs` has `update` and `set`, `deploy/` also `rollback --release`, and
@@ -19,7 +18,6 @@ mod outcome_text;
 mod paused_update;
 pub(super) mod pin_edit;
 pub(super) mod plan;
-mod plan_text;
 pub(super) mod planning;
 mod progress_text;
 pub(super) mod refresh;

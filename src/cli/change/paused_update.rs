@@ -6,13 +6,13 @@ use pinnace_core::text::command::Command;
 use pinnace_core::text::sanitize::quoted;
 use pinnace_core::wire::v1::{ResumeChoiceEntry, UpdateOffer};
 use pinnace_core::world::{World, selector};
+use pinnace_pages::Doc;
 
 use super::apply;
 use super::planning::PlanWithInput;
 use crate::cli::args::SharedApplyArgs;
 use crate::cli::connect::session::Session;
 use crate::cli::{Exit, Failure, usage};
-use crate::out::Document;
 
 const EFFECT: &str = "finish the update: Docker replaces the remaining old tasks";
 
@@ -55,7 +55,7 @@ pub(super) fn offer(session: &Session, world: &World, service: &Service, json: b
         let choices = vec![ResumeChoiceEntry { option: "--continue".to_owned(), effect: EFFECT.to_owned() }];
         session.out.json(&UpdateOffer { service: &service.name, outcome: "not-started", choices });
     } else {
-        let mut document = Document::default();
+        let mut document = Doc::default();
         let is_doubtful = !world.is_halted(service);
         let because = if is_doubtful { ", and its new tasks are not known to stay up" } else { "" };
         document.title(&format!("Docker has paused the update of {}{because}", service.name));

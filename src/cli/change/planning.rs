@@ -17,7 +17,6 @@ use pinnace_core::world::{World, selector};
 use pinnace_engine::private_files::replace;
 use pinnace_engine::text_files::{InputFileKind, is_standard_stream, name_of, read_text};
 
-use super::plan_text;
 use crate::cli::args::{PlanArgs, SharedApplyArgs, ViaArg};
 use crate::cli::connect::cluster_guard::consent;
 use crate::cli::connect::session::Session;
@@ -114,7 +113,7 @@ impl PlanWithInput {
             let message = format!("{} exists and is not a saved plan, so it was not replaced", file.display());
             return Err(usage(message, "choose another file with `--out`"));
         }
-        let print = |stream| plan_text::print(session, stream, &self.draft.plan, settle(session, seconds));
+        let print = |stream| print(session, stream, &self.draft.plan, seconds);
         if out.is_some_and(is_standard_stream) {
             // With `--out -`, stdout must contain nothing but the saved plan.
             print(Stream::Error);
@@ -148,6 +147,12 @@ impl PlanWithInput {
         session.out.hint(&("plan saved; apply it with " + Command::ApplyFile(file.to_owned())));
         Ok(())
     }
+}
+
+/// Prints a plan. `seconds` is the value of `--settle`.
+pub fn print(session: &Session, stream: Stream, plan: &Plan, seconds: Option<u64>) {
+    let (out, settle) = (&session.out, settle(session, seconds));
+    out.print_to(stream, &pinnace_pages::plan::build(plan, settle, session.detail(), out.naming(), &out.invocation));
 }
 
 /// Returns how long new tasks must stay up: the `seconds` of `--settle` if given, or else the configured time.

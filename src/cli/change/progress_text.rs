@@ -10,17 +10,17 @@ use pinnace_core::change::{
     ChangeAdvance, ChangeEvent, ChangeEventKind, OperatorCommand, Progress, Question, StepPhase, StepProgress, WHOLE,
 };
 use pinnace_core::diagnosis::last_words::is_stack_frame;
-use pinnace_core::plan::{Plan, Step, StepState};
+use pinnace_core::plan::{ObjectStep, Plan, Step, StepState};
 use pinnace_core::swarm::{CanaryComparison, Naming};
 use pinnace_core::text::name_list::join_names;
-
 use pinnace_core::time::Time;
 use pinnace_core::timeline::RepairWatch;
+use pinnace_pages::outcome::describe_state;
+use pinnace_pages::{Doc, Text, Tone};
 use tokio::sync::mpsc::UnboundedReceiver;
 
 use crate::cli::connect::session::Session;
-use crate::out::{Document, Printer, Stream, Text, Tone};
-use pinnace_core::plan::ObjectStep;
+use crate::out::{Printer, Stream};
 
 /// How long a wait must last before its reason is printed.
 const LONG_WAIT: Duration = Duration::from_secs(10);
@@ -38,7 +38,7 @@ pub(super) fn is_logged(session: &Session) -> bool {
 
 /// Prints a progress line, prefixed with the time of day in UTC.
 pub(super) fn log(out: &Printer, at: Time, text: Text) {
-    let mut document = Document::default();
+    let mut document = Doc::default();
     document.paragraph(Tone::Quiet.of(at.clock(0)) + "  ", text);
     out.print(&document);
 }
@@ -142,7 +142,7 @@ impl ProgressPrinter<'_> {
         if self.is_logged {
             return log(self.out, at, text);
         }
-        let mut document = Document::default();
+        let mut document = Doc::default();
         document.paragraph(Tone::Quiet.of("  · "), text);
         self.out.print(&document);
     }
@@ -346,7 +346,7 @@ impl ProgressPrinter<'_> {
 
 /// Prints the comparison between a held canary's new tasks and the service's old tasks.
 pub fn compare(out: &Printer, comparison: &CanaryComparison) {
-    let mut document = Document::default();
+    let mut document = Doc::default();
     for line in comparison.lines() {
         document.paragraph("    ", line);
     }
@@ -354,15 +354,6 @@ pub fn compare(out: &Printer, comparison: &CanaryComparison) {
         document.paragraph(Tone::Quiet.of("    canary's log: "), line);
     }
     out.print(&document);
-}
-
-/// Describes the state of a step. For a completed step, describes what was checked.
-pub(super) fn describe_state(step: &Step, progress: &StepProgress) -> String {
-    match (progress.state, &progress.checked, &progress.doubt) {
-        (StepState::Done, Some(checked), Some(doubt)) => format!("{doubt}; {checked}"),
-        (StepState::Done, Some(checked), None) => checked.clone(),
-        (state, ..) => step.state_word(state, progress.is_refused).replace('-', " "),
-    }
 }
 
 /// Formats the duration of each phase of a step, such as ` (update 0.1 s, starting 6.2 s)`. Empty while a phase is

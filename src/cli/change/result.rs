@@ -4,11 +4,13 @@
 use std::collections::BTreeSet;
 
 use pinnace_core::change::{ChangeState, Progress, StepProgress};
-use pinnace_core::diagnosis::Diagnosis;
-use pinnace_core::image::registry::{FactQuery, Facts};
+use pinnace_core::diagnosis::service_report::Attention;
+use pinnace_core::diagnosis::{Diagnosis, ServiceReport};
+use pinnace_core::image::registry::FactQuery;
 use pinnace_core::plan::{Plan, StepState};
 use pinnace_core::report::outcome::{EndedChange, Outcome, Verdict, running};
 use pinnace_core::swarm::Naming;
+use pinnace_core::swarm::id::ServiceId;
 use pinnace_core::text::problem::Problem;
 use pinnace_core::wire::v1::{ChangeOutput, DeployOutput, NewErrorEntry};
 use pinnace_engine::execute::RunOutcome;
@@ -16,7 +18,6 @@ use pinnace_engine::execute::RunOutcome;
 use crate::cli::Exit;
 use crate::cli::args::OnErrors;
 use crate::cli::connect::session::Session;
-use crate::cli::live::diagnoses;
 
 /// The hint for a command that failed because a service logs new errors.
 pub(super) const ON_ERRORS: &str =
@@ -28,7 +29,7 @@ pub struct ChangeResult<'a> {
     run: RunOutcome,
     pub outcome: Outcome,
     /// The diagnosis of each failed service, with the service's name.
-    diagnoses: Vec<(String, Diagnosis)>,
+    pub diagnoses: Vec<(String, Diagnosis)>,
     /// The names of the services that the change created.
     pub created: Vec<String>,
     /// A summary of what runs after the change. `None` if the swarm was not read or could not be read.
@@ -57,7 +58,7 @@ impl<'a> ChangeResult<'a> {
                 failed.extend(id);
             }
         }
-        let mut diagnoses = diagnoses::after_failure(session, &failed).await;
+        let mut diagnoses = diagnose(session, &failed).await;
         for (planned, step) in plan.steps.iter().zip(&progress.steps) {
             diagnoses.extend(step.diagnosis.clone().map(|found| (planned.name.clone(), *found)));
         }
@@ -131,6 +132,20 @@ impl<'a> ChangeResult<'a> {
             ..ChangeOutput::new(self.plan, &self.progress, self.label(), &self.diagnoses)
         }
     }
+}
+
+/// Diagnoses the services that failed during a change, and returns each diagnosis with the service's name. Errors are
+/// ignored, because the outcome of the change does not depend on a diagnosis.
+pub(super) async fn diagnose(session: &Session, ids: &[ServiceId]) -> Vec<(String, Diagnosis)> {
+    if ids.is_empty() {
+        return Vec::new();
+    }
+    let Ok(mut world) = session.cluster.world().await else { return Vec::new() };
+    let facts = session.cluster.diagnose(&mut world, ids, Attention::All).await;
+    let services = ids.iter().filter_map(|id| world.services.get(id));
+    let reports = services.map(|service| ServiceReport::of(&world, &facts, service));
+    let diagnosed = reports.filter(|report| report.diagnosis.is_some());
+    diagnosed.map(|report| (report.service.name.clone(), report.into_diagnosis())).collect()
 }
 
 async fn read_running(session: &Session, plan: &Plan, progress: &Progress, naming: Naming) -> Option<String> {

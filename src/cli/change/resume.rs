@@ -2,14 +2,13 @@
 
 use pinnace_core::admission::{Admitted, Need, Request};
 use pinnace_core::change::{ChangeRecord, OperatorCommand, Progress, Question};
-use pinnace_core::image::registry::{FactQuery, Facts};
+use pinnace_core::image::registry::FactQuery;
 use pinnace_core::journal::{ChangeEntry, ChangeTicket, OWNER_SILENCE_LIMIT, find_change};
 use pinnace_core::reference::short_named;
 use pinnace_core::rollout;
 use pinnace_core::rollout::{CommandContext, contradicted, contradiction_note, edited_by_others};
 use pinnace_core::swarm::Service;
-use pinnace_core::text::command::Command;
-use pinnace_core::text::command::Flag;
+use pinnace_core::text::command::{Command, Flag};
 use pinnace_core::text::hint::Hint;
 use pinnace_core::wire::v1::{EndedChangeOutput, ResumeChoiceEntry, ResumeOffer};
 use pinnace_core::wire::without_spec_hashes;
@@ -17,14 +16,13 @@ use pinnace_core::world::selector::NameMatchError;
 use pinnace_core::world::{World, selector};
 use pinnace_engine::execute::{StartRefusal, TakeoverRefusal};
 use pinnace_engine::journal::is_given_up;
+use pinnace_pages::{Doc, Fit, Table, Text, Tone};
 
-use super::apply;
-use super::paused_update;
+use super::{apply, paused_update};
 use crate::cli::args::{ResumeChoice, SharedApplyArgs};
 use crate::cli::connect::cluster_guard::{admit_change, consent};
 use crate::cli::connect::session::{CliContext, Session, offset};
 use crate::cli::{Exit, Failure, usage};
-use crate::out::{Document, Shrink, Text, TextTable, Tone};
 
 /// The number of earlier changes that are read to describe how well each image has worked.
 const EARLIER: usize = 20;
@@ -143,7 +141,7 @@ async fn admit_takeover(
 
 /// Reports that another tool's deploy has replaced a held canary, and prints the command that ends the change.
 fn offer_end_of_hold(session: &Session, change: &str, service: &Service) {
-    let mut document = Document::default();
+    let mut document = Doc::default();
     let image = short_named(service.image());
     document.title(&format!(
         "change {change} is superseded: another tool deployed {image} to {} while the canary was held",
@@ -209,9 +207,9 @@ async fn offer(session: &Session, entry: &ChangeEntry, record: &ChangeRecord, wo
 }
 
 /// Describes the state of a change and of each of its steps.
-fn steps(session: &Session, entry: &ChangeEntry, record: &ChangeRecord) -> Document {
+fn steps(session: &Session, entry: &ChangeEntry, record: &ChangeRecord) -> Doc {
     let ticket = &entry.ticket;
-    let mut document = Document::default();
+    let mut document = Doc::default();
     document.title(&format!("change {} by {} is {}", ticket.name(), ticket.labels.by, entry.outcome()));
     if let Some(question) = ticket.labels.question() {
         let text = match &question.question {
@@ -222,7 +220,7 @@ fn steps(session: &Session, entry: &ChangeEntry, record: &ChangeRecord) -> Docum
         };
         document.say(&format!("the change stopped: {text}"));
     }
-    let mut table = TextTable::new(2, &[("", Shrink::Whole), ("", Shrink::Name), ("", Shrink::Wrap)]);
+    let mut table = Table::new(2, &[("", Fit::Whole), ("", Fit::Name), ("", Fit::Wrap)]);
     for (at, step) in record.plan.active() {
         let state = ticket.labels.units.get(at).map_or("untouched", |state| state.word(ticket.labels.is_refused(at)));
         let mut changes = step.change_lines();

@@ -5,7 +5,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
 use pinnace_core::finding::{Code, Finding};
-use pinnace_core::history::RolledBack;
+use pinnace_core::history::{RolledBack, returned};
+use pinnace_core::image::registry::Facts;
 use pinnace_core::pinning::stack_file::{self, Variables};
 use pinnace_core::pinning::{self, export};
 use pinnace_core::pins;
@@ -28,7 +29,6 @@ use super::check::{CheckReport, findings, report};
 use super::pin_edit::EditedPinDoc;
 use super::trust_coverage::{TrustCoverage, warn_of_idle_rules};
 use crate::cli::connect::session::{CliContext, Session};
-use crate::cli::live::returned;
 use crate::cli::{Exit, Failure, trouble, usage};
 
 const SAME_FILE: &str = "use the same file and environment variables as for `docker stack deploy`";
@@ -83,7 +83,10 @@ pub async fn write(cli: &CliContext, name: &str, file: &Path, json: bool) -> Res
         );
         return Err(Failure::new(Exit::Choice, message, hint));
     }
-    returned::read(&session, &mut world, Some(&group)).await?;
+    session
+        .cluster
+        .learn(&mut world, &mut Facts::default(), |world, _| returned::in_group(world, &group).wants)
+        .await?;
     session.cluster.learn(&mut world, &mut facts, |world, facts| check::queries(&group, &doc, world, facts)).await?;
     let images = export::lasting_images((&group, &scope), &doc, &world, &facts).into_iter();
     let images: BTreeMap<String, String> = images.map(|(service, image)| (member_of(service), image)).collect();

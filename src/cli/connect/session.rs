@@ -19,6 +19,7 @@ use pinnace_engine::journal::LOCAL_JOURNAL;
 use pinnace_engine::observe::hint;
 use pinnace_engine::registry::{RegistryTls, RegistryTransport};
 use pinnace_engine::version_manifest::{CacheFolder, VersionManifestLoader};
+use pinnace_pages::Input;
 
 use super::clusters::{
     self, ClusterChoice, ClusterEndpoint, ClusterReach, TestContext, guard_of, matching_cluster_settings,
@@ -98,6 +99,12 @@ pub struct Session {
 impl Session {
     pub fn detail(&self) -> Detail {
         if self.is_verbose { Detail::Full } else { Detail::Brief }
+    }
+
+    /// Returns what a page is built from.
+    pub fn input<'a>(&'a self, world: &'a World, facts: &'a Facts) -> Input<'a> {
+        let (settings, now) = (&self.config.settings, self.cluster.docker.clock().now());
+        Input { world, facts, settings, now, offset: offset(), naming: self.out.naming(), detail: self.detail() }
     }
 
     /// Starts the time of `--timeout`, and remembers `--on-errors`.

@@ -9,13 +9,14 @@ use pinnace_core::report::image_search::{ImageUse, ImageUseState, NewerBuild, Se
 use pinnace_core::text::name_list::{counted, join_names};
 use pinnace_core::wire::v1::{SearchedCluster, WhereOutput};
 use pinnace_core::world::{Observation, World};
+use pinnace_pages::{Doc, Fit, Table, Tone};
 
 use crate::cli::args::SearchArgs;
 use crate::cli::connect::clusters::ClusterChoice;
 use crate::cli::connect::session::{CliContext, Session, offset};
 use crate::cli::several_clusters::{choose, exit_of, is_outside_swarms};
 use crate::cli::{Exit, Failure, usage};
-use crate::out::{Document, Printer, Shrink, TextTable, Tone};
+use crate::out::Printer;
 
 /// The maximum number of names on one line.
 const NAMED: usize = 5;
@@ -114,9 +115,8 @@ fn to_wire(search: &ClusterSearch) -> SearchedCluster {
 }
 
 fn text(out: &Printer, subject: &SearchSubject, all: &[ClusterSearch]) {
-    let columns =
-        [("CLUSTER", Shrink::Name), ("SERVICE", Shrink::Name), ("STATE", Shrink::Whole), ("IMAGE", Shrink::Image)];
-    let mut table = TextTable::new(0, &columns);
+    let columns = [("CLUSTER", Fit::Name), ("SERVICE", Fit::Name), ("STATE", Fit::Whole), ("IMAGE", Fit::Tag)];
+    let mut table = Table::new(0, &columns);
     for (cluster, result) in all.iter().filter_map(|search| Some((&search.name, search.found.as_ref().ok()?))) {
         for found in &result.found {
             let cluster = if all.len() > 1 { cluster } else { "" };
@@ -124,7 +124,7 @@ fn text(out: &Printer, subject: &SearchSubject, all: &[ClusterSearch]) {
             table.below(Tone::Quiet.of(format!("↳ {}", details(found))));
         }
     }
-    let mut document = Document::default();
+    let mut document = Doc::default();
     document.table(table);
     document.gap();
     undecided(&mut document, all);
@@ -212,7 +212,7 @@ fn details(found: &ImageUse) -> String {
 }
 
 /// Adds a warning about the services whose images could not be compared, with one line per reason.
-fn undecided(document: &mut Document, all: &[ClusterSearch]) {
+fn undecided(document: &mut Doc, all: &[ClusterSearch]) {
     let mut reasons: BTreeMap<(bool, &str), BTreeSet<String>> = BTreeMap::new();
     for (cluster, result) in all.iter().filter_map(|search| Some((&search.name, search.found.as_ref().ok()?))) {
         for unknown in &result.undecided {

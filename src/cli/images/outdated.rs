@@ -10,18 +10,16 @@ use pinnace_core::plan::Scope;
 use pinnace_core::reference::short_named;
 use pinnace_core::report::updates::{self, Level, Offer, Outdated, UpdateFinder};
 use pinnace_core::swarm::{GroupKey, Service};
-use pinnace_core::text::command::Command;
-use pinnace_core::text::command::Flag;
+use pinnace_core::text::command::{Command, Flag};
 use pinnace_core::text::grouped_as_met;
 use pinnace_core::time::{Time, age};
 use pinnace_core::wire::v1::{OutdatedEntry, OutdatedOutput};
 use pinnace_core::world::{World, selector};
+use pinnace_pages::{Doc, Fit, ServiceTable, Text, Tone};
 
 use crate::cli::args::SurveyArgs;
 use crate::cli::connect::session::{CliContext, Session};
-use crate::cli::service_table::ServiceTable;
 use crate::cli::{Exit, Failure};
-use crate::out::{Document, Shrink, Text, Tone};
 
 /// Returns the services of the target `only`, or all services ordered by group.
 pub(super) fn services<'a>(world: &'a World, only: Option<(&GroupKey, &Scope)>) -> Vec<&'a Service> {
@@ -104,7 +102,7 @@ fn print(session: &Session, rows: &[Outdated], world: &World) {
         let parts: Vec<String> = commit.cloned().into_iter().chain(built.map(|at| age(now.since(at)))).collect();
         if parts.is_empty() { text.to_owned() } else { format!("{text} ({})", parts.join(", ")) }
     };
-    let mut list = ServiceTable::new(out.naming(), "SERVICE", &[("RUNS", Shrink::Image), ("AVAILABLE", Shrink::Wrap)]);
+    let mut list = ServiceTable::new(out.naming(), "SERVICE", &[("RUNS", Fit::Tag), ("AVAILABLE", Fit::Wrap)]);
     let mut unknown = Vec::new();
     for row in rows.iter().filter(|row| row.has_news()) {
         let Some(service) = world.services.get(&row.service) else { continue };
@@ -132,7 +130,7 @@ fn print(session: &Session, rows: &[Outdated], world: &World) {
             list.table.below(Tone::Quiet.prose(format!("↳ {remark}")));
         }
     }
-    let mut document = Document::default();
+    let mut document = Doc::default();
     document.table(list.table);
     document.gap();
     for (why, names) in grouped_as_met(unknown) {

@@ -12,13 +12,13 @@ use pinnace_core::time::age;
 use pinnace_core::wire::v1::{PruneOutput, PrunedImage, PrunedNode};
 use pinnace_core::world::World;
 use pinnace_engine::docker::{Docker, DockerError};
+use pinnace_pages::{Doc, Fit, Table, Text, Tone};
 
 use super::keep;
 use crate::cli::args::PruneArgs;
 use crate::cli::connect::cluster_guard::admit_journal_write;
 use crate::cli::connect::session::{CliContext, Session};
 use crate::cli::{Exit, Failure};
-use crate::out::{Document, Shrink, Text, TextTable, Tone};
 
 /// A client for one node's engine, and all images on that node.
 struct Store {
@@ -182,15 +182,9 @@ fn name(image: &NodeImage) -> String {
 
 fn print_plan(session: &Session, nodes: &[PrunedNode]) {
     let now = session.cluster.docker.clock().now();
-    let mut table = TextTable::new(
+    let mut table = Table::new(
         2,
-        &[
-            ("NODE", Shrink::Name),
-            ("IMAGE", Shrink::Image),
-            ("ID", Shrink::Whole),
-            ("BUILT", Shrink::Whole),
-            ("SIZE", Shrink::Whole),
-        ],
+        &[("NODE", Fit::Name), ("IMAGE", Fit::Tag), ("ID", Fit::Whole), ("BUILT", Fit::Whole), ("SIZE", Fit::Whole)],
     );
     for node in nodes {
         for PrunedImage { image, .. } in &node.images {
@@ -204,7 +198,7 @@ fn print_plan(session: &Session, nodes: &[PrunedNode]) {
             table.row([node.node.clone(), name(image), id, built, size(image.size)]);
         }
     }
-    let mut document = Document::default();
+    let mut document = Doc::default();
     if table.is_empty() {
         let reached = nodes.iter().filter(|node| node.unreached.is_none()).count();
         document.title(&format!("Prune: no old images on {}", counted(reached, "node")));
@@ -232,7 +226,7 @@ fn print_plan(session: &Session, nodes: &[PrunedNode]) {
 }
 
 fn print_result(session: &Session, nodes: &[PrunedNode]) {
-    let mut document = Document::default();
+    let mut document = Doc::default();
     for node in nodes {
         for (old, error) in node.images.iter().filter_map(|old| Some((old, old.error.as_ref()?))) {
             document

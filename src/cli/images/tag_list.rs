@@ -7,11 +7,11 @@ use pinnace_core::image::registry::{Build, FEW_PULLS, Fact, FactQuery, Facts};
 use pinnace_core::reference::ImageRef;
 use pinnace_core::time::age;
 use pinnace_core::wire::v1::{TagEntry, TagsOutput};
+use pinnace_pages::{Fit, Table};
 
 use crate::cli::args::InspectArgs;
 use crate::cli::connect::session::Session;
 use crate::cli::{Exit, Failure, trouble};
-use crate::out::{Shrink, TextTable};
 
 /// The number of tags whose digest and age are looked up. The remaining tags are listed by name only.
 const LOOKED_UP: usize = 30;
@@ -57,10 +57,8 @@ pub(super) async fn run(session: &Session, image: &ImageRef, asked: &InspectArgs
         });
         session.out.json(&TagsOutput { repository: image.repository(), tags: tags.collect(), is_complete: !is_cut });
     } else {
-        let mut table = TextTable::new(
-            0,
-            &[("TAG", Shrink::Name), ("AGE", Shrink::Whole), ("DIGEST", Shrink::Whole), ("ALSO", Shrink::Wrap)],
-        );
+        let mut table =
+            Table::new(0, &[("TAG", Fit::Name), ("AGE", Fit::Whole), ("DIGEST", Fit::Whole), ("ALSO", Fit::Wrap)]);
         for tag in &all {
             let created = tag.created().map_or_default(|at| age(now.since(at)));
             let digest = tag.digest.as_ref().map_or_default(|digest| digest.short().to_owned());

@@ -3,10 +3,8 @@
 use pinnace_core::image::registry::{FactQuery, Facts};
 use pinnace_core::swarm::databases::patroni::SurveySource;
 use pinnace_core::swarm::databases::{DatabaseQuery, DatabaseReport, Effort};
-use pinnace_core::swarm::{GroupKey, Service};
 use pinnace_core::text::command::Command;
 use pinnace_core::text::grouped_as_met;
-use pinnace_core::wire::v1::{StatusDatabase, StatusMember};
 use pinnace_core::world::World;
 
 use crate::cli::Failure;
@@ -57,25 +55,4 @@ pub async fn read(
         session.out.remark(&format!("{}: {why}", groups.join(", ")));
     }
     Ok(())
-}
-
-pub(super) fn member(world: &World, service: &Service) -> Option<StatusMember> {
-    let known = world.membership(service)?;
-    let source = known.source_label().to_owned();
-    let (role, streams, lag, at, text) = (known.role, known.streams, known.lag, known.at, known.text);
-    Some(StatusMember { role, streams, lag, source, at, text })
-}
-
-pub(super) fn managed(world: &World) -> Vec<StatusDatabase> {
-    let database = |(group, _): (&GroupKey, _)| {
-        let managed = world.managed(group)?;
-        Some(StatusDatabase {
-            group: group.to_string(),
-            state: managed.state.clone(),
-            control_plane: managed.version.clone(),
-            postgres_version: managed.layout.postgres_version.clone(),
-            tasks: managed.tasks.clone(),
-        })
-    };
-    world.groups().filter_map(database).collect()
 }

@@ -1,22 +1,16 @@
 //! The commands that show the current state of the swarm: `status`, `why`, `logs`, `top`, `tasks` and `pins`.
 //!
-//! Start at `run` in `status.rs` or `why.rs`. `status_text.rs` and `stack_text.rs` lay out the text of those two
-//! commands, and `show_pins.rs` implements `pins`.
-//!
-//! Several commands share the modules that read extra information: `databases.rs`, `diagnoses.rs`, `drift.rs`,
-//! `measure.rs`, `node_conditions.rs` and `returned.rs`.
+//! Start at `run` in `status.rs` or `why.rs`. Each reads what its page asks for, and prints the page or its JSON.
+//! `databases.rs`, `measure.rs` and `node_conditions.rs` read what needs more than a query.
 
 pub(super) mod databases;
-pub(super) mod diagnoses;
-mod drift;
 pub(super) mod logs;
 pub mod measure;
-pub(super) mod node_conditions;
-pub(super) mod returned;
+mod node_conditions;
 pub(super) mod show_pins;
-mod stack_text;
 pub(super) mod status;
-mod status_text;
+mod status_json;
 pub(super) mod tasks;
 pub mod top;
 pub(super) mod why;
+mod why_json;

@@ -3,9 +3,7 @@
 
 use std::collections::BTreeMap;
 
-use pinnace_core::history::{NodeCondition, condition_queries, node_conditions};
-use pinnace_core::image::registry::Facts;
-use pinnace_core::report::node_report::node_report_queries;
+use pinnace_core::history::{NodeCondition, node_conditions};
 use pinnace_core::swarm::id::NodeId;
 use pinnace_core::world::{Observation, World};
 use pinnace_engine::docker::TaskFilter;
@@ -29,12 +27,10 @@ pub async fn read(session: &Session, world: &mut World) -> BTreeMap<NodeId, Vec<
         Ok(events) => drop(world.apply(Observation::Events(events), cluster.docker.clock().now())),
         Err(error) => session.out.warn(&error.to_string(), ""),
     }
-    // If a record cannot be read, the origin stays unknown. The command does not fail.
-    let _ = cluster.learn(world, &mut Facts::default(), |world, _| condition_queries(world)).await;
     let mut found = BTreeMap::new();
     for (at, id) in idle.into_iter().enumerate() {
         if at < NODES {
-            read_stored_tasks(session, world, &id).await;
+            read_tasks(session, world, &id).await;
         }
         let conditions = world.nodes.get(&id).map_or_default(|node| node_conditions(world, node));
         found.insert(id, conditions);
@@ -42,15 +38,8 @@ pub async fn read(session: &Session, world: &mut World) -> BTreeMap<NodeId, Vec<
     found
 }
 
-/// Reads a node's tasks, and the facts that the node's report needs to show where those tasks went.
-pub async fn read_tasks(session: &Session, world: &mut World, id: &NodeId) {
-    read_stored_tasks(session, world, id).await;
-    // Anything that cannot be read stays unknown. The command does not fail.
-    let _ = session.cluster.learn(world, &mut Facts::default(), |world, _| node_report_queries(world, id)).await;
-}
-
 /// Reads a node's task history into `world`, which holds that history for only one node at a time.
-async fn read_stored_tasks(session: &Session, world: &mut World, id: &NodeId) {
+pub async fn read_tasks(session: &Session, world: &mut World, id: &NodeId) {
     if let Ok(tasks) = session.cluster.docker.tasks(TaskFilter::On(id)).await {
         let now = session.cluster.docker.clock().now();
         world.apply(Observation::OnNode { node: id.to_owned(), tasks }, now);

@@ -11,11 +11,11 @@ use pinnace_core::reference::without_digest;
 use pinnace_core::swarm::databases::{DatabaseQuery, Effort, Respondent};
 use pinnace_core::swarm::{GroupKey, Naming, Service, member_of};
 use pinnace_core::world::selector;
+use pinnace_pages::{Doc, Fit, Table, Tone};
 use serde::Serialize;
 
 use crate::cli::connect::session::{CliContext, Session};
 use crate::cli::{Exit, Failure};
-use crate::out::{Document, Shrink, TextTable, Tone};
 
 /// The value of the `from` field for a service without a pin.
 const UNPINNED: &str = "runs, no pin";
@@ -159,14 +159,13 @@ fn text(session: &Session, all: &[PinsReport]) {
     let image = |image: &str| {
         if session.is_verbose || out.naming() == Naming::Full { image.to_owned() } else { out.image(image) }
     };
-    let mut document = Document::default();
+    let mut document = Doc::default();
     if all.is_empty() {
         document.say("nothing is pinned");
     }
     for shown in all {
         document.title(&shown.group.to_string());
-        let mut table =
-            TextTable::new(2, &[("SERVICE", Shrink::Name), ("IMAGE", Shrink::Image), ("ORIGIN", Shrink::Cut)]);
+        let mut table = Table::new(2, &[("SERVICE", Fit::Name), ("IMAGE", Fit::Tag), ("ORIGIN", Fit::Text)]);
         for service in &shown.services {
             let name = out.naming().choose(&shown.group, &service.member, &service.name);
             let origin = if service.from == UNPINNED { Tone::Quiet } else { Tone::Plain };

@@ -6,11 +6,10 @@ use pinnace_core::swarm::TaskState;
 use pinnace_core::time::age;
 use pinnace_core::world::selector;
 use pinnace_engine::docker::TaskFilter;
+use pinnace_pages::{Fit, ServiceTable, Text, Tone};
 
 use crate::cli::connect::session::{CliContext, Session};
-use crate::cli::service_table::ServiceTable;
 use crate::cli::{Exit, Failure};
-use crate::out::{Shrink, Text, Tone};
 
 pub async fn run(cli: &CliContext, target: Option<&str>) -> Result<Exit, Failure> {
     let session = Session::open(cli)?;
@@ -33,13 +32,8 @@ pub async fn run(cli: &CliContext, target: Option<&str>) -> Result<Exit, Failure
     let mut tasks: Vec<_> = found.iter().filter_map(|task| Some((world.services.get(&task.service)?, task))).collect();
     tasks.sort_by_key(|(service, task)| (&service.name, task.slot, Reverse(task.created)));
     let now = session.cluster.docker.clock().now();
-    let columns = [
-        ("NODE", Shrink::Name),
-        ("STATE", Shrink::Whole),
-        ("SINCE", Shrink::Whole),
-        ("IMAGE", Shrink::Image),
-        ("ERROR", Shrink::Wrap),
-    ];
+    let columns =
+        [("NODE", Fit::Name), ("STATE", Fit::Whole), ("SINCE", Fit::Whole), ("IMAGE", Fit::Tag), ("ERROR", Fit::Wrap)];
     let mut list = ServiceTable::new(session.out.naming(), "TASK", &columns);
     for (service, task) in tasks {
         let node = task.node.as_ref().and_then(|id| world.nodes.get(id));

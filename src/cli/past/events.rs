@@ -11,15 +11,15 @@ use pinnace_core::time::Time;
 use pinnace_core::wire::v1::TimelineEvent;
 use pinnace_core::world::{ConnectionState, Observation, World, selector};
 use pinnace_engine::private_files::check_room;
+use pinnace_pages::Tone;
 
 use super::history::{read_entries, remark_on_dropped};
-use super::history_text;
 use crate::cli::args::EventsArgs;
 use crate::cli::connect::cluster_guard::{admit_journal_write, guarded};
 use crate::cli::connect::session::{CliContext, Session, offset};
 use crate::cli::releases::tell_loss;
 use crate::cli::{Exit, Failure, usage};
-use crate::out::{Printer, Tone};
+use crate::out::Printer;
 use crate::recorder::record_while;
 
 /// Prints the events, oldest first. With `--follow`, keeps printing new events until a signal arrives.
@@ -142,7 +142,7 @@ impl EventPrinter {
                 let by = if event.by.is_empty() { String::new() } else { format!(" · by {}", entry.by()) };
                 let subject = if event.subject.is_empty() { String::new() } else { format!(" · {}", event.subject) };
                 let what = format!("{subject} · {}", entry.describe_beside_group(offset));
-                let text = history_text::result(entry.outcome()) + what + Tone::Quiet.of(by);
+                let text = pinnace_pages::history::result(entry.outcome()) + what + Tone::Quiet.of(by);
                 self.out.stream_entry(event.at, &line, lead, text)
             };
             self.is_closed |= !is_printed;

@@ -14,13 +14,13 @@ use pinnace_core::text::grouped_as_met;
 use pinnace_core::time::Time;
 use pinnace_core::wire::v1::{HistoryChange, HistoryExternalEvent, HistoryOutput};
 use pinnace_core::world::{Observation, World, selector};
+use pinnace_pages::history;
 
-use super::history_change::{change, unit};
+use super::record;
 use super::rollback_candidates::Candidates;
-use super::{history_text, record};
 use crate::cli::connect::session::{CliContext, Session};
 use crate::cli::{Exit, Failure};
-use crate::out::Document;
+use pinnace_pages::history::{change, unit};
 
 /// The maximum number of warnings about the local log. A damaged file could otherwise produce one warning per line.
 const WARNINGS: usize = 5;
@@ -69,15 +69,9 @@ pub async fn run(cli: &CliContext, what: Option<&str>, json: bool) -> Result<Exi
     if json {
         session.out.json(&view);
     } else {
-        let mut document = Document::default();
-        history_text::add(
-            &mut document,
-            &session,
-            &entries,
-            &view,
-            only.is_none(),
-            service.map(|(_, name)| name.as_str()),
-        );
+        let facts = Facts::default();
+        let mut document =
+            history::build(&session.input(&world, &facts), &entries, &view, service.map(|(_, name)| name.as_str()));
         candidates.add(&mut document, &session, service.map_or("", |(_, name)| name));
         session.out.print(&document);
         if let Some(refresh) = view.unfinished_refresh {

@@ -4,12 +4,12 @@ use pinnace_core::journal::{AuditedConfig, FaultyEntry, JournalPlace, JournalRep
 use pinnace_core::text::command::Command;
 use pinnace_core::wire::v1::{JournalFaultEntry, JournalFaultReport};
 use pinnace_core::world::{VanishedGroup, vanished_groups};
+use pinnace_pages::{Doc, Tone};
 
 use super::history::logged_changes;
 use crate::cli::connect::cluster_guard::admit_journal_write;
 use crate::cli::connect::session::{CliContext, Session};
 use crate::cli::{Exit, Failure};
-use crate::out::{Document, Tone};
 
 /// Lists the faulty journal entries. Exits with 1 if there are any.
 pub async fn check(cli: &CliContext, json: bool) -> Result<Exit, Failure> {
@@ -156,7 +156,7 @@ fn show(session: &Session, place: &JournalPlace, faults: Vec<JournalFaultEntry>,
     }
     for fault in &faults {
         let name = if fault.is_service { format!("service {}", fault.config) } else { place.name(&fault.config) };
-        let mut document = Document::default();
+        let mut document = Doc::default();
         document.paragraph(Tone::Bad.of("✖ "), format!("{name}: {}", fault.problem));
         let repair = match (fault.repair.as_str(), fault.is_repaired) {
             ("remove", false) => "remove it",
@@ -165,7 +165,8 @@ fn show(session: &Session, place: &JournalPlace, faults: Vec<JournalFaultEntry>,
             ("restore", true) => "restored from this machine's log",
             _ => "none",
         };
-        document.labelled(2, &[("effect:", fault.harm.clone()), ("repair:", repair.to_owned())]);
+        document.fact("effect:", [&fault.harm]);
+        document.fact("repair:", [repair]);
         document.hint(2, fault.hint.as_deref().unwrap_or_default());
         out.print(&document);
     }

@@ -5,8 +5,6 @@
 
 pub(super) mod events;
 pub(super) mod history;
-mod history_change;
-mod history_text;
 pub(super) mod journal;
 pub(super) mod record;
 pub(super) mod report;

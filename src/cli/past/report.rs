@@ -18,8 +18,9 @@ use pinnace_core::world::{World, selector};
 use super::history::read_entries;
 use crate::cli::args::ReportArgs;
 use crate::cli::connect::session::{CliContext, Session, offset};
-use crate::cli::live::{databases, diagnoses, measure, node_conditions, returned};
+use crate::cli::live::{databases, measure, status};
 use crate::cli::{Exit, Failure, usage};
+use pinnace_core::report::chart;
 
 /// The maximum number of services whose logs are read. `LINES` limits the lines per service.
 const SERVICES: usize = 10;
@@ -34,7 +35,6 @@ pub async fn run(cli: &CliContext, args: &ReportArgs) -> Result<Exit, Failure> {
     let since = args.since.as_deref().map(|text| parse_since(text, clock.now(), offset())).transpose();
     let since = since.map_err(|message| usage(message, "`--since 2h` covers the last two hours"))?;
     let mut world = session.world().await?.with_stuck_time(session.config.settings.stuck());
-    session.cluster.check_owners(&mut world).await;
     session.need_journal(&mut world).await?;
     let only =
         args.group.as_deref().map(|name| selector::subject(&world, name).or_else(selector::or_nodes)).transpose()?;
@@ -42,17 +42,16 @@ pub async fn run(cli: &CliContext, args: &ReportArgs) -> Result<Exit, Failure> {
     let is_meant = |other: &_| group.is_none_or(|group| group == other);
     databases::read(&session, &mut world, |query| is_meant(&query.group), Effort::Watch).await?;
     read_entries(&session, &mut world, only).await?;
-    returned::read(&session, &mut world, group).await?;
-    node_conditions::read(&session, &mut world).await;
+    let (facts, _) = status::read(&session, &mut world, only).await;
     let ids: Vec<_> = services(&world, only).map(|service| service.id.clone()).collect();
-    let facts = diagnoses::read(&session, &mut world, &ids).await;
     let query = measure::query_for_limits(&session, &world, &ids);
     measure::by_engines(&session, &mut world, &query).await;
-    for stack in charted_stacks(&world, only) {
-        diagnoses::read_chart(&session, &mut world, &stack).await;
-    }
-    let period = ReportPeriod::until(clock.now(), since, offset());
-    session.cluster.learn(&mut world, &mut Facts::default(), |world, _| deploy_queries(world, only, period)).await?;
+    let (period, now) = (ReportPeriod::until(clock.now(), since, offset()), clock.now());
+    let wants = |world: &World, _: &Facts| {
+        let charts = charted_stacks(world, only).into_iter().flat_map(|stack| chart::queries(world, &stack, now));
+        charts.chain(deploy_queries(world, only, period)).collect()
+    };
+    session.cluster.learn(&mut world, &mut Facts::default(), wants).await?;
     let invocation = if args.json { &session.out.invocation.for_json() } else { &*session.out.invocation };
     let mut report = Handover::new(&session.name, &world, &facts, only, period, args.logs, invocation);
     if args.logs {

@@ -11,17 +11,15 @@ use pinnace_core::plan::SpecImage;
 use pinnace_core::reference::commit::commit_in;
 use pinnace_core::reference::{Digest, ImageRef, digest_of, short_named};
 use pinnace_core::swarm::{GroupKey, Naming};
-use pinnace_core::text::command::Command;
-use pinnace_core::text::command::Flag;
-use pinnace_core::text::name_list::counted;
+use pinnace_core::text::command::{Command, Flag};
+use pinnace_core::text::name_list::{counted, join_names};
 use pinnace_core::time::{Time, age};
 use pinnace_core::wire::v1::{HistoryCandidate, HistoryRevision};
 use pinnace_core::world::World;
+use pinnace_pages::{Doc, Fit, Table, Text, Tone, signs};
 
 use crate::cli::Failure;
 use crate::cli::connect::session::Session;
-use crate::out::{self, Document, Shrink, Text, TextTable, Tone};
-use pinnace_core::text::name_list::join_names;
 
 /// The number of candidates, newest first, that are looked up in their registry.
 const LOOKED_UP: usize = 20;
@@ -101,21 +99,21 @@ impl Candidates {
 
     /// Adds the table of rollback candidates to `document`. Tags that the service never had are only counted, except
     /// with `--verbose`.
-    pub fn add(&self, document: &mut Document, session: &Session, service: &str) {
+    pub fn add(&self, document: &mut Doc, session: &Session, service: &str) {
         let now = session.cluster.docker.clock().now();
         let is_listed = |row: &&RollbackCandidate| session.is_verbose || row.source != CandidateSource::Registry;
         let has_revisions =
             self.rows.iter().any(|row| row.copy.revision().is_some_and(|revision| revision.other_parts.is_some()));
         let columns = [
-            ("IMAGE", Shrink::Image),
-            ("REVISION", Shrink::Whole),
-            ("COMMIT", Shrink::Whole),
-            ("BUILT", Shrink::Whole),
-            ("LAST USED", Shrink::Whole),
-            ("RESULT", Shrink::Whole),
-            ("NOTES", Shrink::Wrap),
+            ("IMAGE", Fit::Tag),
+            ("REVISION", Fit::Whole),
+            ("COMMIT", Fit::Whole),
+            ("BUILT", Fit::Whole),
+            ("LAST USED", Fit::Whole),
+            ("RESULT", Fit::Whole),
+            ("NOTES", Fit::Wrap),
         ];
-        let mut table = TextTable::new(0, &columns);
+        let mut table = Table::new(0, &columns);
         let ago = |at: Option<Time>| at.map_or_default(|at| format!("{} ago", age(now.since(at))));
         for row in newest_first(self.rows.clone()).iter().filter(is_listed) {
             let HistoryCandidate { commit, built, .. } = self.image(row);
@@ -187,7 +185,7 @@ impl Candidates {
             .iter()
             .any(|other| other.editable_fields.image != *image && short_named(&other.editable_fields.image) == name);
         match digest_of(image) {
-            _ if session.is_verbose || session.out.naming() == Naming::Full => out::short(image),
+            _ if session.is_verbose || session.out.naming() == Naming::Full => signs::with_short_digest(image),
             Some(digest) if is_shared => format!("{name}@{}", digest.short()),
             _ => name,
         }

@@ -5,12 +5,12 @@ use pinnace_core::text::command::Command;
 use pinnace_core::time::age;
 use pinnace_core::wire::v1::ReleasesOutput;
 use pinnace_core::world::World;
+use pinnace_pages::{Doc, Fit, Table, Text, Tone};
 
 use super::switch::enable_hint;
 use super::{tell_loss, warn_of_loss};
 use crate::cli::connect::session::Session;
 use crate::cli::failure::{Exit, Failure};
-use crate::out::{Document, Shrink, Text, TextTable, Tone};
 
 pub(super) async fn run(session: &Session, world: &World, name: Option<&str>, json: bool) -> Result<Exit, Failure> {
     let docker = &session.cluster.docker;
@@ -31,14 +31,14 @@ pub(super) async fn run(session: &Session, world: &World, name: Option<&str>, js
         return Ok(Exit::Done);
     }
     let now = docker.clock().now();
-    let mut document = Document::default();
+    let mut document = Doc::default();
     for entries in output.releases.chunk_by(|entry, next| entry.group == next.group) {
         if name.is_none() {
             document.title(&entries[0].group.to_string());
         }
-        let mut table = TextTable::new(
+        let mut table = Table::new(
             0,
-            &[("RELEASE", Shrink::Whole), ("WHEN", Shrink::Whole), ("BY", Shrink::Cut), ("WHAT CHANGED", Shrink::Wrap)],
+            &[("RELEASE", Fit::Whole), ("WHEN", Fit::Whole), ("BY", Fit::Text), ("WHAT CHANGED", Fit::Wrap)],
         );
         for entry in entries {
             let when = entry.at.map_or_default(|at| format!("{} ago", age(now.since(at))));

@@ -7,6 +7,7 @@ use pinnace_core::text::name_list::counted;
 use pinnace_core::text::sanitize::clean;
 use pinnace_core::wire::v1::{ConfigCheckOutput, ConfigInitOutput, ConfigMistake, ConfigPathsOutput};
 use pinnace_engine::version_manifest::CacheFolder;
+use pinnace_pages::{Doc, Fit, Table, Text, Tone};
 use pinnace_tui::config::{Action, CONFIG_TEMPLATE};
 use serde::Serialize;
 
@@ -14,7 +15,6 @@ use crate::cli::connect::clusters::ClusterEndpoint;
 use crate::cli::connect::config_files::{config_file, config_folder, settings};
 use crate::cli::connect::session::{CliContext, state_folder, versions};
 use crate::cli::{Exit, Failure, usage};
-use crate::out::{Document, Shrink, Text, TextTable, Tone};
 
 fn no_home() -> Failure {
     usage("cannot find the configuration folder: HOME is not set", "set HOME, or specify a file with `--config`")
@@ -78,7 +78,7 @@ pub fn check(cli: &CliContext, json: bool) -> Result<Exit, Failure> {
     for warning in &warnings {
         cli.out.line(&warning.to_string());
     }
-    let mut document = Document::default();
+    let mut document = Doc::default();
     for (message, hint) in &unusable {
         document.error(message);
         document.hint(2, hint);
@@ -161,7 +161,7 @@ pub fn keys(cli: &CliContext, name: Option<&str>, json: bool) -> Result<Exit, Fa
         cli.out.json(&table.collect::<Vec<_>>());
         return Ok(Exit::Done);
     }
-    let mut list = TextTable::new(0, &[("KEYS", Shrink::Name), ("ACTION", Shrink::Whole), ("WHAT", Shrink::Wrap)]);
+    let mut list = Table::new(0, &[("KEYS", Fit::Name), ("ACTION", Fit::Whole), ("WHAT", Fit::Wrap)]);
     for row in table {
         let contexts = Tone::Quiet.of(format!(" ({})", row.contexts.join(", ")));
         list.row([Tone::Command.of(row.keys.join(" ")), row.action.into(), Text::from(row.help) + contexts]);

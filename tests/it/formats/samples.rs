@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use pinnace_core::change::{
-    ChangeEvent, ChangeRecord, ChangeRisk, ChangeState, OnFailure, OpenQuestion, PolicyChoice, Progress, Question,
+    ChangeEvent, ChangeRecord, ChangeRisk, ChangeState, OnFailure, OpenQuestion, Progress, Question,
 };
 use pinnace_core::journal::local_log::{self, TicketPresence, fold};
 use pinnace_core::journal::{

@@ -97,7 +97,14 @@ fn forbidden(all: &Contents, from: &str) -> Vec<String> {
 
 #[test]
 fn messages_hold_no_handle_and_no_secret() {
-    let all = contents(&Modules::of(&[("pinnace_core", "crates/core/src"), ("pinnace_tui", "crates/tui/src")], read));
+    let all = contents(&Modules::of(
+        &[
+            ("pinnace_core", "crates/core/src"),
+            ("pinnace_pages", "crates/pages/src"),
+            ("pinnace_tui", "crates/tui/src"),
+        ],
+        read,
+    ));
     assert_eq!(forbidden(&all, "ArrivedMsg"), Vec::<String>::new());
     // An effect may hold one secret, the password for a registry login. The password never comes back in a message.
     assert_eq!(forbidden(&all, "Effect").iter().filter(|way| way.starts_with("Effect > Redacted")).count(), 1);

@@ -150,6 +150,7 @@ fn the_front_ends_have_no_circles_of_modules() {
 
 #[test]
 fn the_parts_of_the_console_have_no_circles() {
+    assert_no_circles("crates/pages/src");
     assert_no_circles("crates/tui/src");
 }
 

@@ -84,34 +84,6 @@ impl DiagnosisSuspect {
 }
 
 impl Diagnosis {
-    /// Returns the log excerpt, the suspects and the affected services as labelled lines. A line with an empty label
-    /// continues the previous line.
-    pub fn lines(&self) -> Vec<(&'static str, String)> {
-        [self.log_lines(), self.cause_lines()].concat()
-    }
-
-    pub fn log_label(&self) -> &'static str {
-        if self.quotes_error { "error" } else { "last output" }
-    }
-
-    pub fn log_lines(&self) -> Vec<(&'static str, String)> {
-        labelled(if self.main_line == 0 { self.log_label() } else { "last output" }, self.excerpt.clone())
-            .chain(self.no_last_words.clone().map(|why| ("log", why)))
-            .collect()
-    }
-
-    /// Returns labelled lines about the suspects and the affected services, the most important first.
-    pub fn cause_lines(&self) -> Vec<(&'static str, String)> {
-        self.suspect_lines().into_iter().chain(self.describe_victims().map(|victims| ("affects", victims))).collect()
-    }
-
-    pub fn suspect_lines(&self) -> Vec<(&'static str, String)> {
-        let mut lines = Vec::from_iter(self.describe_cause().map(|cause| ("cause", cause)));
-        lines.extend(self.further_causes(true).map(|cause| ("also", cause)));
-        lines.extend(self.further_causes(false).map(|cause| ("possible", cause)));
-        lines
-    }
-
     /// Describes the most likely cause, followed by the evidence for it.
     pub fn describe_cause(&self) -> Option<String> {
         let first = self.suspects.first()?;
@@ -131,11 +103,6 @@ impl Diagnosis {
     pub fn describe_victims(&self) -> Option<String> {
         (!self.victims.is_empty()).then(|| crate::text::name_list::join_names(&self.victims, 8))
     }
-}
-
-/// Pairs the first line with `label`, and the remaining lines with an empty label.
-pub(crate) fn labelled(label: &'static str, lines: Vec<String>) -> impl Iterator<Item = (&'static str, String)> {
-    std::iter::once(label).chain(std::iter::repeat("")).zip(lines)
 }
 
 /// An action that is recommended to the user, for example in a [`Diagnosis`].

@@ -2,13 +2,9 @@
 
 use std::collections::BTreeSet;
 
-use serde::{Deserialize, Serialize};
-
 use super::{ChangeTicket, TicketContent, sentences};
 use crate::change::{ChangeRisk, OpenQuestion, Question};
 use crate::plan::{Plan, StepState};
-use crate::text::hash::sorted_hash;
-use crate::text::sanitize::clean;
 
 const QUESTION: &str = "pinnace.question";
 const ANSWERED: &str = "pinnace.answered";

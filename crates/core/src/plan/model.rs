@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use sha2::{Digest as _, Sha256};
 
-use super::{ImageStep, Inverse, Step, StepAction, StepKind, Target, UnknownKeys, VERSION, stored};
+use super::{ImageStep, Inverse, Step, StepAction, Target, VERSION, stored};
 use crate::finding::{Code, Finding, Guess, Severity};
 use crate::pins;
 use crate::swarm::{ChangeId, GroupKey, Naming, Service, ServiceId, SpecCopy};

@@ -57,6 +57,7 @@ pub enum Command {
     PauseNode(String),
     ActivateNode(String),
     DemoteNode(String),
+    RemoveNode(String),
     /// Labels a node. Holds the node's name, and the labels as `KEY=VALUE`.
     LabelNode(String, Vec<String>),
     Releases(Option<String>),
@@ -173,6 +174,7 @@ impl Command {
             Self::PauseNode(node) => ("node pause", Some(node), &[]),
             Self::ActivateNode(node) => ("node activate", Some(node), &[]),
             Self::DemoteNode(node) => ("node demote", Some(node), &[]),
+            Self::RemoveNode(node) => ("node rm", Some(node), &[]),
             Self::LabelNode(node, labels) => {
                 let labels: Vec<String> = labels.iter().map(|label| quoted(label)).collect();
                 return format!("pinnace node label {} {}", quoted(node), labels.join(" "));

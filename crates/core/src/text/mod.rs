@@ -29,6 +29,7 @@ pub mod secrets;
 pub mod sentence;
 pub mod size;
 pub mod source_text;
+pub mod styled;
 pub mod toml_entry;
 
 pub(crate) use grouping::grouped;

@@ -134,7 +134,7 @@ impl World {
     }
 
     /// Returns why a node cannot be measured; `None` if no obstacle is known, as when no measurement was attempted.
-    pub(crate) fn usage_failure(&self, node: &Node) -> Option<String> {
+    pub fn usage_failure(&self, node: &Node) -> Option<String> {
         if node.state != NodeState::Ready || (self.usage.is_sampling && !node.takes_tasks()) {
             return Some(format!("the node is {}", node.standing()));
         }

@@ -30,8 +30,8 @@ use crate::screens::fleet::marked_actions;
 use crate::screens::{Intent, Resolution, commands};
 use crate::widgets::line_input::{LineInput, edits_line};
 use crate::widgets::popup::{PICKS, popup_page};
-use crate::wrap::hanging;
 use pinnace_core::text::problem::Problem;
+use pinnace_pages::wrap::hanging;
 
 /// The console-wide actions that also work while a dialog is open.
 const OVER_DIALOGS: [Action; 11] = [

@@ -19,7 +19,7 @@ use crate::screens::{Destination, Intent};
 use crate::widgets::line_builder::{LineBuilder, draw};
 use crate::widgets::styled_text::dotted;
 use crate::widgets::symbols;
-use crate::wrap::width;
+use pinnace_pages::wrap::width;
 
 const MOST_KEYS: usize = 10;
 /// If fewer keys than this fit into the footer, the labels are shortened. For example, `roll back to 2.8.0` becomes

@@ -13,6 +13,8 @@ use pinnace_core::text::name_list::counted;
 use pinnace_core::text::sanitize::clean;
 use pinnace_core::time::age;
 use pinnace_core::world::ConnectionState;
+use pinnace_pages::Tone;
+use pinnace_pages::wrap::{end, middle, width};
 use ratatui::Frame;
 use ratatui::style::Modifier;
 use ratatui::text::Line;
@@ -31,8 +33,6 @@ use crate::screens::{Destination, Intent};
 use crate::widgets::counts::ClusterSign;
 use crate::widgets::line_builder::{LineBuilder, draw};
 use crate::widgets::styled_text::{StyledText, styled, text_width};
-use crate::widgets::symbols;
-use crate::wrap::{end, middle, width};
 
 /// The minimum width at which the banner shows a truncated hint, in cells.
 const LEAST_HINT: usize = 18;
@@ -181,18 +181,18 @@ fn node_signs(state: &State, shown: ShownNodes) -> Option<StyledText> {
         return None;
     }
     let nodes = nodes_in_order(world, NodeOrder::default());
-    let signs: Vec<_> = nodes.iter().map(|node| symbols::node(world, node)).collect();
+    let signs: Vec<_> = nodes.iter().map(|node| pinnace_pages::signs::node(world, node)).collect();
     let mut text = styled(StyleRole::Dim, "nodes ");
     if signs.len() <= SIGNED_NODES {
-        text.extend(signs.iter().map(|(sign, _, role)| (*role, (*sign).to_owned())));
+        text.extend(signs.iter().map(|(sign, _, role)| ((*role).into(), (*sign).to_owned())));
     } else {
         let kinds = grouped_as_met(signs.iter().map(|(sign, _, role)| (*sign, *role)));
-        text.extend(kinds.into_iter().map(|(sign, roles)| (roles[0], format!("{sign}{} ", roles.len()))));
+        text.extend(kinds.into_iter().map(|(sign, roles)| (roles[0].into(), format!("{sign}{} ", roles.len()))));
     }
     let exceptions = nodes.iter().zip(&signs).filter(|(_, (_, word, _))| !word.is_empty());
-    let worst = exceptions.min_by_key(|(_, (.., role))| *role != StyleRole::Failing);
+    let worst = exceptions.min_by_key(|(_, (.., role))| *role != Tone::Bad);
     if let Some((node, (_, word, role))) = worst.filter(|_| shown == ShownNodes::WithException) {
-        text.push((*role, format!(" {} {word}", clean(&node.hostname))));
+        text.push(((*role).into(), format!(" {} {word}", clean(&node.hostname))));
     }
     Some(text)
 }

@@ -20,7 +20,7 @@ use crate::screens::pins::PinsState;
 use crate::screens::pins::text::EditedPins;
 use crate::screens::plan::PlanState;
 use crate::widgets::line_builder::{LineBuilder, draw};
-use crate::wrap::width;
+use pinnace_pages::wrap::width;
 
 /// The instruction that the tour currently shows.
 #[derive(Clone, Debug, PartialEq, Eq)]

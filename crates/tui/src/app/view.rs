@@ -17,7 +17,7 @@ use crate::layout::LEAST;
 use crate::model::Model;
 use crate::screens::fleet;
 use crate::widgets::line_builder;
-use crate::wrap::wrapped;
+use pinnace_pages::wrap::wrapped;
 
 /// Draws one complete frame: the header, the top screen, any dialog and the footer.
 pub fn view(frame: &mut Frame<'_>, state: &State) {

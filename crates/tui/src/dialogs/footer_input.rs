@@ -11,7 +11,7 @@ use crate::model::Model;
 use crate::prompts::FooterInputPurpose;
 use crate::widgets::line_builder::LineBuilder;
 use crate::widgets::line_input::LineInput;
-use crate::wrap::width;
+use pinnace_pages::wrap::width;
 
 /// An input line that replaces the footer's keys while the operator types.
 #[derive(Clone, Debug)]

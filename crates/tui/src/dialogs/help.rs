@@ -10,7 +10,7 @@ use crate::config::{StyleRole, Theme};
 use crate::model::Model;
 use crate::widgets::line_builder::{LineBuilder, draw_lines, plain_line};
 use crate::widgets::popup::{note_hidden, popup_page, window};
-use crate::wrap::{width, wrapped};
+use pinnace_pages::wrap::{width, wrapped};
 
 /// The help's headings in display order, each with its actions. Actions that only open the same screen as a listed
 /// action are left out.
@@ -123,7 +123,7 @@ impl Help {
                     Some(Cell::Heading(name)) => pen.put(StyleRole::Title, name),
                     Some(Cell::Key { key, label }) => pen
                         .column(StyleRole::Key, key, *keys)
-                        .put(StyleRole::KeyLabel, &crate::wrap::end(label, all.saturating_sub(keys + GAP))),
+                        .put(StyleRole::KeyLabel, &pinnace_pages::wrap::end(label, all.saturating_sub(keys + GAP))),
                     Some(Cell::Blank) | None => &mut pen,
                 };
                 end += all;

@@ -17,7 +17,7 @@ use crate::msg::Effect;
 use crate::widgets::line_builder::{LineBuilder, draw, plain_line};
 use crate::widgets::line_input::LineInput;
 use crate::widgets::popup::window;
-use crate::wrap::wrapped;
+use pinnace_pages::wrap::wrapped;
 
 /// The form for entering registry credentials.
 #[derive(Clone, Debug, PartialEq, Eq)]

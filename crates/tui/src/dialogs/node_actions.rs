@@ -9,7 +9,7 @@ use pinnace_core::world::World;
 
 use crate::dialogs::picker::{PickerChoice, PickerItem, PickerState};
 use crate::widgets::line_input::LineInput;
-use crate::wrap::middle;
+use pinnace_pages::wrap::middle;
 
 /// Returns the list of actions for these nodes, and the list's title.
 ///

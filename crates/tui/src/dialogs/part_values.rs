@@ -15,7 +15,7 @@ use crate::config::StyleRole;
 use crate::model::Model;
 use crate::widgets::line_builder::{LineBuilder, draw_lines, plain_line, wrapped_lines};
 use crate::widgets::popup::window;
-use crate::wrap::{end, wrapped};
+use pinnace_pages::wrap::{end, wrapped};
 
 /// The width of the labels in front of the values, with their indentation, in cells.
 const LABEL: usize = 11;

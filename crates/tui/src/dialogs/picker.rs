@@ -11,7 +11,7 @@ use crate::model::Model;
 use crate::widgets::line_builder::{LineBuilder, draw, plain_line, select};
 use crate::widgets::line_input::{LineInput, typed};
 use crate::widgets::popup::{PICKS, window, with_margins};
-use crate::wrap::width;
+use pinnace_pages::wrap::width;
 
 /// A list to pick from, filtered by typed text.
 #[derive(Clone, Debug)]

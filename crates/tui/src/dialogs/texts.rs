@@ -11,7 +11,7 @@ use crate::motion::ListState;
 use crate::prompts::{Confirmation, TextDialog};
 use crate::widgets::line_builder::{LineBuilder, draw, draw_lines, plain_line, select};
 use crate::widgets::popup::{note_hidden, popup_page, window, with_margins};
-use crate::wrap::{end, hanging, width};
+use pinnace_pages::wrap::{end, hanging, width};
 
 pub(crate) fn messages(frame: &mut Frame<'_>, area: Rect, model: &Model, scroll: ListState) {
     let page = popup_page(model);

@@ -10,7 +10,7 @@ use pinnace_core::text::sanitize::clean;
 use pinnace_core::world::World;
 
 use crate::filter::{FIELDS, FilterQualifier, badge_is, has, label_is, state_is};
-use crate::model::badges::Badge;
+use pinnace_pages::badges::Badge;
 
 /// The maximum number of completions to offer.
 const MOST: usize = 50;

@@ -20,7 +20,6 @@
 //! - `tour.rs`: the steps of the demo's guided tour.
 
 pub(crate) mod advised_edit;
-pub mod badges;
 pub mod banner;
 pub mod changes;
 pub mod clusters;

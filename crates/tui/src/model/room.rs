@@ -8,7 +8,7 @@ use ratatui::layout::Rect;
 use super::{Model, banner};
 use crate::action::KeyContext;
 use crate::layout::{FrameLayout, Lists, OptionalParts, Panes, to_cells};
-use crate::wrap::width;
+use pinnace_pages::wrap::width;
 
 /// The minimum width that must remain for a screen beside the cluster and node lists.
 const SCREEN: usize = 90;

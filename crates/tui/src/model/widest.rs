@@ -11,7 +11,7 @@ use pinnace_core::text::sanitize::clean;
 use pinnace_core::world::{Observation, World};
 
 use crate::distinct::SharedEnds;
-use crate::wrap::width;
+use pinnace_pages::wrap::width;
 
 /// Spare cells in a tag column, so that a slightly longer tag still fits, as when `1.9` becomes `1.10`.
 pub(crate) const HEADROOM: usize = 2;

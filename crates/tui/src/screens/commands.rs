@@ -3,6 +3,7 @@
 
 use std::collections::BTreeSet;
 
+use pinnace_core::diagnosis::ServiceReport;
 use pinnace_core::diagnosis::cause::causes;
 use pinnace_core::diagnosis::placement::waits_for_placement;
 use pinnace_core::diagnosis::spread::UnevenSpread;
@@ -19,6 +20,7 @@ use pinnace_core::swarm::id::{NodeId, ServiceId};
 use pinnace_core::swarm::{
     Availability, GroupKey, GroupKind, Node, NodeState, Service, ServiceMode, is_postgres, member_of,
 };
+use pinnace_core::text::command::{Command, Flag};
 use pinnace_core::world::World;
 
 use crate::action::{Action, KeyContext};
@@ -51,6 +53,8 @@ pub(crate) fn rollback(model: &Model, selection: &Selection<'_>, (group, scope):
     }
     if group.kind == GroupKind::Nodes {
         undo_on_node(model, &model.clusters[cluster].world, selection.node.as_ref())?;
+    } else if let Some(to) = way_forward(model, selection) {
+        return Ok(Intent::plan(cluster, Goal::Back { group, scope, to: Some(to) }));
     } else if let Some(offer) = root_cause::offer(model, selection) {
         return Ok(Intent::plan(cluster, offer.goal));
     } else if matches!(scope, Scope::Service(_)) {
@@ -78,6 +82,16 @@ pub(crate) fn rollback(model: &Model, selection: &Selection<'_>, (group, scope):
         }
     }
     Ok(Intent::plan(cluster, Goal::Back { group, scope, to: None }))
+}
+
+/// Returns the newer version to go to, if the selected service's hint is to undo a rollback that failed.
+pub(crate) fn way_forward(model: &Model, selection: &Selection<'_>) -> Option<RollbackChoice> {
+    let (cluster, group, service) = selected_service(model, selection)?;
+    let is_failing = cluster.world.state(&service.id).is_trouble();
+    let next = is_failing.then(|| ServiceReport::of(&cluster.world, &cluster.facts, service))?.next?;
+    let Command::Rollback(_, flags) = next.command? else { return None };
+    let [Flag::To(target)] = &flags[..] else { return None };
+    Some(RollbackChoice::read(target, cluster.world.history(&group)))
 }
 
 /// Resolves a rollback to the state before the selected change. Also returns the change's journal entry.

@@ -1,15 +1,17 @@
-//! Finds the key that carries out the next step of a diagnosis, so that the console can show a key instead of a
-//! command.
+//! Finds the key that carries out a page's next step, so that the console can show a key instead of a command.
 
-use pinnace_core::diagnosis::ServiceReport;
-use pinnace_core::diagnosis::{Remedy, SuspectKind};
-use pinnace_core::text::command::Command;
-use pinnace_core::text::command::Flag;
+use pinnace_core::diagnosis::{NextStep, ServiceReport};
+use pinnace_core::report::chart;
+use pinnace_core::swarm::GroupKey;
+use pinnace_core::text::command::{Command, Flag};
+use pinnace_core::text::sanitize::clean;
 use pinnace_core::text::sentence::instruction;
+use pinnace_pages::{Doc, service, stack};
 
 use crate::action::Action;
 use crate::config::StyleRole;
 use crate::model::advised_edit::is_edit;
+use crate::model::clusters::ClusterId;
 use crate::model::rollback::target_summary;
 use crate::model::selection::Selection;
 use crate::model::{Model, root_cause};
@@ -17,74 +19,82 @@ use crate::screens::{Screen, commands};
 use crate::widgets::hint;
 use crate::widgets::styled_text::{StyledText, styled};
 
-/// Returns the action that applies the report's remedy from the selected row, or `None` if no such action is available.
-fn action(model: &Model, screen: &dyn Screen, selection: &Selection<'_>, report: &ServiceReport<'_>) -> Option<Action> {
-    let own = report.service;
-    let offers_root = || root_cause::offer(model, selection).is_some();
-    let command = report.next.as_ref()?.command.as_ref()?;
-    // A key acts on the selected row, or on the service that caused the row's failure.
-    let action = match report.attribution.remedy.as_ref()? {
-        Remedy::Start(id, _) if *id == own.id => Action::ScaleUp,
-        Remedy::RollBack(id) | Remedy::Start(id, _) if (*id == own.id) != offers_root() => Action::Rollback,
-        Remedy::RollBackGroup(_) if offers_root() => Action::Rollback,
-        _ if is_about_selection(model, selection, &own.name, command) => hint::binding(command, screen.context())?.1,
-        _ => return None,
-    };
-    screen.resolve(model, selection, action).is_ok().then_some(action)
+/// Builds the page of a group, from the services that its chart has room for.
+pub(crate) fn group_page(model: &Model, cluster: ClusterId, group: &GroupKey) -> Doc {
+    let input = model.input(cluster);
+    stack::build(&input, group, &stack::reports(&input, chart::services(input.world, group).0))
 }
 
-fn is_about_selection(model: &Model, selection: &Selection<'_>, own: &str, command: &Command) -> bool {
-    match command {
-        Command::Logs(name)
-        | Command::Revisions(name)
-        | Command::MeasureNodes(name)
-        | Command::Redeploy(name, _)
-        | Command::FinishUpdate(name) => name == own,
+/// Returns the keys for the next steps of the selected service or group, in the order of its page.
+pub(crate) fn actions(model: &Model, screen: &dyn Screen, selection: &Selection<'_>) -> Vec<Action> {
+    let input = model.input(selection.cluster);
+    let steps = match (selection.service_id().ok().and_then(|id| input.world.services.get(id)), &selection.group) {
+        (Some(own), _) => service::next_steps(&input, &ServiceReport::of(input.world, input.facts, own)),
+        (None, Some(group)) => group_page(model, selection.cluster, group).next_steps().cloned().collect(),
+        (None, None) => Vec::new(),
+    };
+    steps.iter().filter_map(|step| action(model, screen, selection, step)).collect()
+}
+
+/// Returns the action that carries out a step from the selected row, or `None` if no such action is available.
+fn action(model: &Model, screen: &dyn Screen, selection: &Selection<'_>, step: &NextStep) -> Option<Action> {
+    let (world, command) = (&model.clusters[selection.cluster].world, step.command.as_ref()?);
+    let own = selection.service_id().ok().and_then(|id| world.services.get(id));
+    let is_own = |name: &str| own.is_some_and(|own| own.name == name);
+    let is_group = |name: &str| selection.group.as_ref().is_some_and(|group| group.to_string() == name);
+    let is_member =
+        |name: &str| world.service_named(name).is_some_and(|other| is_group(&GroupKey::of(other).to_string()));
+    let is_in_row = |name: &str| if own.is_some() { is_own(name) } else { is_group(name) || is_member(name) };
+    // The key for a rollback acts on the selected row, or on the service that caused the row's failure.
+    let offers_root = || root_cause::offer(model, selection).is_some();
+
+    let is_meant = match command {
+        Command::Scale(name, _) if is_own(name) => return Some(Action::ScaleUp),
+        Command::Rollback(name, flags) if let [Flag::To(_)] = flags[..] => {
+            return (is_own(name) && commands::way_forward(model, selection).is_some()).then_some(Action::Rollback);
+        }
+        Command::Scale(..) => return offers_root().then_some(Action::Rollback),
+        Command::Rollback(name, _) => {
+            if is_own(name) {
+                !offers_root()
+            } else {
+                is_in_row(name) || offers_root()
+            }
+        }
+        Command::Logs(name) | Command::MeasureNodes(name) => is_in_row(name),
+        Command::Revisions(name) | Command::Redeploy(name, _) | Command::FinishUpdate(name) => is_own(name),
+        Command::WhyPending(name) => is_own(name),
         Command::Set(name, flags) => {
             let has_key = is_edit(flags) || flags[..] == [Flag::SendCredentials];
-            name == own && has_key && model.guard(selection.cluster).read_only().is_none()
+            is_own(name) && has_key && model.guard(selection.cluster).read_only().is_none()
         }
+        Command::Apply(name, _) => is_group(name),
         Command::Resume(..) => true,
-        Command::WhyPending(_) => commands::is_misplaced(model, selection),
-        Command::PauseNode(host) | Command::ActivateNode(host) => {
+        Command::PauseNode(host)
+        | Command::ActivateNode(host)
+        | Command::DemoteNode(host)
+        | Command::RemoveNode(host) => {
             commands::selected_node(model, selection).is_ok_and(|node| node.hostname == *host)
         }
         _ => false,
-    }
-}
-
-/// Returns the action that the diagnosis of the selected service recommends, for the first place in the footer.
-pub(crate) fn of_selection(model: &Model, screen: &dyn Screen, selection: &Selection<'_>) -> Option<Action> {
-    let cluster_state = &model.clusters[selection.cluster];
-    let service = cluster_state.world.services.get(selection.service_id().ok()?)?;
-    let report = ServiceReport::of(&cluster_state.world, &cluster_state.facts, service);
-    let suspects = report.diagnosis.as_ref().map_or(&[][..], |found| &found.suspects);
-    // Even if no key applies the remedy, the first key must not be a rollback that the diagnosis does not advise. For
-    // an unscheduled task, the footer takes its keys from the placement instead.
-    let may_roll_back =
-        suspects.iter().any(|suspect| matches!(suspect.kind, SuspectKind::Deploy | SuspectKind::Placement));
-    let look = match suspects.first().map(|first| first.kind) {
-        None | Some(SuspectKind::Service | SuspectKind::Unknown) => Action::Logs,
-        Some(_) => Action::Open,
     };
-    report.next.as_ref()?;
-    action(model, screen, selection, &report).or((!may_roll_back).then_some(look))
+    let (_, action) = hint::binding(command, screen.context()).filter(|_| is_meant)?;
+    screen.resolve(model, selection, action).is_ok().then_some(action)
 }
 
-/// Describes the report's next step together with its key, or with the command line if this screen has no key for the
-/// step.
-pub(crate) fn describe(model: &Model, screen: &dyn Screen, report: &ServiceReport<'_>) -> Option<StyledText> {
-    let next = report.next.as_ref()?;
+/// Words a next step with its key, or with its command line if this screen has no key for the step.
+pub(crate) fn describe(model: &Model, screen: &dyn Screen, step: &NextStep) -> StyledText {
     let selection = screen.selection(model);
-    let action = action(model, screen, &selection, report);
-    let target = target_summary(model, &selection).filter(|_| action == Some(Action::Rollback));
-    let text = target.map_or_else(|| instruction(&next.text), |target| target.describe());
-    Some(match action.and_then(|action| model.config.keymap.keys_for(screen.context(), action)) {
+    let action = action(model, screen, &selection, step);
+    let goes_back = action == Some(Action::Rollback) && commands::way_forward(model, &selection).is_none();
+    let target = target_summary(model, &selection).filter(|_| goes_back);
+    let text = target.map_or_else(|| instruction(&step.text), |target| target.describe());
+    match action.and_then(|action| model.config.keymap.keys_for(screen.context(), action)) {
         Some(key) => vec![(StyleRole::Key, format!("{key}  ")), (StyleRole::Hint, text)],
-        None if next.command.is_none() => styled(StyleRole::Hint, text),
+        None if step.command.is_none() => styled(StyleRole::Hint, text),
         None => {
-            let command = model.invocation(selection.cluster).complete(&next.line());
-            styled(StyleRole::Hint, format!("{}: {command}", next.text))
+            let command = model.invocation(selection.cluster).complete(&step.line());
+            styled(StyleRole::Hint, clean(&format!("{}: {command}", step.text)))
         }
-    })
+    }
 }

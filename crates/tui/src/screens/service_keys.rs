@@ -1,14 +1,12 @@
 //! Chooses the footer's keys for a service, both in the service list and on the service's own screen.
 
-use std::collections::BTreeSet;
-
-use pinnace_core::diagnosis::Attribution;
 use pinnace_core::history::HistoryEntry;
 use pinnace_core::reference::{short, without_digest};
 use pinnace_core::swarm::{GroupKey, ServiceMode};
 use pinnace_core::text::name_list::join_names;
 use pinnace_core::text::sanitize::clean;
 use pinnace_core::world::World;
+use pinnace_pages::wrap::middle;
 
 use crate::action::Action;
 use crate::model::advised_edit::advised_edit;
@@ -17,58 +15,29 @@ use crate::model::rollback::{selected_rollback, target_summary};
 use crate::model::selection::Selection;
 use crate::model::{Model, root_cause};
 use crate::screens::{Screen, commands, remedy};
-use crate::wrap::middle;
 
-/// The maximum number of problem-specific keys that the footer shows before the usual keys.
-const URGENT: usize = 2;
 /// The maximum width, in cells, of the text after an action's name in the footer.
 const LONGEST_OBJECT: usize = 44;
 
-/// Lists the footer's actions for the selected service: first those that address a current problem, then the usual
-/// ones.
+/// Lists the footer's actions for the selected service or group. The keys of its hints come first, then those that its
+/// state calls for, and then the usual ones.
 pub(crate) fn of(model: &Model, screen: &dyn Screen, selection: &Selection<'_>) -> Vec<Action> {
-    let mut keys = urgent(model, screen, selection);
-    keys.retain(|action| screen.resolve(model, selection, *action).is_ok());
-    keys.truncate(URGENT);
-    let world = &model.clusters[selection.cluster].world;
-    let service = selection.service_id().ok().and_then(|id| world.services.get(id));
-    let logs_errors = service.and_then(|service| Attribution::of_errors(world, service));
-    let has_other_errors = logs_errors.is_some_and(|blamed| !blamed.blames_deploy());
-    let (first, later) =
-        if has_other_errors { (Action::Logs, Action::Rollback) } else { (Action::Rollback, Action::Logs) };
-    keys.extend([first, Action::PickImage, Action::Pins, later, Action::Why]);
-    keys
-}
-
-/// Lists the actions that the state of the selected service or group calls for, the most pressing first.
-pub(crate) fn urgent(model: &Model, screen: &dyn Screen, selection: &Selection<'_>) -> Vec<Action> {
     let cluster = &model.clusters[selection.cluster];
     let service = selection.service_id().ok().and_then(|id| cluster.world.services.get(id));
     let is_misplaced = commands::is_misplaced(model, selection);
-    let is_stopped = service.is_some_and(|service| service.mode == ServiceMode::Replicated(0));
-    let due = commands::pinned_images_of_drifted(model, selection);
-
-    let mut keys = Vec::new();
-    let mut add_if = |is_called_for: bool, action| keys.extend(is_called_for.then_some(action));
-    // Nothing else can be done until an unfinished change has ended.
-    add_if(has_open_change(model, selection), Action::History);
-    add_if(is_misplaced, Action::NodeActions);
-    add_if(is_misplaced, Action::Why);
-    if let Some(remedy) = remedy::of_selection(model, screen, selection) {
-        add_if(true, remedy);
-    }
-    add_if(cluster.facts.refused().next().is_some(), Action::Login);
-    add_if(service.is_some_and(|service| cluster.returned.contains(&service.id)), Action::AcceptDrift);
-    // Do not offer to return to a pinned image that is known not to exist.
-    add_if(!due.is_empty() && !due.iter().any(|image| cluster.facts.is_gone(image)), Action::ToPin);
-    add_if(!due.is_empty(), Action::AcceptDrift);
-    add_if(service.is_some_and(|service| advised_edit(model, selection.cluster, service).is_some()), Action::Variables);
-    add_if(differs_from_spec(&cluster.world, selection), Action::MakePermanent);
-    add_if(is_stopped, Action::ScaleUp);
-
-    add_if(true, Action::AskDatabase);
-    let mut seen = BTreeSet::new();
-    keys.retain(|action| seen.insert(*action));
+    let called_for = [
+        (Action::History, has_open_change(model, selection)),
+        (Action::NodeActions, is_misplaced),
+        (Action::Why, is_misplaced),
+        (Action::Login, cluster.facts.refused().next().is_some()),
+        (Action::Variables, service.is_some_and(|service| advised_edit(model, selection.cluster, service).is_some())),
+        (Action::MakePermanent, differs_from_spec(&cluster.world, selection)),
+        (Action::ScaleUp, service.is_some_and(|service| service.mode == ServiceMode::Replicated(0))),
+        (Action::AskDatabase, true),
+    ];
+    let mut keys = remedy::actions(model, screen, selection);
+    keys.extend(called_for.into_iter().filter_map(|(action, is_called_for)| is_called_for.then_some(action)));
+    keys.extend([Action::Logs, Action::Rollback, Action::PickImage, Action::Pins, Action::Why]);
     keys
 }
 
@@ -99,6 +68,9 @@ pub(crate) fn object(model: &Model, selection: &Selection<'_>, action: Action) -
 }
 
 fn rollback_object(model: &Model, selection: &Selection<'_>) -> Option<String> {
+    if commands::way_forward(model, selection).is_some() {
+        return Some("the rollback".to_owned());
+    }
     if let Some(offer) = root_cause::offer(model, selection) {
         return Some(offer.name);
     }

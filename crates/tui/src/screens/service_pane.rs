@@ -1,41 +1,32 @@
 //! The pane that describes a service, both below the service list and on the service's own screen.
 //!
-//! The pane shows the cause of a problem, the key for the next step, the evidence, the resource usage and the log.
-//! Start reading at `pane`.
+//! The pane shows the service's page, and below it the log. Start reading at `pane`.
 
 use std::cmp::Reverse;
 use std::time::Duration;
 
+use pinnace_core::diagnosis::ServiceReport;
 use pinnace_core::diagnosis::cause::postmortem;
-use pinnace_core::diagnosis::circumstances::Circumstances;
-use pinnace_core::diagnosis::concerns;
-use pinnace_core::diagnosis::log_facts::{describe_evidence, describe_log, tasks_logging_error};
-use pinnace_core::diagnosis::{Diagnosis, ServiceReport, SuspectKind, health_check};
-use pinnace_core::history::{drift, returned};
-use pinnace_core::pins;
-use pinnace_core::reference::{apart, digest_of, short, without_digest};
-use pinnace_core::report::summary::{Status, old_version};
+use pinnace_core::diagnosis::log_facts::tasks_logging_error;
+use pinnace_core::reference::{Digest, digest_of};
+use pinnace_core::report::summary::Status;
 use pinnace_core::swarm::postmortem::{OutputLine, Postmortem};
-use pinnace_core::swarm::reason::reports_exit;
-use pinnace_core::swarm::{GroupKey, HealthState, Service, Task};
+use pinnace_core::swarm::{Service, Task};
 use pinnace_core::text::sanitize::clean;
 use pinnace_core::time::age;
-use pinnace_core::world::{Membership, World};
+use pinnace_core::world::World;
+use pinnace_pages::wrap::wrapped;
+use pinnace_pages::{Block, Weight, service as page};
 
 use crate::config::StyleRole;
-use crate::model::badges::image_badges;
-use crate::model::clusters::ClusterState;
+use crate::model::Model;
 use crate::model::selection::Selection;
-use crate::model::{Model, ago_in_words};
 use crate::prompts::TextDialog;
-use crate::screens::Screen;
-use crate::screens::remedy;
+use crate::screens::{Screen, remedy};
 use crate::widgets::live_log::LiveLog;
-use crate::widgets::pane::{LabelledText, Pane, TIME, Title, labelled};
-use crate::widgets::styled_text::{StyledText, dotted};
+use crate::widgets::pane::{Pane, TIME, Title};
+use crate::widgets::styled_text::StyledText;
 use crate::widgets::symbols::ShownStatus;
-use crate::widgets::usage;
-use crate::wrap::wrapped;
 
 /// The maximum number of tasks whose logs the pane follows.
 const FOLLOWED_TASKS: usize = 2;
@@ -88,43 +79,6 @@ pub(crate) fn state(model: &Model, world: &World, service: &Service) -> StyledTe
     text
 }
 
-/// The labelled lines of a service's pane, in display order.
-struct ServiceFacts {
-    /// The cause and the next step. These lines are kept even if the pane is too small.
-    conclusion: Vec<LabelledText>,
-    /// An excerpt from a failed task's log, for the details dialog. The pane shows the log itself instead.
-    quoted: Vec<LabelledText>,
-    /// The error with which tasks keep failing, for when the pane shows the log of another task.
-    error: Option<LabelledText>,
-    evidence: Vec<LabelledText>,
-}
-
-impl ServiceFacts {
-    fn of(model: &Model, screen: &dyn Screen, cluster: &ClusterState, service: &Service) -> Self {
-        let report = ServiceReport::of(&cluster.world, &cluster.facts, service);
-        let found = report.diagnosis.clone().unwrap_or_default();
-        let mut evidence = reported(model, cluster, service, &found);
-        let mut unmeasured = usage::unmeasured(model, &cluster.world, service);
-        evidence.extend(usage::measured(model, &cluster.world, service));
-        // A note about missing usage comes last, unless it continues the measured figures.
-        evidence.extend(unmeasured.take_if(|line| line.label.is_empty()));
-        evidence.extend(circumstances(model, cluster, &report, &found));
-        evidence.extend(image(model, cluster, service));
-        evidence.extend(unmeasured);
-        let mut conclusion = labelled("cause", StyleRole::Text, report.attribution.describe_error_cause());
-        conclusion.extend(causes(&found));
-        conclusion.extend(remedy::describe(model, screen, &report).map(|text| LabelledText { label: "next", text }));
-        if let Some(error) = cluster.world.recurring_error(&service.id) {
-            conclusion.push(LabelledText::new("logging", StyleRole::Waiting, clean(&error.describe())));
-            conclusion.extend(labelled("", StyleRole::Text, describe_evidence(&cluster.world, service)));
-        }
-        let role = if found.quotes_error { StyleRole::Failing } else { StyleRole::Text };
-        let quoted = found.log_lines().into_iter().map(|(label, text)| LabelledText::new(label, role, text)).collect();
-        let error = found.last_words.filter(|_| found.is_wrong && found.quotes_error);
-        Self { conclusion, quoted, error: error.map(|text| LabelledText::new("error", role, text)), evidence }
-    }
-}
-
 /// Builds the service's pane to fit into `lines` lines. Up to half of the lines are reserved for the log.
 pub(crate) fn pane<'a>(
     model: &'a Model,
@@ -134,173 +88,24 @@ pub(crate) fn pane<'a>(
     lines: usize,
 ) -> Pane<'a> {
     let selection = screen.selection(model);
-    let cluster = &model.clusters[selection.cluster];
-    let ServiceFacts { mut conclusion, error, evidence, .. } = ServiceFacts::of(model, screen, cluster, service);
-    let log = ShownLog::of(model, &cluster.world, service, selection.task.as_deref());
-    conclusion.extend(error.filter(|_| matches!(log, ShownLog::Live(_))));
-
-    let mut pane = Pane::new(model, title);
-    let most = lines - log.wanted_lines().min(lines / 2);
-    let all = [&conclusion[..], &evidence].concat();
-    for count in (conclusion.len()..=all.len()).rev() {
-        pane.lines.clear();
-        pane.facts(&all[..count]);
-        if pane.lines.len() <= most {
-            break;
-        }
+    let input = model.input(selection.cluster);
+    let mut doc = page::build(&input, &ServiceReport::of(input.world, input.facts, service));
+    let log = ShownLog::of(model, input.world, service, selection.task.as_deref());
+    if matches!(log, ShownLog::Failed(_)) {
+        doc.blocks.retain(|block| !matches!(block, Block::Fact(fact) if fact.weight == Weight::Quote));
     }
+    let mut pane = Pane::new(model, title);
+    pane.fitted(doc, &|step| remedy::describe(model, screen, step), lines - log.wanted_lines().min(lines / 2), lines);
     log.add(&mut pane, model, lines);
     pane
 }
 
 /// Builds a dialog with all facts about a service, including those that do not fit into the pane.
 pub(crate) fn details(model: &Model, screen: &dyn Screen, service: &Service) -> TextDialog {
-    let cluster = &model.clusters[screen.selection(model).cluster];
-    let ServiceFacts { conclusion, quoted, evidence, .. } = ServiceFacts::of(model, screen, cluster, service);
-    let digest = digest_of(service.image()).map(|digest| LabelledText::new("digest", StyleRole::Dim, digest.as_str()));
-
-    let facts = conclusion.into_iter().chain(quoted).chain(evidence).chain(digest);
-    TextDialog::of_facts(clean(&service.name), facts.collect())
-}
-
-/// Lists the most likely cause, any other proven causes, and the affected services.
-fn causes(found: &Diagnosis) -> Vec<LabelledText> {
-    // An unknown cause is not worth a line once the failures have stopped.
-    if !found.is_wrong && found.suspects.first().is_some_and(|first| first.kind == SuspectKind::Unknown) {
-        return Vec::new();
-    }
-    let mut facts = if found.is_wrong {
-        labelled("cause", StyleRole::Text, found.describe_cause())
-    } else {
-        labelled("earlier", StyleRole::Text, found.describe_cause().map(|cause| format!("tasks failed; {cause}")))
-    };
-    facts.extend(labelled("also", StyleRole::Text, found.further_causes(true)));
-    facts.extend(labelled("affects", StyleRole::Text, found.describe_victims()));
-    facts
-}
-
-/// Lists the problems and states that are reported by Docker, by the service's logs and by the service's health check.
-fn reported(model: &Model, cluster: &ClusterState, service: &Service, found: &Diagnosis) -> Vec<LabelledText> {
-    let world = &cluster.world;
-    let mut facts = Vec::new();
-    let mut add = |label, role, text: &str| facts.push(LabelledText::new(label, role, clean(text)));
-    for concern in concerns::of(world, service).iter().filter(|concern| !concern.kind.is_from_log()) {
-        add("problem", StyleRole::Waiting, &concern.text);
-    }
-    for (nth, line) in describe_log(world, service).iter().enumerate() {
-        add(if nth == 0 { "log" } else { "" }, StyleRole::Text, line);
-    }
-    if let Some(old) = old_version(world, service) {
-        add("old tasks", StyleRole::Waiting, &old);
-    } else if world.tasks(&service.id).iter().any(Task::is_stopping) {
-        add("old tasks", StyleRole::Text, "still stopping");
-    }
-    if let Some(returned) = returned::of(world, &GroupKey::of(service), service) {
-        add("returned", StyleRole::Waiting, &returned.describe(|at| ago_in_words(model, at)));
-    }
-    let Some(health) = world.health(&service.id) else { return facts };
-
-    if let Some(waits) = health.waits.as_ref().filter(|_| !health.engine_rolled_back) {
-        add("pending", StyleRole::Waiting, waits);
-    }
-    // The line about crashes already shows the exit code.
-    let is_new =
-        |text: &String| Some(text) != health.waits.as_ref() && !(health.crashes.is_some() && reports_exit(text));
-    if let Some(error) = health.error.as_ref().filter(|error| is_new(&error.text)) {
-        let node = error.node.as_ref().and_then(|id| world.nodes.get(id));
-        let place = node.map_or_default(|node| format!(" · on {}", node.hostname));
-        add("error", StyleRole::Failing, &format!("{}{place}", error.text));
-    }
-    if let Some(crashes) = &health.crashes {
-        add("crashes", StyleRole::Text, &crashes.describe_all());
-    }
-    if let Some(why) = &found.no_last_words {
-        add("log", StyleRole::Dim, why);
-    }
-    let message = service.update.as_ref().map_or("", |update| &update.message);
-    if service.is_rolled_back_by_engine() {
-        add("Docker", StyleRole::Waiting, &format!("rolled back automatically: {message}"));
-    } else if service.is_rollout_paused() && health.state != HealthState::Finished {
-        // Docker's message continues with the id of the failed task, which is left out.
-        add("rollout", StyleRole::Waiting, message.split(" due to ").next().unwrap_or_default());
-    }
-    if let Some(task) = health_check::suspect(world, service) {
-        let node_host = model.config.settings.shell_host();
-        for (label, text) in
-            cluster.facts.checkup(&task.id).iter().flat_map(|found| found.lines(world, task, node_host))
-        {
-            add(label, StyleRole::Text, &text);
-        }
-    }
-    facts.extend(
-        world.membership(service).map(|member| LabelledText { label: "database", text: membership(&member, model) }),
-    );
-    facts
-}
-
-/// Lists the context of a problem: relevant facts, recent events and unproven causes.
-fn circumstances(
-    model: &Model,
-    cluster: &ClusterState,
-    report: &ServiceReport<'_>,
-    found: &Diagnosis,
-) -> Vec<LabelledText> {
-    if !found.is_wrong && report.concerns.is_empty() {
-        return Vec::new();
-    }
-    let around = Circumstances::of(&cluster.world, &cluster.facts, report.service, &report.attribution);
-    let facts = labelled("facts", StyleRole::Text, around.all_facts());
-    let events = labelled("recently", StyleRole::Dim, around.describe_events(model.now, false));
-    [facts, events, labelled("possible", StyleRole::Dim, found.further_causes(false))].concat()
-}
-
-/// Describes the service's image: its pin or drift, the registry's badges, and the previous image.
-fn image(model: &Model, cluster: &ClusterState, service: &Service) -> Vec<LabelledText> {
-    let (world, group) = (&cluster.world, GroupKey::of(service));
-    let mut facts = Vec::new();
-    if let Some(drift) = drift::here(world, &group, service) {
-        let (due, _) = apart(&drift.due, &drift.has);
-        facts.push(LabelledText::new(
-            "drift",
-            StyleRole::Waiting,
-            clean(&format!("pinned to {due} · {}", drift.describe())),
-        ));
-    }
-    let pins = world.pins(&group).ok().flatten().map_or_default(pins::read);
-    let is_pinned = facts.is_empty() && pins.effective(&group, service).is_some();
-    let digest = digest_of(service.image()).map_or_default(|digest| format!("@{}", digest.short()));
-    let text = dotted([
-        (StyleRole::Text, clean(without_digest(service.image()))),
-        (StyleRole::Dim, digest),
-        (StyleRole::Dim, if is_pinned { "pinned" } else { "" }.to_owned()),
-    ]);
-    facts.push(LabelledText { label: "image", text });
-    for badge in image_badges(service.image(), &cluster.facts) {
-        facts.extend(
-            badge.describe().map(|text| LabelledText::new("", StyleRole::Dim, format!("{}: {text}", badge.label()))),
-        );
-    }
-    if let Some(pin) = world.managed(&group).and_then(|managed| managed.layout.pin(service)) {
-        facts.push(LabelledText::new("", StyleRole::Dim, clean(&format!("the control plane pins {}", short(pin)))));
-    }
-    if let Some(replaced) = world.health(&service.id).and_then(|health| health.changed.as_ref()) {
-        let (before, _) = apart(&replaced.from, service.image());
-        let when = replaced.at.map_or_default(|at| format!(", replaced {}", ago_in_words(model, at)));
-        facts.push(LabelledText::new("before", StyleRole::Dim, clean(&format!("{before}{when}"))));
-    }
-    facts
-}
-
-/// Describes the role and state of a database member, with the source and the age of that information.
-pub(crate) fn membership(member: &Membership, model: &Model) -> StyledText {
-    let status = match &member.trouble {
-        Some(trouble) if !member.text.starts_with(trouble) => {
-            (StyleRole::Waiting, format!("{}; {trouble}", member.text))
-        }
-        Some(_) => (StyleRole::Waiting, member.text.clone()),
-        None => (StyleRole::Text, member.text.clone()),
-    };
-    vec![status, (StyleRole::Dim, format!(" · {}, {}", member.source_label(), ago_in_words(model, member.at)))]
+    let input = model.input(screen.selection(model).cluster);
+    let mut doc = page::build(&input, &ServiceReport::of(input.world, input.facts, service));
+    doc.fact("digest", digest_of(service.image()).as_ref().map(Digest::as_str));
+    TextDialog::of_page(clean(&service.name), &doc, &|step| remedy::describe(model, screen, step))
 }
 
 /// The log at the end of the pane.

@@ -21,19 +21,20 @@ use pinnace_core::plan::{Plan, Step};
 use pinnace_core::report::chart::Chart;
 use pinnace_core::swarm::{GroupKey, GroupKind};
 use pinnace_core::world::World;
+use pinnace_pages::chart;
+use pinnace_pages::wrap::left;
 use ratatui::Frame;
 use ratatui::layout::{Margin, Rect};
 
 use crate::config::StyleRole;
 use crate::layout::{Area as _, Panes, to_cells};
 use crate::model::Model;
+use crate::widgets::frame;
 use crate::widgets::line_builder::{draw_lines, draw_parts};
 use crate::widgets::pane::{Pane, Title};
 use crate::widgets::plan_summary::{LABEL_WIDTH, PlanSummary};
-use crate::widgets::styled_text::styled;
+use crate::widgets::styled_text::{styled, themed};
 use crate::widgets::table::Table;
-use crate::widgets::{chart, frame};
-use crate::wrap::left;
 
 /// The minimum and maximum number of lines reserved for the pane above a chart. A pane with more text gets more lines.
 const PANE_LINES: (usize, usize) = (5, 10);
@@ -110,10 +111,11 @@ impl ChangePage {
         let mut chart = Chart::of(world, group, model.now);
         let is_planned = |name: &str| plans.iter().any(|plan| plan.active().any(|(_, step)| step.name == name));
         chart.services.sort_by_cached_key(|row| !is_planned(&row.name));
-        let title = Title::new(format!("Activity of {}", chart.stack)).with_note(chart::headline(model, &chart));
+        let title = Title::new(format!("Activity of {}", chart.stack))
+            .with_note(themed(&chart::headline(&chart, model.offset)));
         let mut pane = Pane::new(model, title);
         let least_rows = chart.services.iter().filter(|row| row.is_failing || is_planned(&row.name)).count();
-        chart::add_brief(&mut pane, model, &chart, self.chart.height.into(), least_rows);
+        pane.doc(&chart::brief(&chart, model.offset, pane.for_chart(self.chart.height.into()), least_rows));
         frame::divider(frame, model, self.panes.outer, self.chart.y - 1, &pane.title);
         draw_lines(frame, self.chart.inner(Margin::new(1, 0)), 0, &pane.lines);
     }

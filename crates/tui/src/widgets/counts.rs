@@ -6,12 +6,12 @@ use pinnace_core::report::summary::Condition;
 use pinnace_core::swarm::{GroupKey, HealthState, Node, NodeState};
 use pinnace_core::text::name_list::{counted, plural};
 use pinnace_core::world::ConnectionState;
+use pinnace_pages::signs;
 
 use crate::config::StyleRole;
 use crate::model::Model;
 use crate::model::changes::runs_unattended;
 use crate::model::clusters::{ClusterId, ClusterState};
-use crate::widgets::symbols;
 
 /// A summary of a cluster's state, as phrases such as `1 node down`, the most important first.
 pub(crate) struct ClusterCounts {
@@ -170,7 +170,7 @@ impl ClusterSign {
 
     /// Returns the status symbol and its description, such as `✖ 3 issues`.
     pub(crate) fn text(&self) -> (StyleRole, String) {
-        (symbols::role(self.condition), format!("{} {}", self.condition.sign(), self.words).trim_end().to_owned())
+        (signs::tone(self.condition).into(), format!("{} {}", self.condition.sign(), self.words).trim_end().to_owned())
     }
 
     /// Returns the sign and the number of affected services, such as `✖3`. If the number is 0, returns the full text

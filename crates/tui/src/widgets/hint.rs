@@ -43,9 +43,11 @@ pub(crate) fn binding(command: &Command, here: KeyContext) -> Option<(KeyContext
         // missing tasks by itself.
         Command::Redeploy(_, flags) if flags.contains(&Flag::SendCredentials) => Action::SendLogin,
         Command::Redeploy(_, flags) if flags.is_empty() => Action::Redeploy,
-        Command::PauseNode(_) | Command::ActivateNode(_) | Command::DemoteNode(_) | Command::LabelNode(..) => {
-            Action::NodeActions
-        }
+        Command::PauseNode(_)
+        | Command::ActivateNode(_)
+        | Command::DemoteNode(_)
+        | Command::RemoveNode(_)
+        | Command::LabelNode(..) => Action::NodeActions,
         Command::Rollback(_, flags) => match flags[..] {
             [] | [Flag::WithAll | Flag::LastDeploy] => Action::Rollback,
             [Flag::To(_)] => Action::PickImage,

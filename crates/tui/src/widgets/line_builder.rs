@@ -14,7 +14,7 @@ use ratatui::text::{Line, Span};
 use crate::config::{StyleRole, Theme};
 use crate::model::Model;
 use crate::widgets::styled_text::text_width;
-use crate::wrap::{end, left, width, wrapped};
+use pinnace_pages::wrap::{end, left, width, wrapped};
 
 /// Builds a line from styled pieces, and truncates whatever exceeds the line's width.
 pub struct LineBuilder<'a> {

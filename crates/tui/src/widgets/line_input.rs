@@ -9,7 +9,7 @@ use crate::action::{Action, is_typing};
 use crate::config::{StyleRole, Theme};
 use crate::widgets::editor::Editor;
 use crate::widgets::line_builder::LineBuilder;
-use crate::wrap::{end, width};
+use pinnace_pages::wrap::{end, width};
 
 /// The maximum length of the input, in bytes. Registry tokens can be several thousand bytes long.
 const LONGEST: usize = 16_000;

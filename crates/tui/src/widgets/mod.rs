@@ -2,8 +2,7 @@
 //!
 //! A screen draws no borders and measures no columns. It fills a `Table` (`table.rs`) and a `Pane` (`pane.rs`), and
 //! `frame.rs` draws both in the areas that `layout.rs` assigns. Start with those three files. Plans and changes share
-//! one page, `change_page.rs`. The text of a service's row is decided in core's `report/summary.rs`, which
-//! `pinnace status` and the report also use.
+//! one page, `change_page.rs`. `doc.rs` draws the pages that the commands print too.
 //!
 //! `styled_text.rs` and `line_builder.rs` are the basic text types, and `symbols.rs` has the status symbols.
 //! `editor.rs` and `line_input.rs` edit text, `popup.rs` draws windows, and `hint.rs` replaces the commands in hints
@@ -14,8 +13,8 @@
 //! summary below a change's steps. `live_log.rs` shows the newest log lines in a pane, with secrets masked.
 
 pub(crate) mod change_page;
-pub mod chart;
 pub(crate) mod counts;
+pub(crate) mod doc;
 pub mod editor;
 pub(crate) mod finding;
 pub(crate) mod frame;
@@ -25,7 +24,6 @@ pub(crate) mod line_builder;
 pub(crate) mod line_input;
 pub(crate) mod live_log;
 pub(crate) mod node_page;
-pub(crate) mod node_summary;
 pub(crate) mod pane;
 pub(crate) mod plan_summary;
 pub(crate) mod popup;
@@ -36,4 +34,3 @@ pub(crate) mod table;
 pub(crate) mod step_table;
 pub(crate) mod task_table;
 pub(crate) mod timeline_table;
-pub(crate) mod usage;

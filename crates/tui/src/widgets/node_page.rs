@@ -3,6 +3,7 @@
 use pinnace_core::swarm::{GroupKey, GroupKind, NodeState, Task, member_of};
 use pinnace_core::text::sanitize::clean;
 use pinnace_core::world::World;
+use pinnace_pages::{Column, Doc, Fit, Tone};
 use ratatui::Frame;
 
 use crate::config::StyleRole;
@@ -10,21 +11,33 @@ use crate::layout::Panes;
 use crate::model::Model;
 use crate::model::nodes::{self, WatchedNode};
 use crate::motion::ListState;
-use crate::widgets::pane::{LabelledText, Pane, Title};
-use crate::widgets::table::{Column, Fit, Table};
-use crate::widgets::{frame, node_summary, task_table};
+use crate::widgets::doc::Keys;
+use crate::widgets::pane::{Pane, Title};
+use crate::widgets::table::Table;
+use crate::widgets::{frame, task_table};
 
 pub(crate) fn panes(model: &Model) -> Panes {
     model.halves(usize::MAX)
 }
 
-/// Draws a node's page. `scroll` is `None` if the cursor is in another list. `lead` is shown before the node's summary.
+/// Adds the facts about a node to `doc`.
+pub(crate) fn doc(model: &Model, watched: &WatchedNode, mut doc: Doc) -> Doc {
+    let input = model.input(watched.cluster);
+    match input.world.nodes.get(&watched.node).zip(watched.report.as_ref()) {
+        Some((node, report)) => doc.append(pinnace_pages::node::build(&input, node, report)),
+        None => doc.fact("", [Tone::Bad.of("This node is no longer part of the swarm.")]),
+    }
+    doc
+}
+
+/// Draws a node's page. `scroll` is `None` if the cursor is in another list.
 pub(crate) fn view(
     frame: &mut Frame<'_>,
     model: &Model,
     watched: &WatchedNode,
     scroll: Option<ListState>,
-    lead: Vec<LabelledText>,
+    lead: Doc,
+    keys: Keys<'_>,
 ) {
     let (cluster, panes) = (&model.clusters[watched.cluster], panes(model));
     let world = &cluster.world;
@@ -42,7 +55,7 @@ pub(crate) fn view(
         table = Table::empty(StyleRole::Dim, why_empty(world, watched));
     }
     let mut pane = Pane::new(model, Title::default());
-    pane.facts(&lead.into_iter().chain(node_summary::lines(model, watched)).collect::<Vec<_>>());
+    pane.page(&doc(model, watched, lead), keys);
     frame::view(frame, model, &panes, &Title::new(format!("Node {}", clean(&watched.name))), &table, &pane);
 }
 

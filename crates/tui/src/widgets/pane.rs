@@ -2,15 +2,14 @@
 //! width.
 
 use pinnace_core::swarm::postmortem::OutputLine;
+use pinnace_pages::wrap::{left, width};
 use ratatui::text::Line;
 
 use crate::config::{StyleRole, Theme};
 use crate::layout::Panes;
 use crate::model::Model;
-use crate::prompts::TextDialog;
 use crate::widgets::line_builder::LineBuilder;
-use crate::widgets::styled_text::{StyledText, plain, styled, text_width, wrapped_parts};
-use crate::wrap::{left, width};
+use crate::widgets::styled_text::{StyledText, styled, text_width, wrapped_parts};
 
 /// The texts in the upper border of a table or a pane.
 #[derive(Clone, Debug, Default)]
@@ -114,13 +113,4 @@ pub(crate) fn labelled(
 ) -> Vec<LabelledText> {
     let labels = std::iter::once(label).chain(std::iter::repeat(""));
     labels.zip(texts).map(|(label, text)| LabelledText::new(label, role, text)).collect()
-}
-
-impl TextDialog {
-    /// Creates a window that shows a pane's labelled lines in full.
-    pub(crate) fn of_facts(title: String, facts: Vec<LabelledText>) -> Self {
-        let labels = facts.iter().map(|fact| width(fact.label) + 2).max().unwrap_or(0);
-        let line = |fact: LabelledText| left(fact.label, labels) + &plain(&fact.text);
-        Self::new(title, facts.into_iter().map(line).collect())
-    }
 }

@@ -11,7 +11,7 @@ use crate::layout::Panes;
 use crate::model::Model;
 use crate::model::failures::Failures;
 use crate::widgets::styled_text::{StyledText, styled, text_width};
-use crate::wrap::{cut_error, width};
+use pinnace_pages::wrap::{cut_error, width};
 
 /// The heading of the step table's first column. As the longest label, it sets the width of the label column.
 pub(crate) const CHANGES: &str = "Changes";

@@ -8,7 +8,7 @@ use crate::config::StyleRole;
 use crate::layout::{self, to_cells};
 use crate::model::Model;
 use crate::widgets::line_builder::{draw, out_of_sight, plain_line};
-use crate::wrap::width;
+use pinnace_pages::wrap::width;
 
 /// Draws an empty window for content of the given width and height, and returns the content area.
 pub fn window(frame: &mut Frame<'_>, area: Rect, model: &Model, title: &str, size: (usize, usize)) -> Rect {

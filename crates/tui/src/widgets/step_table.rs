@@ -11,6 +11,8 @@ use pinnace_core::swarm::{GroupKey, GroupKind, PLACEMENT};
 use pinnace_core::text::name_list::plural;
 use pinnace_core::text::sanitize::clean;
 use pinnace_core::time::Time;
+use pinnace_pages::wrap::{left, middle, width, wrapped};
+use pinnace_pages::{Column, Fit};
 
 use crate::config::StyleRole;
 use crate::layout::{Area as _, Panes, at_line, scrolled};
@@ -19,8 +21,7 @@ use crate::model::clusters::ClusterId;
 use crate::widgets::image_checks;
 use crate::widgets::plan_summary::{CHANGES, LABEL_WIDTH};
 use crate::widgets::styled_text::{StyledText, dotted, styled};
-use crate::widgets::table::{Column, Fit, Row, Table};
-use crate::wrap::{left, middle, width, wrapped};
+use crate::widgets::table::{Row, Table};
 
 /// The minimum width of the last column, which keeps the other columns from moving when its text changes.
 const LAST_COLUMN: usize = 24;

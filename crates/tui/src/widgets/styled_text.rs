@@ -1,14 +1,21 @@
 //! Styled text, stored as pieces that each have a style role.
 
+use pinnace_pages::Text;
+use pinnace_pages::wrap::{middle, width, wrapped};
+
 use crate::config::StyleRole;
-use crate::wrap::{middle, width, wrapped};
 
 /// A text as a list of pieces, each with its style role.
 pub(crate) type StyledText = Vec<(StyleRole, String)>;
 
 /// Creates a text that has a single style.
-pub(crate) fn styled(role: StyleRole, text: impl Into<String>) -> StyledText {
-    vec![(role, text.into())]
+pub(crate) fn styled(role: impl Into<StyleRole>, text: impl Into<String>) -> StyledText {
+    vec![(role.into(), text.into())]
+}
+
+/// Gives each tone of a page's text its role.
+pub(crate) fn themed(text: &Text) -> StyledText {
+    text.iter().map(|(tone, span)| ((*tone).into(), span.clone())).collect()
 }
 
 pub(crate) fn text_width(text: &[(StyleRole, String)]) -> usize {

@@ -1,33 +1,14 @@
-//! The symbols, words and styles that show the status of nodes, tasks, services, changes and steps.
+//! The symbols, words and styles that show the status of tasks, services and steps.
 
-use pinnace_core::change::ChangeState;
-use pinnace_core::diagnosis::cause::is_suspect_node;
 use pinnace_core::finding::Severity;
-use pinnace_core::history::HistoryEntry;
-use pinnace_core::journal::{ExternalEvent, ExternalEventKind, ServiceAction};
 use pinnace_core::plan::StepState;
 use pinnace_core::report::summary::{Condition, Status};
-use pinnace_core::swarm::{Availability, Node, NodeState, Task, TaskState};
+use pinnace_core::swarm::{NodeState, Task, TaskState};
 use pinnace_core::world::{ConnectionState, World};
+use pinnace_pages::signs;
 
 use crate::config::StyleRole;
 use crate::widgets::styled_text::StyledText;
-
-/// Returns the symbol, word and style for a node's status. The word is empty for a ready, active node without problems.
-pub fn node(world: &World, node: &Node) -> (&'static str, &'static str, StyleRole) {
-    match (&node.state, &node.availability) {
-        (NodeState::Down, _) => ("✖", "down", StyleRole::Failing),
-        (NodeState::Disconnected, _) => ("✖", "disconnected", StyleRole::Failing),
-        (NodeState::Ready, Availability::Drain) => ("○", "drained", StyleRole::Stopped),
-        (NodeState::Ready, Availability::Pause) => ("‖", "paused", StyleRole::Waiting),
-        (NodeState::Ready, _) if node.is_lost_manager() => ("▼", "no vote", StyleRole::Failing),
-        (NodeState::Ready, _) if is_suspect_node(world, &node.id) => ("▼", "tasks fail", StyleRole::Failing),
-        // While the cluster is unreachable, we cannot know that the node is healthy.
-        _ if matches!(world.link, ConnectionState::Lost { .. }) => ("?", "", StyleRole::Unknown),
-        (NodeState::Ready, _) => ("●", "", StyleRole::Ok),
-        _ => ("?", "unknown", StyleRole::Unknown),
-    }
-}
 
 /// Returns the symbol, word and style for a task's state. An unfinished task on a node that is down is shown as
 /// unknown, because Docker only keeps the last reported state.
@@ -51,45 +32,6 @@ pub fn task(task: &Task) -> (&'static str, StyleRole) {
         TaskState::Other(_) => ("?", StyleRole::Unknown),
         _ if !task.error.is_empty() => ("◔", StyleRole::Waiting),
         _ => ("◐", StyleRole::Updating),
-    }
-}
-
-pub fn change(state: ChangeState) -> (&'static str, StyleRole) {
-    match state {
-        ChangeState::Running => ("◐", StyleRole::Updating),
-        ChangeState::Detached => ("‖", StyleRole::Waiting),
-        ChangeState::Done => ("●", StyleRole::Ok),
-        ChangeState::Failed => ("✖", StyleRole::Failing),
-        ChangeState::Partial => ("▼", StyleRole::Failing),
-        ChangeState::RolledBackByUser => ("○", StyleRole::Text),
-        ChangeState::Abandoned => ("○", StyleRole::Stopped),
-    }
-}
-
-pub(crate) fn timeline(entry: &HistoryEntry<'_>) -> (&'static str, StyleRole) {
-    match entry {
-        HistoryEntry::Change(entry) if entry.missing_owner().is_some() => change(ChangeState::Detached),
-        HistoryEntry::Change(entry) => change(entry.ticket.labels.state),
-        HistoryEntry::Event(happened) => event(happened),
-        HistoryEntry::Gap(_) => ("┆", StyleRole::Unknown),
-    }
-}
-
-fn event(event: &ExternalEvent) -> (&'static str, StyleRole) {
-    match &event.what {
-        ExternalEventKind::Service { action: ServiceAction::Removed, .. } => ("∅", StyleRole::Waiting),
-        ExternalEventKind::Deployed { .. } | ExternalEventKind::Service { .. } => ("▶", StyleRole::Text),
-        ExternalEventKind::EngineRolledBack { .. } => ("○", StyleRole::Waiting),
-        ExternalEventKind::Node { condition: state, .. }
-        | ExternalEventKind::Registry { condition: state, .. }
-        | ExternalEventKind::Health { state, .. } => match state.as_str() {
-            "down" | "unreachable" | "failing" | "crash-loop" | "restarting" | "missing" | "node-down" => {
-                ("✖", StyleRole::Failing)
-            }
-            "active" | "reachable" | "ok" | "finished" | "stopped" => ("●", StyleRole::Ok),
-            "promoted" | "demoted" | "labelled" => ("▶", StyleRole::Text),
-            _ => ("‖", StyleRole::Waiting),
-        },
     }
 }
 
@@ -126,18 +68,6 @@ pub(crate) fn order(ascends: bool) -> &'static str {
 /// The symbol in front of a row that the operator has marked.
 pub(crate) const MARK: &str = "◆";
 
-/// Returns the style for a condition. Red is reserved for failures, and yellow for risks.
-pub(crate) fn role(condition: Condition) -> StyleRole {
-    match condition {
-        Condition::Failing => StyleRole::Failing,
-        Condition::AtRisk => StyleRole::Waiting,
-        Condition::Changing => StyleRole::Updating,
-        Condition::Unknown => StyleRole::Unknown,
-        Condition::Ok => StyleRole::Ok,
-        Condition::Finished | Condition::Stopped => StyleRole::Stopped,
-    }
-}
-
 /// The symbol, style and word with which a screen shows a service's state.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct ShownStatus {
@@ -154,7 +84,7 @@ impl ShownStatus {
         let Status { condition, word } =
             if is_unread { Status { condition: Condition::Unknown, word: "checking" } } else { status };
         let known = if matches!(world.link, ConnectionState::Lost { .. }) { Condition::Unknown } else { condition };
-        Self { sign: (role(known), known.sign()), role: role(condition), word }
+        Self { sign: (signs::tone(known).into(), known.sign()), role: signs::tone(condition).into(), word }
     }
 
     /// Returns the status symbol followed by a name.

@@ -3,6 +3,8 @@
 //! A column whose texts can change without a key press gets its width in advance, so that the layout does not shift.
 //! [`Fit`] describes how columns shrink when the table is too wide.
 
+use pinnace_pages::wrap::width;
+use pinnace_pages::{Column, Fit, GAP, Text, column_widths, total_width};
 use ratatui::Frame;
 use ratatui::layout::{Margin, Rect};
 
@@ -12,79 +14,13 @@ use crate::layout::{Area as _, Panes, at_line, scrolled, to_cells};
 use crate::model::Model;
 use crate::motion::ListState;
 use crate::widgets::line_builder::{draw, draw_parts, plain_line, select};
-use crate::widgets::styled_text::{StyledText, styled, text_width};
-use crate::wrap::width;
+use crate::widgets::styled_text::{StyledText, styled, text_width, themed};
 
-/// The number of spaces between two columns.
-const GAP: usize = 2;
 /// The total width of a table's left and right borders and their padding.
 const MARGINS: usize = 4;
-/// The width to which columns shrink at first if a table is too wide: tag columns, then text columns, then name
-/// columns. Columns get narrower than this only if the table still does not fit.
-const SHORT: usize = 16;
-
-/// The minimum width at which the last column is still useful.
-const WORD: usize = 8;
-
-/// How a column shrinks when the table is too wide. The variants are roughly in the order in which columns give up
-/// space.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Fit {
-    /// The column is hidden. Of several optional columns, the last is hidden first.
-    Optional,
-    /// The last column, which gets the remaining width and truncates its texts. It may be hidden unless it has a
-    /// minimum width.
-    Rest,
-    /// The column's texts are truncated at the end.
-    Text,
-    /// The column holds tags, which [`fitted`] shortens so that they stay distinguishable.
-    Tag,
-    /// The column holds names, which are shortened so that they stay distinguishable.
-    Name,
-    /// The column never shrinks.
-    Whole,
-}
-
-#[derive(Clone, Debug)]
-pub(crate) struct Column {
-    heading: String,
-    fit: Fit,
-    is_right: bool,
-    /// The minimum width. If it is not 0, the column is shown even when all its cells are empty.
-    least: usize,
-    /// A fixed preferred width. `None` uses the width of the widest visible cell.
-    size: Option<usize>,
-}
-
-impl Column {
-    pub(crate) fn new(heading: impl Into<String>, fit: Fit) -> Self {
-        Self { heading: heading.into(), fit, is_right: false, least: 0, size: None }
-    }
-
-    pub(crate) fn right(self) -> Self {
-        Self { is_right: true, ..self }
-    }
-
-    /// Sets the column's preferred width, regardless of which rows are visible. A width of 0 hides the column.
-    pub(crate) fn sized(self, cells: usize) -> Self {
-        Self { size: Some(cells), ..self }
-    }
-
-    pub(crate) fn at_least(self, cells: usize) -> Self {
-        Self { least: cells, ..self }
-    }
-
-    fn least(&self) -> usize {
-        width(&self.heading).max(self.least)
-    }
-}
 
 fn assured_room(model: &Model) -> usize {
     usize::from(model.assured_width()).saturating_sub(MARGINS)
-}
-
-fn total(widths: &[usize]) -> usize {
-    widths.iter().filter(|cells| **cells > 0).map(|cells| cells + GAP).sum::<usize>().saturating_sub(GAP)
 }
 
 #[derive(Clone, Debug, Default)]
@@ -100,6 +36,10 @@ pub(crate) struct Row {
 impl Row {
     pub(crate) fn new(cells: impl Into<Vec<StyledText>>) -> Self {
         Self { cells: cells.into(), ..Self::default() }
+    }
+
+    pub(crate) fn of_page(cells: &[Text]) -> Self {
+        Self::new(cells.iter().map(themed).collect::<Vec<_>>())
     }
 
     /// Creates a row with a single text that spans all columns.
@@ -144,57 +84,10 @@ impl Table {
     }
 
     /// Returns each column's width in a line of `room` cells, or 0 for a hidden column.
-    ///
-    /// `assured` decides which columns are shown and how wide the names are. Unlike `room`, that width never shrinks as
-    /// the terminal grows (see `Model::assured_width`).
     fn widths(&self, room: usize, assured: usize) -> Vec<usize> {
-        let wanted: Vec<usize> = (0..self.columns.len()).map(|at| self.wanted(at)).collect();
-        let mut widths = wanted.clone();
-        let with_fit = |fit| (0..self.columns.len()).filter(move |at| self.columns[*at].fit == fit);
-
-        for at in with_fit(Fit::Optional).rev() {
-            if total(&widths) > assured {
-                widths[at] = 0;
-            }
-        }
-        let rest = with_fit(Fit::Rest).find(|at| widths[*at] > 0);
-        if let Some(at) = rest {
-            widths[at] = self.columns[at].least().max(WORD);
-            if total(&widths) > assured && self.columns[at].least == 0 {
-                widths[at] = 0;
-            }
-        }
-        let turns: [(&[Fit], usize); 4] = [
-            (&[Fit::Tag], SHORT),
-            (&[Fit::Rest, Fit::Text], SHORT),
-            (&[Fit::Name], SHORT),
-            (&[Fit::Tag, Fit::Rest, Fit::Text, Fit::Name], 1),
-        ];
-        for (fits, floor) in turns {
-            for _ in assured..total(&widths) {
-                let widest = fits.iter().flat_map(|fit| with_fit(*fit)).max_by_key(|at| widths[*at]);
-                let Some(at) = widest.filter(|at| widths[*at] > floor) else { break };
-                widths[at] -= 1;
-            }
-        }
-
-        for _ in total(&widths)..room {
-            let cut = with_fit(Fit::Tag).filter(|at| widths[*at] < wanted[*at]).min_by_key(|at| widths[*at]);
-            let Some(at) = cut else { break };
-            widths[at] += 1;
-        }
-        widths
-    }
-
-    /// Returns a column's width in an unlimited line, or 0 if the column is empty.
-    fn wanted(&self, at: usize) -> usize {
-        let column = &self.columns[at];
-        let cells = match column.size {
-            Some(cells) => cells,
-            None if column.fit == Fit::Rest => WORD,
-            None => self.cells_in(at).map(|text| text_width(text)).max().unwrap_or(0),
-        };
-        if cells == 0 && column.least == 0 { 0 } else { cells.max(column.least()) }
+        let widest = |at| self.cells_in(at).map(|text| text_width(text)).max().unwrap_or(0);
+        let wanted: Vec<_> = self.columns.iter().zip(0..).map(|(column, at)| column.wanted(|| widest(at))).collect();
+        column_widths(&self.columns, &wanted, room, assured)
     }
 
     /// True if a cell is confined to its column, rather than spanning the rest of the line.
@@ -218,11 +111,8 @@ impl Table {
 
     /// True if all fixed-width columns, except the optional ones, fit at their preferred widths.
     pub(crate) fn has_room_for(columns: &[Column], model: &Model) -> bool {
-        let wanted = columns.iter().filter(|column| column.fit != Fit::Optional).map(|column| match column.size {
-            Some(0) | None => 0,
-            Some(cells) => cells.max(column.least()),
-        });
-        total(&wanted.collect::<Vec<_>>()) + MARGINS <= usize::from(model.assured_width())
+        let fixed = columns.iter().filter(|column| !matches!(column.fit, Fit::Optional | Fit::Rest));
+        total_width(&fixed.map(|column| column.wanted(|| 0)).collect::<Vec<_>>()) <= assured_room(model)
     }
 
     /// Returns the index of the column whose heading is at a cell of the screen.
@@ -343,7 +233,7 @@ mod tests {
             spare in 0..40_usize,
         ) {
             let (narrow, wide) = (table(cells).widths(room + spare, room), table(cells).widths(room + 1, room + 1));
-            assert!(total(&narrow) <= room + spare && narrow[0] <= wide[0], "{narrow:?}, {wide:?}");
+            assert!(total_width(&narrow) <= room + spare && narrow[0] <= wide[0], "{narrow:?}, {wide:?}");
             assert!(narrow.iter().zip(&wide).all(|(narrow, wide)| *narrow == 0 || *wide > 0), "{narrow:?}, {wide:?}");
         }
     }

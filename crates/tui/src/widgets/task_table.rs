@@ -5,6 +5,7 @@ use pinnace_core::reference::image_at;
 use pinnace_core::swarm::{Task, TaskState};
 use pinnace_core::text::sanitize::{clean, command_line};
 use pinnace_core::world::World;
+use pinnace_pages::{Column, Fit};
 
 use crate::config::StyleRole;
 use crate::model::clusters::ClusterId;
@@ -13,7 +14,7 @@ use crate::model::{Model, ago, shell};
 use crate::prompts::{Copyable, TextDialog};
 use crate::widgets::styled_text::{StyledText, styled};
 use crate::widgets::symbols;
-use crate::widgets::table::{Column, Fit, Row};
+use crate::widgets::table::Row;
 
 /// Returns the columns of a task table. `node` is the width of the node column, and 0 hides that column.
 pub(crate) fn columns(first: Column, node: usize, image: Column) -> Vec<Column> {

@@ -46,7 +46,7 @@ pub fn lines(buffer: &Buffer) -> Vec<String> {
             let symbol = cell.symbol();
             line.push_str(symbol);
             if symbol.len() > 1 {
-                skip = pinnace_tui::wrap::width(symbol).saturating_sub(1);
+                skip = pinnace_pages::wrap::width(symbol).saturating_sub(1);
             }
         }
         line.trim_end().to_owned()

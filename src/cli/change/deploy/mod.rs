@@ -13,29 +13,27 @@ pub(super) mod unfinished;
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
-use std::time::Duration;
 
-use pinnace_core::admission::{Acknowledgement, Need, plan_needs};
+use pinnace_core::admission::Acknowledgement;
+use pinnace_core::diagnosis::change_watch::WatchedChange;
 use pinnace_core::diagnosis::running_logs::lately_deployed;
 use pinnace_core::finding::{Code, Finding, Severity};
-use pinnace_core::text::command::Command;
-use pinnace_core::text::hint::Hint;
-use pinnace_engine::sites::NamedSites;
-
-use pinnace_core::diagnosis::change_watch::WatchedChange;
-use pinnace_core::plan::{Goal, Hotfix, PaceChoice, PlanOptions, Proposal, ReleaseChoice, ServiceFate};
+use pinnace_core::plan::{Goal, PaceChoice, PlanOptions, Proposal, ReleaseChoice, ServiceFate};
 use pinnace_core::swarm::{GroupKey, member_of};
+use pinnace_core::text::command::Command;
 use pinnace_core::text::fuzzy::nearest;
+use pinnace_core::text::hint::Hint;
 use pinnace_core::world::World;
 use pinnace_engine::change_watch::ChangeWatcher;
 use pinnace_engine::docker::{NotRestorable, Rotate, StackCommand, StackInput};
+use pinnace_engine::sites::NamedSites;
 
 use self::unfinished::{DeployWait, Earlier, NextDeploy};
 use crate::cli::args::{DeployArgs, OnErrors, PlanApplyArgs, PlanArgs, ProposalArgs, RollbackArgs};
 use crate::cli::change::planning::PlanWithInput;
 use crate::cli::change::progress_text::awaiting;
-use crate::cli::change::{apply, planning, scale, stack_file};
-use crate::cli::connect::cluster_guard::{admit_journal_write, consent};
+use crate::cli::change::{apply, planning, stack_file};
+use crate::cli::connect::cluster_guard::admit_journal_write;
 use crate::cli::connect::session::{CliContext, Session};
 use crate::cli::{Exit, Failure, releases, trouble, usage};
 

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use pinnace_core::admission::Request;
 use pinnace_core::change::{ExecutionPolicy, OnFailure, OperatorCommand, Progress, Question};
-use pinnace_core::image::registry::{FactQuery, Facts};
+use pinnace_core::image::registry::FactQuery;
 use pinnace_core::journal::ChangeTicket;
 use pinnace_core::plan::{EndedHold, ObjectStep, Plan, Proposal, ServiceFate, Step, StepState, Target};
 use pinnace_core::swarm::GroupKey;

@@ -14,6 +14,7 @@ use pinnace_core::wire::v1::RefreshOutput;
 use pinnace_core::world::World;
 use pinnace_engine::execute::RunOutcome;
 use pinnace_engine::process::EndSignals;
+use pinnace_pages::Doc;
 
 use super::{Output, RefreshOptions, text};
 use crate::cli::change::apply::{self, Rerun};
@@ -24,7 +25,6 @@ use crate::cli::connect::cluster_guard::admit_change;
 use crate::cli::connect::session::Session;
 use crate::cli::failure::StartFailure;
 use crate::cli::{Exit, Failure};
-use crate::out::Document;
 
 pub(super) struct RefreshRun<'a> {
     session: &'a Session,
@@ -35,7 +35,7 @@ pub(super) struct RefreshRun<'a> {
     /// The goal of each update, by its index in the queue.
     goals: BTreeMap<usize, Goal>,
     /// The result text of each finished update that has not been printed yet, by its index in the queue.
-    endings: BTreeMap<usize, Document>,
+    endings: BTreeMap<usize, Doc>,
     printed: BTreeSet<usize>,
     /// The signal handlers, installed when the first change begins. From then on, a signal stops the queue instead of
     /// ending the process.
@@ -215,7 +215,7 @@ impl<'a> RefreshRun<'a> {
 
     fn print_endings(&self) {
         for (at, entry) in self.queue.entries().iter().enumerate().filter(|(at, _)| !self.printed.contains(at)) {
-            self.session.out.print(self.endings.get(&at).unwrap_or(&text::describe_result(entry, Vec::new())));
+            self.session.out.print(self.endings.get(&at).unwrap_or(&text::describe_result(entry, Doc::default())));
         }
     }
 

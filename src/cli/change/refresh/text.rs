@@ -3,10 +3,8 @@
 use std::collections::BTreeSet;
 
 use pinnace_core::change::Progress;
-use pinnace_core::diagnosis::Diagnosis;
 use pinnace_core::finding::{Code, Severity};
 use pinnace_core::history::RolledBack;
-use pinnace_core::image::registry::Facts;
 use pinnace_core::plan::{Detail, Plan, Rank, Step};
 use pinnace_core::planner::PlanDraft;
 use pinnace_core::queue::{EntryOutcome, Fate, Queue, QueueEntry};
@@ -18,13 +16,14 @@ use pinnace_core::text::command::Command;
 use pinnace_core::text::grouped_as_met;
 use pinnace_core::text::name_list::{counted, join_names};
 use pinnace_core::time::{Time, age};
+use pinnace_pages::plan::add_note;
+use pinnace_pages::{Doc, Fit, Table, Text, Tone};
 
 use super::{RefreshOptions, RefreshPlan};
-use crate::cli::change::plan_text::{self, add_note};
 use crate::cli::change::planning;
 use crate::cli::change::result::ChangeResult;
 use crate::cli::connect::session::Session;
-use crate::out::{Document, Shrink, Stream, Text, TextTable, Tone};
+use crate::out::Stream;
 
 /// The maximum number of service names in one list on a terminal.
 const NAMED: usize = 4;
@@ -39,14 +38,14 @@ pub(super) fn print_plan(session: &Session, asked: &RefreshOptions, plan: &Refre
     };
     let subject = if asked.targets.is_empty() { String::new() } else { format!(" {}", asked.targets.join(", ")) };
     let time = Plan::describe_total(&plans, settle).map_or_default(|time| format!(" · {time}"));
-    let mut document = Document::default();
+    let mut document = Doc::default();
     document.paragraph("", Tone::Strong.of(format!("Refresh{subject}: {what}")) + Tone::Quiet.of(time));
     document.gap();
     if session.is_verbose {
         session.out.print(&std::mem::take(&mut document));
         for plan in &plans {
             session.out.gap();
-            plan_text::print(session, Stream::Output, plan, settle);
+            planning::print(session, Stream::Output, plan, Some(settle.as_secs()));
         }
     } else {
         document.table(updates(session, &plans));
@@ -92,7 +91,7 @@ pub(super) fn print_undo(
 ) {
     let ago = began.map(|began| age(session.cluster.docker.clock().now().since(began)));
     let services: usize = drafts.iter().map(|draft| draft.plan.image_updates().count()).sum();
-    let mut document = Document::default();
+    let mut document = Doc::default();
     document.title(&match ago {
         None => "Nothing to undo: the journal has no refresh that updated these services".to_owned(),
         Some(ago) if drafts.is_empty() => {
@@ -103,19 +102,19 @@ pub(super) fn print_undo(
     session.out.print(&document);
     for draft in drafts {
         session.out.gap();
-        plan_text::print(session, Stream::Output, &draft.plan, planning::settle(session, asked.how.settle));
+        planning::print(session, Stream::Output, &draft.plan, asked.how.settle);
     }
     print_remarks(session, remarks);
 }
 
 pub(super) fn print_remarks(session: &Session, remarks: &[Remark]) {
-    let mut document = Document::default();
+    let mut document = Doc::default();
     add_remarks(session, remarks, &mut document);
     session.out.print(&document);
 }
 
-fn updates(session: &Session, plans: &[&Plan]) -> TextTable {
-    let mut table = TextTable::new(2, &[("", Shrink::Name), ("", Shrink::Wrap)]);
+fn updates(session: &Session, plans: &[&Plan]) -> Table {
+    let mut table = Table::new(2, &[("", Fit::Name), ("", Fit::Wrap)]);
     for plan in plans {
         for (change, services) in updates_of(plan, update) {
             table.row([Tone::Warning.of("~ ") + Tone::Strong.of(names(session, &services)), Text::from(change)]);
@@ -126,7 +125,7 @@ fn updates(session: &Session, plans: &[&Plan]) -> TextTable {
 
 /// Adds notes to `document`: the risks of all plans, without duplicates, and the order in which database members are
 /// updated. The plans' other notes are only shown with `--verbose`.
-fn add_notes(session: &Session, plans: &[&Plan], document: &mut Document) {
+fn add_notes(session: &Session, plans: &[&Plan], document: &mut Doc) {
     let mut notes = Vec::new();
     for plan in plans {
         for (_, step) in plan.active() {
@@ -159,8 +158,8 @@ fn add_notes(session: &Session, plans: &[&Plan], document: &mut Document) {
     }
 }
 
-fn add_remarks(session: &Session, remarks: &[Remark], document: &mut Document) {
-    let mut table = TextTable::new(2, &[("", Shrink::Whole), ("", Shrink::Wrap)]);
+fn add_remarks(session: &Session, remarks: &[Remark], document: &mut Doc) {
+    let mut table = Table::new(2, &[("", Fit::Whole), ("", Fit::Wrap)]);
     for Remark { kind, services, text, hint, .. } in remarks {
         let tone = match kind {
             RemarkKind::Down | RemarkKind::Failed => Tone::Bad,
@@ -178,14 +177,15 @@ fn add_remarks(session: &Session, remarks: &[Remark], document: &mut Document) {
 }
 
 /// Formats the result of one update of a refresh as a line, with `details` below.
-pub(super) fn describe_result(entry: &QueueEntry, mut details: Vec<(&'static str, String)>) -> Document {
+pub(super) fn describe_result(entry: &QueueEntry, details: Doc) -> Doc {
+    let mut lead = Doc::default();
     let sign = match entry.fate {
         Fate::Ended(Verdict::Done, _) => Tone::Good.of("  ✓ "),
         Fate::Ended(..) => Tone::Bad.of("  ✖ "),
         _ => Tone::Warning.of("  ! "),
     };
     let (name, trouble) = (Tone::Strong.of(entry.name()), entry.describe());
-    let mut document = Document::default();
+    let mut document = Doc::default();
     if trouble.is_empty() {
         for (mut text, services) in updates_of(&entry.plan, update) {
             if entry.plan.refresh && entry.outcome() == EntryOutcome::Undone {
@@ -198,53 +198,51 @@ pub(super) fn describe_result(entry: &QueueEntry, mut details: Vec<(&'static str
         }
     } else {
         document.paragraph(sign, name + Tone::Plain.prose(format!(": {trouble}")));
-        let updates = updates_of(&entry.plan, refresh::describe_update).into_iter().map(|(text, _)| ("update", text));
-        details.splice(..0, updates);
+        let updates = updates_of(&entry.plan, refresh::describe_update).into_iter().map(|(text, _)| text);
+        lead.fact("update", updates);
     }
-    document.labelled(6, &details);
+    lead.append(details);
+    document.indented(6, lead);
     document
 }
 
 /// Formats the result of a successful update, with the effects that were observed on the services.
-pub(super) fn success(entry: &QueueEntry, progress: &Progress) -> Document {
+pub(super) fn success(entry: &QueueEntry, progress: &Progress) -> Doc {
     describe_result(entry, observed_effects(progress))
 }
 
 /// Returns a line for each effect that the update had on a service, such as new errors. Request counts are omitted,
 /// because they are not worth reporting after an unattended `pinnace refresh`.
-fn observed_effects(progress: &Progress) -> Vec<(&'static str, String)> {
+fn observed_effects(progress: &Progress) -> Doc {
     let mut effects = progress.effects.clone();
     for effect in effects.values_mut() {
         effect.requests = None;
     }
-    effect_lines(&effects, str::to_owned).into_iter().map(|(_, text)| ("seen", text)).collect()
+    let mut doc = Doc::default();
+    doc.fact("seen", effect_lines(&effects, str::to_owned).into_iter().map(|(_, text)| text));
+    doc
 }
 
 /// Formats the result of an update that had problems, with the diagnosis and what happens next.
-pub(super) async fn ending(session: &Session, entry: &QueueEntry, result: &ChangeResult<'_>) -> Document {
+pub(super) async fn ending(session: &Session, entry: &QueueEntry, result: &ChangeResult<'_>) -> Doc {
     let diagnosis = entry.plan.steps.iter().find_map(|step| result.diagnosis(&step.name));
-    let mut lines = diagnosis.map_or_default(Diagnosis::lines);
-    lines.extend(observed_effects(&result.progress));
+    let mut lines = diagnosis.map_or_default(pinnace_pages::service::diagnosis);
+    lines.append(observed_effects(&result.progress));
     if result.outcome.verdict == Verdict::Failed && entry.plan.refresh {
-        lines.extend(is_barred(session, &entry.plan).await.map(|is_barred| {
-            (
-                "next",
+        lines.fact(
+            "next",
+            is_barred(session, &entry.plan).await.map(|is_barred| {
                 if is_barred {
                     "future refreshes will skip this build"
                 } else {
                     "the next refresh will try this build again"
                 }
-                .to_owned(),
-            )
-        }));
+            }),
+        );
     } else {
-        lines.extend(
-            result
-                .outcome
-                .next
-                .iter()
-                .chain(&result.outcome.left_to_do)
-                .map(|next| ("next", session.out.invocation.sentence(next))),
+        lines.fact(
+            "next",
+            result.outcome.next.iter().chain(&result.outcome.left_to_do).map(|next| Tone::Plain.prose(&**next)),
         );
     }
     describe_result(entry, lines)
@@ -282,7 +280,7 @@ const TROUBLES: [(RemarkKind, &str); 3] =
     [(RemarkKind::Down, "failing"), (RemarkKind::LeftOut, "left out"), (RemarkKind::Failed, "not checked")];
 
 pub(super) fn print_sum(session: &Session, queue: &Queue, remarks: &[Remark]) {
-    let mut document = Document::default();
+    let mut document = Doc::default();
     document.title(&sums(queue, remarks, &TROUBLES));
     session.out.gap();
     session.out.print(&document);
@@ -292,7 +290,7 @@ pub(super) fn print_sum(session: &Session, queue: &Queue, remarks: &[Remark]) {
 pub(super) fn print_headline(session: &Session, queue: &Queue, news: &[Remark]) {
     let others =
         [(RemarkKind::Held, "held"), (RemarkKind::Waits, "waiting"), (RemarkKind::Base, "on an old base image")];
-    let mut document = Document::default();
+    let mut document = Doc::default();
     document.title(&format!("Refresh {}: {}", session.name, sums(queue, news, &[TROUBLES, others].concat())));
     session.out.print(&document);
     session.out.gap();

@@ -17,32 +17,30 @@ use pinnace_core::history::external_deploy_detection::workload_queries;
 use pinnace_core::image::registry::{FactQuery, Facts};
 use pinnace_core::journal::KeptRelease;
 use pinnace_core::plan::{Goal, PartChoice, PlanOptions, RollbackOptions, Scope};
+use pinnace_core::report::outcome::{Outcome, running_services};
 use pinnace_core::rollout::awaited::{AwaitedDeploy, AwaitedStatus};
 use pinnace_core::swarm::id::ServiceId;
 use pinnace_core::swarm::{GroupKey, Probe, Service};
-use pinnace_core::text::command::Command;
-use pinnace_core::text::command::Flag;
+use pinnace_core::text::command::{Command, Flag};
 use pinnace_core::text::grouped_as_met;
 use pinnace_core::text::name_list::join_names;
 use pinnace_core::wire::v1::{NewErrorEntry, WaitFailure, WaitOutput};
 use pinnace_core::world::{World, selector};
 use pinnace_engine::change_watch::ChangeWatcher;
+use pinnace_pages::outcome::{add_effects, explain_pass};
+use pinnace_pages::{Doc, Text, Tone};
 
 use self::rows::{RowStatus, WaitEnd, WaitRow, blame_errors, judge, live_line};
 use super::outcome_text::Ending;
-use super::outcome_text::{add_effects, explain_pass};
 use super::planning::{self, PlanWithInput};
 use super::result::ON_ERRORS;
 use super::{apply, progress_text};
 use crate::cli::args::{OnErrors, SharedApplyArgs, WaitArgs};
 use crate::cli::connect::cluster_guard::{admit_journal_write, stores_releases};
 use crate::cli::connect::session::{CliContext, Session};
-use crate::cli::live::diagnoses;
 use crate::cli::past::record;
 use crate::cli::{Exit, Failure, releases, usage};
-use crate::out::Printer;
-use crate::out::{Document, Out, Text, Tone};
-use pinnace_core::report::outcome::{Outcome, running_services};
+use crate::out::{Out, Printer};
 
 const LOOK: Duration = Duration::from_secs(1);
 /// The maximum number of service names on one line.
@@ -253,7 +251,7 @@ impl<'a> Waiting<'a> {
     }
 
     /// Describes what is wrong with each service that determined the outcome, and adds those failures to `report`.
-    async fn explain(&self, outcome: WaitEnd, rolls_back: bool, report: &mut WaitOutput) -> Document {
+    async fn explain(&self, outcome: WaitEnd, rolls_back: bool, report: &mut WaitOutput) -> Doc {
         if outcome == WaitEnd::Failed && stores_releases(self.session).await {
             // The crashing spec may already be stored as a release.
             releases::mark_crashes(self.session, &self.world, &self.group).await;
@@ -261,9 +259,9 @@ impl<'a> Waiting<'a> {
         // Do not diagnose a held canary. The hold explains the wait, even if tasks crashed earlier.
         let is_held = |id: &ServiceId| self.world.services.get(id).is_some_and(Service::is_held);
         let unheld: Vec<ServiceId> = self.rows.keys().filter(|id| !is_held(id)).cloned().collect();
-        let diagnosed = Box::pin(diagnoses::after_failure(self.session, &unheld)).await;
+        let diagnosed = Box::pin(super::result::diagnose(self.session, &unheld)).await;
 
-        let mut document = Document::default();
+        let mut document = Doc::default();
         for row in self.rows.values() {
             let diagnosis = diagnosed.iter().find(|(name, _)| *name == row.name).map(|(_, found)| found.clone());
             let text = if outcome == WaitEnd::Open { row.status.describe_timeout() } else { row.status.to_string() };
@@ -271,7 +269,7 @@ impl<'a> Waiting<'a> {
             document.paragraph(sign, Tone::Strong.of(format!("{}: ", row.name)) + Tone::Plain.prose(text));
             if let Some(mut found) = diagnosis.clone() {
                 found.next.take_if(|_| rolls_back);
-                diagnoses::add(&mut document, &found, &[]);
+                document.append(pinnace_pages::service::diagnosis(&found));
             }
             report.failures.push(WaitFailure { service: row.name.clone(), why: row.status.to_string(), diagnosis });
         }
@@ -295,7 +293,7 @@ impl<'a> Waiting<'a> {
     }
 
     fn print_effects(&self, mut effects: BTreeMap<String, ServiceEffect>, has_passed: bool) {
-        let mut document = Document::default();
+        let mut document = Doc::default();
         effects.retain(|name, _| !self.rows.values().any(|row| row.name == *name && row.tells_error));
         add_effects(&mut document, &effects, str::to_owned);
         if has_passed {
@@ -367,7 +365,7 @@ fn list_passed(
     rows: &BTreeMap<ServiceId, WaitRow>,
     verified: &[verify::Verified],
 ) {
-    let mut document = Document::default();
+    let mut document = Doc::default();
     if outcome == WaitEnd::Done && !progress_text::is_logged(session) {
         for (text, names) in grouped_as_met(rows.values().map(|row| (row.status.to_string(), &row.name))) {
             document.paragraph(Tone::Good.of("  ✓ "), format!("{}: {text}", join_names(&names, NAMED)));

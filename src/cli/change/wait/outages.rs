@@ -4,6 +4,8 @@
 use std::collections::BTreeMap;
 
 use pinnace_core::diagnosis::concerns;
+use pinnace_core::diagnosis::service_report::survey_queries;
+use pinnace_core::image::registry::Facts;
 use pinnace_core::report::summary::{Status, Summary};
 use pinnace_core::swarm::id::ServiceId;
 use pinnace_core::timeline::limits::USUAL_START;
@@ -12,7 +14,6 @@ use pinnace_engine::change_watch::ChangeWatcher;
 use crate::cli::Failure;
 use crate::cli::args::OnErrors;
 use crate::cli::connect::session::Session;
-use crate::cli::live::diagnoses;
 
 /// Describes each of the services that needs attention. The deploy may have restarted a service's dependencies, so the
 /// services get some time to recover.
@@ -38,7 +39,8 @@ async fn look(
     on_errors: Option<OnErrors>,
 ) -> Result<BTreeMap<ServiceId, String>, Failure> {
     let mut world = session.world().await?;
-    let facts = diagnoses::read(session, &mut world, ids).await;
+    let mut facts = Facts::default();
+    let _ = session.cluster.learn(&mut world, &mut facts, |world, facts| survey_queries(world, facts, ids)).await;
     let mut found = BTreeMap::new();
     for service in ids.iter().filter_map(|id| world.services.get(id)) {
         if !Status::needs_attention(&world, service) {

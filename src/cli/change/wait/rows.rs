@@ -3,17 +3,16 @@
 use std::collections::BTreeMap;
 use std::fmt;
 
-use pinnace_core::change::ServiceEffect;
-use pinnace_core::change::Wait;
+use pinnace_core::change::{ServiceEffect, Wait};
 use pinnace_core::rollout::awaited::AwaitedStatus;
 use pinnace_core::swarm::id::ServiceId;
 use pinnace_core::swarm::{Probe, ProbeAnswer};
 use pinnace_core::text::command::Command;
 use pinnace_core::time::{Time, span};
+use pinnace_pages::{Text, Tone};
 
 use crate::cli::args::OnErrors;
 use crate::cli::connect::session::Session;
-use crate::out::{Text, Tone};
 
 #[derive(Default)]
 pub(super) struct WaitRow {

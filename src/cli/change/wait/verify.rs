@@ -9,10 +9,10 @@ use pinnace_core::swarm::{GroupKey, Service};
 use pinnace_core::text::problem::Problem;
 use pinnace_core::wire::v1::VerifiedSite;
 use pinnace_engine::sites::{NamedSites, SiteCheck, SiteCheckState};
+use pinnace_pages::{Doc, Tone};
 
 use crate::cli::change::progress_text;
 use crate::cli::connect::session::Session;
-use crate::out::{Document, Tone};
 
 pub(super) struct Verified {
     name: String,
@@ -37,7 +37,7 @@ impl Verified {
         VerifiedSite { url: self.name.clone(), passed: matches!(self.end, SiteEnd::Passed(_)), text: text.clone() }
     }
 
-    pub fn add_to(&self, document: &mut Document) {
+    pub fn add_to(&self, document: &mut Doc) {
         match &self.end {
             SiteEnd::Passed(text) => document.paragraph(Tone::Good.of("  ✓ "), format!("{}: {text}", self.name)),
             SiteEnd::Unverified(text) => document.paragraph(Tone::Warning.of("  ! "), format!("{}: {text}", self.name)),

@@ -5,6 +5,7 @@ mod entrypoints;
 mod files;
 mod hotfixes;
 mod ignored;
+mod image_and_settings;
 mod kills;
 mod last_deploy;
 mod logged_errors;

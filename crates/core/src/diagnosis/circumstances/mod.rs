@@ -16,7 +16,6 @@ use super::concerns::{self, describe_move};
 use super::log_facts::{describe_evidence, describe_log};
 use super::running_logs::{BUDGET, running_log};
 use super::{Attribution, NEIGHBOURS, health_check};
-use crate::finding::diagnosis::labelled;
 use crate::image::registry::{FactQuery, Facts};
 use crate::reference::{ImageRef, digest_of, image_at, without_digest};
 use crate::swarm::postmortem::Topic;
@@ -123,22 +122,10 @@ impl Circumstances {
         *self == Self::default()
     }
 
-    /// Returns all circumstances as labelled lines. A line with an empty label continues the previous line.
-    pub fn lines(&self, now: Time) -> Vec<(&'static str, String)> {
-        labelled("logging", [self.recurring_error.as_slice(), self.error_evidence.as_slice()].concat())
-            .chain(labelled("log", self.quiet.clone()))
-            .chain(labelled("facts", self.all_facts()))
-            .chain(labelled("recently", self.describe_events(now, true)))
-            .chain(labelled("cause", Vec::from_iter(self.error_cause.clone())))
-            .collect()
-    }
-
-    /// Returns only the labelled lines that the stack's activity chart does not already show.
-    pub fn lines_beside_chart(&self) -> Vec<(&'static str, String)> {
+    /// Returns only the facts that the stack's activity chart does not already show.
+    pub fn facts_beside_chart(&self) -> Vec<String> {
         let places = self.places.clone().filter(|_| self.works_elsewhere);
-        let facts =
-            [self.error_evidence.as_slice(), &self.hosts[self.server_facts..], places.as_slice(), &self.facts].concat();
-        labelled("facts", facts).chain(labelled("cause", Vec::from_iter(self.error_cause.clone()))).collect()
+        [self.error_evidence.as_slice(), &self.hosts[self.server_facts..], places.as_slice(), &self.facts].concat()
     }
 
     pub fn all_facts(&self) -> Vec<String> {
@@ -146,9 +133,9 @@ impl Circumstances {
     }
 
     /// Describes each recent event with its age, one per line. An event may be a deploy that the diagnosis already
-    /// names as the cause. Such an event is shortened if `with_cause` is true, and omitted otherwise.
-    pub fn describe_events(&self, now: Time, with_cause: bool) -> Vec<String> {
-        let shown = self.events.iter().filter(|event| with_cause || event.beside_cause.is_none());
+    /// names as the cause. Such an event is shortened.
+    pub fn describe_events(&self, now: Time) -> Vec<String> {
+        let shown = self.events.iter();
         let mut lines: Vec<String> = shown
             .map(|event| {
                 format!("{} ago: {}", age(now.since(event.at)), event.beside_cause.as_ref().unwrap_or(&event.text))
@@ -156,20 +143,12 @@ impl Circumstances {
             .collect();
         lines.extend(self.has_more_events.then(|| "(the history has more events)".to_owned()));
         // Mention how far back the events reach only if something needs an explanation and there is no event.
-        if self.events.is_empty() && with_cause && (self.recurring_error.is_some() || self.places.is_some()) {
+        if self.events.is_empty() && (self.recurring_error.is_some() || self.places.is_some()) {
             lines.extend(
                 self.known_since.map(|at| format!("(changes from more than {} ago are unknown)", age(now.since(at)))),
             );
         }
         lines
-    }
-
-    /// Returns a short selection of labelled lines, for output that lists several services: the facts about the hosts
-    /// that the error names, and the two newest events.
-    pub fn brief_lines(&self, now: Time) -> Vec<(&'static str, String)> {
-        let newest = &self.events[self.events.len().saturating_sub(2)..];
-        let events: Vec<String> = newest.iter().map(|event| event.describe(now)).collect();
-        labelled("facts", self.hosts.clone()).chain(labelled("recently", events)).collect()
     }
 }
 

@@ -45,6 +45,12 @@ pub struct PlacementDiagnosis {
     pub remedies: Vec<NextStep>,
 }
 
+impl PlacementDiagnosis {
+    pub fn waits(&self) -> bool {
+        !self.pending.is_empty() || self.has_no_node
+    }
+}
+
 /// The reason why some tasks are pending, both as Docker reports it and as pinnace computes it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct PendingReason {

@@ -6,8 +6,8 @@ use unicode_width::UnicodeWidthStr as _;
 
 use super::grid::{SHORTEST_NAME, cut, minute, padded};
 use super::{Chart, ChartEvent, ChartEventKind, ChartLine};
-use crate::report::inspect::LineTone;
 use crate::text::name_list::join_names;
+use crate::text::styled::Tone;
 
 /// The maximum number of characters to quote from an error message.
 const LONGEST_QUOTE: usize = 160;
@@ -45,7 +45,7 @@ impl Chart {
             true => format!("by {}", minute(next_minute, offset)),
         };
         let (tone, sign) = event.sign();
-        let mut lead = vec![(LineTone::Quiet, format!("{time}  ")), (tone, format!("{sign} "))];
+        let mut lead = vec![(Tone::Quiet, format!("{time}  ")), (tone, format!("{sign} "))];
         let mut text = match (&event.quote, event.kind) {
             (Some(quote), ChartEventKind::Error) => shortened(quote),
             (Some(quote), ChartEventKind::Refusal) => format!("{}: {}", event.text, shortened(quote)),
@@ -57,7 +57,7 @@ impl Chart {
             (None, _) => event.text.clone(),
         };
         match &event.subjects[..] {
-            [only] => lead.push((LineTone::Plain, padded(&cut(only, name_width), name_width + 2))),
+            [only] => lead.push((Tone::Plain, padded(&cut(only, name_width), name_width + 2))),
             // The events of services without a row are unknown.
             several if several.len() > NAMED && !self.left_out.is_empty() => {
                 text = format!("{} and at least {} more: {text}", several[..NAMED].join(", "), several.len() - NAMED);
@@ -76,14 +76,14 @@ impl Chart {
 }
 
 impl ChartEvent {
-    pub(super) fn sign(&self) -> (LineTone, char) {
+    pub(super) fn sign(&self) -> (Tone, char) {
         match self.kind {
-            ChartEventKind::Change | ChartEventKind::Job => (LineTone::Plain, '▲'),
-            ChartEventKind::Node | ChartEventKind::Refusal => (LineTone::Warn, '!'),
-            ChartEventKind::Restart => (LineTone::Warn, '↻'),
-            ChartEventKind::Crash => (LineTone::Bad, '↻'),
-            ChartEventKind::Error => (LineTone::Bad, '×'),
-            ChartEventKind::Recovery => (LineTone::Good, '✓'),
+            ChartEventKind::Change | ChartEventKind::Job => (Tone::Plain, '▲'),
+            ChartEventKind::Node | ChartEventKind::Refusal => (Tone::Warning, '!'),
+            ChartEventKind::Restart => (Tone::Warning, '↻'),
+            ChartEventKind::Crash => (Tone::Bad, '↻'),
+            ChartEventKind::Error => (Tone::Bad, '×'),
+            ChartEventKind::Recovery => (Tone::Good, '✓'),
         }
     }
 }

@@ -8,8 +8,8 @@ use std::time::Duration;
 use unicode_width::UnicodeWidthStr as _;
 
 use super::{Chart, ChartEvent, ChartEventKind, ChartRow, ChartSlice, SliceState};
-use crate::report::inspect::LineTone;
 use crate::text::name_list::{counted, join_names, plural};
+use crate::text::styled::Tone;
 use crate::time::Time;
 use crate::timeline::activity::{Period, SLICE, SLICES};
 
@@ -26,7 +26,7 @@ const OUTDATED: Duration = Duration::from_secs(80);
 /// The maximum number of services to name in the line for those without a row.
 const NAMED: usize = 16;
 
-pub type ChartLine = Vec<(LineTone, String)>;
+pub type ChartLine = Vec<(Tone, String)>;
 
 struct Columns {
     name: usize,
@@ -44,7 +44,7 @@ impl Chart {
             let mut texts =
                 (1..=names.len().min(NAMED)).rev().map(|most| format!("{label}: {}{note}", join_names(names, most)));
             let text = texts.clone().find(|text| text.width() <= width).or_else(|| texts.next_back())?;
-            Some(vec![(LineTone::Quiet, cut(&text, width))])
+            Some(vec![(Tone::Quiet, cut(&text, width))])
         };
         let quiet = list("quiet", &self.quiet.iter().map(String::as_str).collect::<Vec<_>>(), "");
         let lines = lines.saturating_sub(usize::from(quiet.is_some()));
@@ -78,12 +78,12 @@ impl Chart {
 
     fn heading(&self, columns: &Columns, offset: i32) -> ChartLine {
         let (tone, last_minute) = if self.now.since(self.until) > OUTDATED {
-            (LineTone::Warn, format!("AS OF {}", minute(self.until, offset)))
+            (Tone::Warning, format!("AS OF {}", minute(self.until, offset)))
         } else {
-            (LineTone::Quiet, "LAST MINUTE".to_owned())
+            (Tone::Quiet, "LAST MINUTE".to_owned())
         };
         let (name, nodes) = (padded("", columns.name), padded("NODE", columns.nodes));
-        vec![(LineTone::Quiet, format!("{name}  {nodes}  {}  ", self.axis(columns.bar, offset))), (tone, last_minute)]
+        vec![(Tone::Quiet, format!("{name}  {nodes}  {}  ", self.axis(columns.bar, offset))), (tone, last_minute)]
     }
 
     /// Explains the symbols that appear in the grid at this width, and why parts of the grid are missing.
@@ -163,8 +163,8 @@ impl Chart {
             all_nodes
         };
         let mut line = vec![
-            (LineTone::Plain, padded(&cut(&row.member, columns.name), columns.name + 2)),
-            (LineTone::Quiet, padded(&cut(&nodes, columns.nodes), columns.nodes + 2)),
+            (Tone::Plain, padded(&cut(&row.member, columns.name), columns.name + 2)),
+            (Tone::Quiet, padded(&cut(&nodes, columns.nodes), columns.nodes + 2)),
         ];
         for (tone, sign) in self.cells(row, columns.bar) {
             match line.last_mut() {
@@ -180,7 +180,7 @@ impl Chart {
 
     /// Returns the symbol for each bar of a row. A bar's height shows the request rate relative to the row's peak, or
     /// the rate of log lines if the service logged no requests.
-    fn cells(&self, row: &ChartRow, bar: usize) -> Vec<(LineTone, char)> {
+    fn cells(&self, row: &ChartRow, bar: usize) -> Vec<(Tone, char)> {
         let sums: Vec<ChartSlice> = row.slices.chunks(bar).map(ChartSlice::sum).collect();
         let has_requests = sums.iter().any(|sum| sum.requests > 0);
         let count = |sum: &ChartSlice| (if has_requests { sum.requests } else { sum.lines }) as u64;
@@ -192,15 +192,15 @@ impl Chart {
             .zip(&sums)
             .map(|(nth, sum)| row.with_refusals(*sum, Period::ending(self.from.after(bar_time * nth), bar_time)))
             .map(|sum| match sum.state {
-                _ if sum.crashes > 0 => (LineTone::Bad, '↻'),
-                SliceState::NoTask => (LineTone::Quiet, ' '),
-                SliceState::Unread => (LineTone::Quiet, if self.is_read { '?' } else { ' ' }),
-                SliceState::Read if sum.fails_mostly() => (LineTone::Bad, '×'),
-                SliceState::Read if sum.failed + sum.errors > 0 => (LineTone::Warn, '!'),
-                SliceState::Read if count(&sum) == 0 => (LineTone::Quiet, if sum.is_partial { '?' } else { '·' }),
+                _ if sum.crashes > 0 => (Tone::Bad, '↻'),
+                SliceState::NoTask => (Tone::Quiet, ' '),
+                SliceState::Unread => (Tone::Quiet, if self.is_read { '?' } else { ' ' }),
+                SliceState::Read if sum.fails_mostly() => (Tone::Bad, '×'),
+                SliceState::Read if sum.failed + sum.errors > 0 => (Tone::Warning, '!'),
+                SliceState::Read if count(&sum) == 0 => (Tone::Quiet, if sum.is_partial { '?' } else { '·' }),
                 SliceState::Read => {
                     let level = (per_hour(&sum) * BARS.len() as u64).div_ceil(highest).max(1);
-                    (LineTone::Plain, BARS[usize::try_from(level).unwrap_or(1) - 1])
+                    (Tone::Plain, BARS[usize::try_from(level).unwrap_or(1) - 1])
                 }
             })
             .collect();
@@ -222,7 +222,7 @@ impl Chart {
     }
 
     /// Summarizes the last minute of a row, in a short and a long form.
-    fn summary(&self, row: &ChartRow, offset: i32) -> (LineTone, [String; 2]) {
+    fn summary(&self, row: &ChartRow, offset: i32) -> (Tone, [String; 2]) {
         let last = ChartSlice::sum(&row.slices[row.slices.len().saturating_sub(LAST_MINUTE)..]);
         let ChartSlice { requests, refused, failed, lines, errors, is_partial, .. } = last;
         let both = |text: String| [text.clone(), text];
@@ -231,9 +231,9 @@ impl Chart {
         let total = |count: usize, noun: &str| format!("{count}{plus} {}", plural(count + plus.len(), noun));
         let is_refusing = row.refusing.last().is_some_and(|period| self.until.since(period.to) < SLICE * 6);
         let last_request = row.slices.iter().rposition(|slice| slice.requests > 0);
-        let bad = if row.is_failing { LineTone::Bad } else { LineTone::Warn };
+        let bad = if row.is_failing { Tone::Bad } else { Tone::Warning };
         match last_request.map(|place| place + 1) {
-            _ if !row.is_up => (if row.is_failing { bad } else { LineTone::Quiet }, both(row.state.clone())),
+            _ if !row.is_up => (if row.is_failing { bad } else { Tone::Quiet }, both(row.state.clone())),
             _ if failed > 0 => {
                 let verb = if row.is_failing { "fail" } else { "failed" };
                 let share = format!("{failed}{plus} of {requests}{plus}");
@@ -243,24 +243,24 @@ impl Chart {
             }
             _ if 2 * refused > requests || (is_refusing && refused > 0) => {
                 let share = format!("{refused}{plus} of {requests}{plus}");
-                (LineTone::Warn, [format!("{share} 4xx"), format!("{share} get a 4xx")])
+                (Tone::Warning, [format!("{share} 4xx"), format!("{share} get a 4xx")])
             }
             _ if errors > 0 && requests > 0 => {
                 (bad, [total(errors, "error"), format!("{}, {}", total(requests, "request"), total(errors, "error"))])
             }
             _ if errors > 0 => (bad, both(total(errors, "error"))),
             _ if row.is_failing => (bad, both(row.state.clone())),
-            _ if requests > 0 => (LineTone::Plain, both(total(requests, "request"))),
-            _ if last.state != SliceState::Read => (LineTone::Quiet, both(String::new())),
-            None if lines > 0 => (LineTone::Plain, both(total(lines, "log line"))),
-            _ if is_partial => (LineTone::Quiet, both("partly unread".to_owned())),
+            _ if requests > 0 => (Tone::Plain, both(total(requests, "request"))),
+            _ if last.state != SliceState::Read => (Tone::Quiet, both(String::new())),
+            None if lines > 0 => (Tone::Plain, both(total(lines, "log line"))),
+            _ if is_partial => (Tone::Quiet, both("partly unread".to_owned())),
             Some(end) => {
                 let known_from =
                     row.slices.iter().rposition(|slice| slice.is_partial).map_or(end, |gap| end.max(gap + 1));
                 let since = minute(self.from.after(SLICE * u32::try_from(known_from).unwrap_or(SLICES)), offset);
-                (LineTone::Plain, ["no requests".to_owned(), format!("no requests since {since}")])
+                (Tone::Plain, ["no requests".to_owned(), format!("no requests since {since}")])
             }
-            None => (LineTone::Quiet, both("quiet".to_owned())),
+            None => (Tone::Quiet, both("quiet".to_owned())),
         }
     }
 }

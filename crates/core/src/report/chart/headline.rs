@@ -2,35 +2,35 @@
 
 use super::grid::minute;
 use super::{Chart, ChartEvent, ChartEventKind, ChartRow};
-use crate::report::inspect::LineTone;
 use crate::text::name_list::{counted, join_names};
+use crate::text::styled::Tone;
 use crate::time::span;
 use crate::timeline::Onset;
 
 impl Chart {
     /// Describes the stack's state in a clause that follows the stack's name, such as `no service needs attention`.
-    pub fn headline(&self, offset: i32) -> (LineTone, String) {
+    pub fn headline(&self, offset: i32) -> (Tone, String) {
         let failing: Vec<&ChartRow> = self.services.iter().filter(|row| row.is_failing).collect();
         if failing.len() + self.failing_left_out > 0 {
-            return (LineTone::Bad, self.describe_failing(&failing, offset));
+            return (Tone::Bad, self.describe_failing(&failing, offset));
         }
         if let Some(event) = self.events.iter().find(|event| event.kind == ChartEventKind::Refusal && !event.is_over) {
             let (names, since) = (join_names(&event.subjects, 2), self.since(event.onset(), offset));
             let verb = if event.subjects.len() == 1 { "has" } else { "have" };
-            return (LineTone::Warn, format!("{names} {verb} been refusing requests since {since}"));
+            return (Tone::Warning, format!("{names} {verb} been refusing requests since {since}"));
         }
         if self.changing > 0 {
             let verb = if self.changing == 1 { "is" } else { "are" };
-            return (LineTone::Plain, format!("{} {verb} being updated", counted(self.changing, "service")));
+            return (Tone::Plain, format!("{} {verb} being updated", counted(self.changing, "service")));
         }
 
         let recoveries = self.events.iter().filter(|event| event.kind == ChartEventKind::Recovery);
         let ends = self.events.iter().filter_map(|event| event.until).chain(recoveries.map(|event| event.at));
         let Some(ended) = ends.max().filter(|_| !self.events.iter().any(ChartEvent::goes_on)) else {
-            return (LineTone::Good, "no service needs attention".to_owned());
+            return (Tone::Good, "no service needs attention".to_owned());
         };
         let (at, ago) = (minute(ended, offset), span(self.now.since(ended)));
-        (LineTone::Good, format!("no service needs attention now; the last failure ended at {at} ({ago} ago)"))
+        (Tone::Good, format!("no service needs attention now; the last failure ended at {at} ({ago} ago)"))
     }
 
     fn describe_failing(&self, rows: &[&ChartRow], offset: i32) -> String {

@@ -24,7 +24,7 @@ use serde::{Deserialize, Serialize};
 pub use self::event_lines::EventLine;
 pub use self::events::{ChartCall, ChartEvent, ChartEventKind};
 pub use self::grid::ChartLine;
-pub use self::queries::{is_current, queries, was_read_since, watch_queries};
+pub use self::queries::{is_current, queries, services, was_read_since, watch_queries};
 pub use self::rows::{ChartRow, ChartSlice, SliceState};
 use super::summary::{Condition, Status};
 use crate::swarm::GroupKey;

@@ -20,7 +20,7 @@ const RENEWED: Duration = Duration::from_secs(10);
 
 /// Splits a stack's services into `(charted, left out)`. Failing and recently updated services are charted first. The
 /// charted services are sorted by name.
-pub(super) fn services<'a>(world: &'a World, group: &GroupKey) -> (Vec<&'a Service>, Vec<&'a Service>) {
+pub fn services<'a>(world: &'a World, group: &GroupKey) -> (Vec<&'a Service>, Vec<&'a Service>) {
     let mut all: Vec<&Service> = world.member_ids(group).iter().filter_map(|id| world.services.get(id)).collect();
     all.sort_by_key(|service| {
         let is_failing = world.state(&service.id).is_trouble() || world.recurring_error(&service.id).is_some();

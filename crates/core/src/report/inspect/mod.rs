@@ -7,7 +7,7 @@ mod text;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-pub use text::{LabelledLine, LineTone, Section, file, listed};
+pub use text::{LabelledLine, Section, file, listed};
 
 use crate::image::contract::Contract;
 use crate::image::contract_check::{ContractViolation, PlatformImage, violations};
@@ -209,6 +209,7 @@ fn known<T>(fact: &Fact<T>) -> Result<&T, MissingInfo> {
 
 #[cfg(test)]
 mod tests {
+    use crate::text::styled::Tone;
     use std::fmt::Write as _;
     use std::sync::Arc;
 
@@ -342,7 +343,7 @@ mod tests {
             for section in self.view().sections(NOW, 0) {
                 let _ = writeln!(text, "{}", section.title);
                 for LabelledLine { key, text: what, tone } in section.lines {
-                    let tone = if tone == LineTone::Plain { String::new() } else { format!(" [{tone:?}]") };
+                    let tone = if tone == Tone::Plain { String::new() } else { format!(" [{tone:?}]") };
                     let _ = writeln!(text, "  {key} | {what}{tone}");
                 }
             }

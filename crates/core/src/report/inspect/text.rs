@@ -12,19 +12,8 @@ use crate::reference::tag::guess_mutability;
 use crate::text::hint::Hint;
 use crate::text::name_list::counted;
 use crate::text::size::size;
+use crate::text::styled::Tone;
 use crate::time::{Time, age};
-
-/// The meaning of a line, which decides the line's colour.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub enum LineTone {
-    #[default]
-    Plain,
-    /// Secondary or pending information.
-    Quiet,
-    Good,
-    Warn,
-    Bad,
-}
 
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct LabelledLine {
@@ -32,7 +21,7 @@ pub struct LabelledLine {
     pub key: String,
     /// The line's text, which contains no control characters.
     pub text: Hint,
-    pub tone: LineTone,
+    pub tone: Tone,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -44,10 +33,10 @@ pub struct Section {
 }
 
 fn line(key: impl Into<String>, text: impl Into<Hint>) -> LabelledLine {
-    toned(LineTone::Plain, key, text)
+    toned(Tone::Plain, key, text)
 }
 
-fn toned(tone: LineTone, key: impl Into<String>, text: impl Into<Hint>) -> LabelledLine {
+fn toned(tone: Tone, key: impl Into<String>, text: impl Into<Hint>) -> LabelledLine {
     LabelledLine { key: key.into(), text: text.into(), tone }
 }
 
@@ -90,13 +79,13 @@ impl InspectionInput<'_> {
             }
         }
         lines.extend(self.signed().map(|signed| match signed {
-            Ok(signer) => toned(LineTone::Good, "signed by", signer),
-            Err(why) => toned(LineTone::Bad, "not signed", why),
+            Ok(signer) => toned(Tone::Good, "signed by", signer),
+            Err(why) => toned(Tone::Bad, "not signed", why),
         }));
         if self.image.digest.is_none() {
             let verdict = guess_mutability(self.image.tag_or_latest());
             let word = if verdict.floats() { "may get a new digest" } else { "should keep its digest" };
-            lines.push(toned(LineTone::Quiet, "tag", format!("{word}: {}", verdict.why())));
+            lines.push(toned(Tone::Quiet, "tag", format!("{word}: {}", verdict.why())));
         }
         match self.image_info() {
             Ok(about) => lines.push(line("kind", kind(about))),
@@ -109,7 +98,7 @@ impl InspectionInput<'_> {
                 lines.push(line("size", format!("{} in {layers}{on}", size(about.size()))));
                 lines.push(match about.created() {
                     Some(at) => line("built", moment(at, now, offset)),
-                    None => toned(LineTone::Quiet, "built", "time not recorded"),
+                    None => toned(Tone::Quiet, "built", "time not recorded"),
                 });
                 lines.extend(self.based(now, offset));
             }
@@ -123,32 +112,32 @@ impl InspectionInput<'_> {
     /// Describes why information is missing, with a hint.
     fn lack(&self, lack: &MissingInfo) -> Vec<LabelledLine> {
         match lack {
-            MissingInfo::Pending => vec![toned(LineTone::Quiet, "", format!("asking {} …", self.image.host))],
+            MissingInfo::Pending => vec![toned(Tone::Quiet, "", format!("asking {} …", self.image.host))],
             MissingInfo::Failed(why) => {
                 let finding = failure(self.image, why, false);
-                vec![toned(LineTone::Bad, "error", finding.message), toned(LineTone::Quiet, "hint", finding.hint)]
+                vec![toned(Tone::Bad, "error", finding.message), toned(Tone::Quiet, "hint", finding.hint)]
             }
             MissingInfo::OtherPlatforms(platform, made) => {
                 let made: Vec<String> = made.iter().map(ToString::to_string).collect();
                 let text = format!("the image is not built for {platform}, only for {}", made.join(", "));
-                vec![toned(LineTone::Bad, "error", text)]
+                vec![toned(Tone::Bad, "error", text)]
             }
         }
     }
 
     fn based(&self, now: Time, offset: i32) -> Vec<LabelledLine> {
         match self.base() {
-            BaseStatus::Pending => vec![toned(LineTone::Quiet, "base", "asking …")],
-            BaseStatus::Unknown { why } => vec![toned(LineTone::Quiet, "base", format!("unknown: {why}"))],
+            BaseStatus::Pending => vec![toned(Tone::Quiet, "base", "asking …")],
+            BaseStatus::Unknown { why } => vec![toned(Tone::Quiet, "base", format!("unknown: {why}"))],
             BaseStatus::UpToDate { name, digest } => {
-                vec![toned(LineTone::Good, "base", format!("{name}, up to date (@{})", digest.short()))]
+                vec![toned(Tone::Good, "base", format!("{name}, up to date (@{})", digest.short()))]
             }
             BaseStatus::Outdated { name, since, now: newer } => {
                 let since = since.map_or_default(|at| format!(" since {}", moment(at, now, offset)));
                 let state = format!("{name}, out of date{since}: the tag now points to @{}", newer.short());
-                let mut lines = vec![toned(LineTone::Warn, "base", state)];
+                let mut lines = vec![toned(Tone::Warning, "base", state)];
                 if !self.shown().is_ok_and(|about| about.is_official(self.image)) {
-                    lines.push(toned(LineTone::Quiet, "", format!("rebuild the image on {name} to update it")));
+                    lines.push(toned(Tone::Quiet, "", format!("rebuild the image on {name} to update it")));
                 }
                 lines
             }
@@ -159,20 +148,20 @@ impl InspectionInput<'_> {
         let Some(contract) = self.contract else { return Vec::new() };
         let mut lines = Vec::new();
         if !contract.description.is_empty() {
-            lines.push(toned(LineTone::Quiet, "", &contract.description));
+            lines.push(toned(Tone::Quiet, "", &contract.description));
         }
         match self.verdict() {
-            None => lines.push(toned(LineTone::Quiet, "", "not checked: some information is missing")),
-            Some(ContractVerdict::Kept(true)) => lines.push(toned(LineTone::Good, "kept", "all rules")),
+            None => lines.push(toned(Tone::Quiet, "", "not checked: some information is missing")),
+            Some(ContractVerdict::Kept(true)) => lines.push(toned(Tone::Good, "kept", "all rules")),
             Some(ContractVerdict::Kept(false)) => {
-                lines.push(toned(LineTone::Warn, "kept", "all rules except those about files, which were not read"));
+                lines.push(toned(Tone::Warning, "kept", "all rules except those about files, which were not read"));
             }
             Some(ContractVerdict::Broken(breaches)) => {
-                lines.push(toned(LineTone::Bad, "broken", counted(breaches.len(), "rule")));
+                lines.push(toned(Tone::Bad, "broken", counted(breaches.len(), "rule")));
                 for breach in breaches {
-                    lines.push(toned(LineTone::Bad, breach.rule, breach.message));
+                    lines.push(toned(Tone::Bad, breach.rule, breach.message));
                     if !breach.hint.is_empty() {
-                        lines.push(toned(LineTone::Quiet, "", format!("hint: {}", breach.hint)));
+                        lines.push(toned(Tone::Quiet, "", format!("hint: {}", breach.hint)));
                     }
                 }
             }
@@ -202,11 +191,11 @@ impl InspectionInput<'_> {
                 about.entries.iter().filter(|entry| !entry.kind.is_empty()).map(|entry| entry.kind.as_str()).collect();
             kinds.sort_unstable();
             kinds.dedup();
-            lines.push(toned(LineTone::Quiet, "", format!("other entries: {others} ({})", kinds.join(", "))));
+            lines.push(toned(Tone::Quiet, "", format!("other entries: {others} ({})", kinds.join(", "))));
         }
         if lines.is_empty() {
             let made: Vec<String> = platforms(about).iter().map(ToString::to_string).collect();
-            lines.push(toned(LineTone::Quiet, "", format!("built for {}", made.join(", "))));
+            lines.push(toned(Tone::Quiet, "", format!("built for {}", made.join(", "))));
         }
         lines
     }
@@ -219,7 +208,7 @@ fn one_size(made: &PlatformDetails<'_>) -> LabelledLine {
         Ok(about) => line(name, format!("{:>8}  {}", size(about.size()), made.manifest)),
         Err(fact) => {
             let why = fact.failed().map_or("…".into(), |why| why.text());
-            toned(LineTone::Quiet, name, format!("{why:>8}  {}", made.manifest))
+            toned(Tone::Quiet, name, format!("{why:>8}  {}", made.manifest))
         }
     }
 }
@@ -259,7 +248,7 @@ fn runs(about: &ImageInfo) -> Vec<LabelledLine> {
     add("variables", config.env.join(", "));
     if !about.has_command() {
         let text = "the image has no entry point or command, so a service must set one";
-        lines.insert(0, toned(LineTone::Warn, "command", text));
+        lines.insert(0, toned(Tone::Warning, "command", text));
     }
     lines
 }
@@ -299,7 +288,7 @@ fn layers(layers: &[ImageLayer]) -> Vec<LabelledLine> {
 fn history(about: &ImageInfo, offset: i32) -> Vec<LabelledLine> {
     let step_line = |step: &crate::image::registry::BuildStep| {
         let when = step.created.map_or_default(|at| at.date(offset));
-        let tone = if step.empty { LineTone::Quiet } else { LineTone::Plain };
+        let tone = if step.empty { Tone::Quiet } else { Tone::Plain };
         toned(tone, when, if step.by.is_empty() { "(not recorded)" } else { step.by.as_str() })
     };
     about.config.history.iter().map(step_line).collect()
@@ -309,15 +298,15 @@ fn files(files: &ImageFilesState) -> Vec<LabelledLine> {
     match files {
         ImageFilesState::Reading(LayerReadProgress { layer, layers, bytes, of }) => {
             let text = format!("reading layer {layer} of {layers}, {} of {} …", size(*bytes), size(*of));
-            vec![toned(LineTone::Quiet, "", text)]
+            vec![toned(Tone::Quiet, "", text)]
         }
         ImageFilesState::Failed(why) => {
-            vec![toned(LineTone::Bad, "error", format!("could not read the image's files: {}", why.text()))]
+            vec![toned(Tone::Bad, "error", format!("could not read the image's files: {}", why.text()))]
         }
         ImageFilesState::Known(files) => {
             let all: u64 = files.iter().map(|file| file.size).sum();
             let count = counted(listed(files).count(), "file");
-            vec![toned(LineTone::Quiet, "", format!("{count}, {} unpacked", size(all)))]
+            vec![toned(Tone::Quiet, "", format!("{count}, {} unpacked", size(all)))]
         }
     }
 }

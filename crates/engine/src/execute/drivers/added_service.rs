@@ -5,7 +5,6 @@
 use pinnace_core::change::{ChangeEventKind, StepPhase};
 use pinnace_core::diagnosis::service_report::Attention;
 use pinnace_core::diagnosis::{Diagnosis, ServiceReport};
-use pinnace_core::image::registry::Facts;
 use pinnace_core::plan::StepState;
 use pinnace_core::swarm::TaskState;
 use pinnace_core::swarm::id::ServiceId;

@@ -1,9 +1,10 @@
 //! The roles that a theme assigns styles to. They form an enum, so that a mistyped role does not compile.
 
+use pinnace_core::settings::AccentColor;
+use pinnace_pages::Tone;
 use ratatui::style::Modifier;
 
 use crate::named_enum::named;
-use pinnace_core::settings::AccentColor;
 
 named! {
     /// The purpose of a piece of text or a background, which the theme maps to a style.
@@ -49,6 +50,23 @@ named! {
         TintBlue, "tint-blue", "Blue text of a log line, and the name of a task.";
         TintViolet, "tint-violet", "Magenta text of a log line, and the name of a task.";
         Popup, "popup", "The background of a window; applied over `screen`.";
+    }
+}
+
+impl From<Tone> for StyleRole {
+    fn from(tone: Tone) -> Self {
+        match tone {
+            Tone::Plain => Self::Text,
+            Tone::Strong => Self::Title,
+            Tone::Quiet => Self::Dim,
+            Tone::Good => Self::Ok,
+            Tone::Warning => Self::Waiting,
+            Tone::Bad => Self::Failing,
+            Tone::Changing => Self::Updating,
+            Tone::Unknown => Self::Unknown,
+            Tone::Stopped => Self::Stopped,
+            Tone::Command | Tone::Code => Self::Code,
+        }
     }
 }
 

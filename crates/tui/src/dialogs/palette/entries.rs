@@ -14,8 +14,8 @@ use pinnace_core::world::World;
 use crate::action::{Action, is_command};
 use crate::dialogs::palette::{NAMESPACE, Palette, PaletteEntry, PaletteTarget};
 use crate::model::Model;
-use crate::model::badges::{Badge, badges};
 use crate::model::clusters::{ClusterId, ClusterState};
+use pinnace_pages::badges::{Badge, badges};
 
 /// Builds the palette from everything that is currently known. `nodes` are the active cluster's nodes, in display
 /// order.

@@ -6,6 +6,8 @@ use pinnace_core::report::summary::Status;
 use pinnace_core::text::name_list::{counted, plural};
 use pinnace_core::text::sanitize::clean;
 use pinnace_core::world::{ConnectionState, World};
+use pinnace_pages::signs;
+use pinnace_pages::wrap::width;
 use ratatui::Frame;
 use ratatui::layout::Rect;
 
@@ -20,7 +22,6 @@ use crate::widgets::line_input::typed;
 use crate::widgets::popup::{PICKS, window, with_margins};
 use crate::widgets::styled_text::plain;
 use crate::widgets::symbols::{self, ShownStatus};
-use crate::wrap::width;
 
 /// The width of the column that shows each entry's kind, in cells.
 pub(crate) const KIND: usize = 10;
@@ -161,7 +162,8 @@ fn known(model: &Model, world: &World, target: &PaletteTarget) -> (StyleRole, St
             (status.role, format!("{}  {}", plain(&status.text()), clean(&short(service.image()))))
         }),
         PaletteTarget::Node(id) => world.nodes.get(id).map_or(gone, |node| {
-            let (sign, word, role) = symbols::node(world, node);
+            let (sign, word, tone) = signs::node(world, node);
+            let role = StyleRole::from(tone);
             let word = if word.is_empty() { node.availability.as_str() } else { word };
             (role, format!("{sign} {word}  {}", if node.leader { "leader" } else { node.role.as_str() }))
         }),

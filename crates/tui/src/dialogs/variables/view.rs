@@ -15,7 +15,7 @@ use crate::model::Model;
 use crate::widgets::line_builder::{LineBuilder, draw, draw_lines, plain_line, select, wrapped_lines};
 use crate::widgets::line_input::typed;
 use crate::widgets::popup::{window, with_margins};
-use crate::wrap::{end, middle, width};
+use pinnace_pages::wrap::{end, middle, width};
 
 /// The number of lines reserved below the list, for the input line or a long value.
 const BELOW: usize = 3;

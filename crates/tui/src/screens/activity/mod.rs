@@ -1,17 +1,14 @@
 //! The activity screen, which shows a stack's full activity chart, all its events, and the next step for each incident.
 
-use pinnace_core::diagnosis::ServiceReport;
 use pinnace_core::plan::Scope;
 use pinnace_core::report::chart::Chart;
-use pinnace_core::report::incidents::incidents;
 use pinnace_core::swarm::GroupKey;
 use pinnace_core::swarm::id::ServiceId;
-use pinnace_core::text::sanitize::clean;
+use pinnace_pages::chart;
 use ratatui::Frame;
 use ratatui::layout::Margin;
 
 use crate::action::{Action, KeyContext};
-use crate::config::StyleRole;
 use crate::layout::Panes;
 use crate::model::Model;
 use crate::model::clusters::ClusterId;
@@ -19,10 +16,11 @@ use crate::model::selection::Selection;
 use crate::model::unavailable::Unavailable;
 use crate::motion;
 use crate::msg::Effect;
-use crate::screens::{ActionOutcome, Resolution, Screen, commands, resolve_common};
+use crate::screens::{ActionOutcome, Resolution, Screen, commands, remedy, resolve_common};
+use crate::widgets::frame;
 use crate::widgets::line_builder::draw_lines;
-use crate::widgets::pane::{Pane, Title, labelled};
-use crate::widgets::{chart, frame};
+use crate::widgets::pane::{Pane, Title};
+use crate::widgets::styled_text::themed;
 
 #[derive(Clone, Debug)]
 pub struct ActivityState {
@@ -38,25 +36,11 @@ impl ActivityState {
     }
 
     fn page<'a>(&self, model: &'a Model) -> Pane<'a> {
-        let cluster = &model.clusters[self.cluster];
-        let world = &cluster.world;
-        let chart = Chart::of(world, &self.group, model.now);
-        let title = Title::new(format!("Activity of {}", chart.stack)).with_note(chart::headline(model, &chart));
-        let mut page = Pane::new(model, title);
-        chart::add_whole(&mut page, model, &chart);
-
-        let charted = chart.services.iter().filter_map(|row| world.service_named(&row.name));
-        let reports: Vec<_> = charted.map(|service| ServiceReport::of(world, &cluster.facts, service)).collect();
-        for incident in incidents(world, &reports) {
-            let head = incident.head;
-            let cause = std::iter::once(head).chain(incident.affected).find_map(ServiceReport::describe_cause);
-            let mut facts = labelled("cause", StyleRole::Text, cause);
-            let next = incident.next.map(|next| model.invocation(self.cluster).sentence(&next.to_string()));
-            facts.extend(labelled("next", StyleRole::Hint, next));
-            page.line(&[]);
-            page.paragraph(StyleRole::Title, clean(&head.service.name));
-            page.facts(&facts);
-        }
+        let chart = Chart::of(&model.clusters[self.cluster].world, &self.group, model.now);
+        let note = themed(&chart::headline(&chart, model.offset));
+        let mut page = Pane::new(model, Title::new(format!("Activity of {}", chart.stack)).with_note(note));
+        page.doc(&chart::build(&chart, model.offset, page.for_chart(usize::MAX), usize::MAX));
+        page.page(&remedy::group_page(model, self.cluster, &self.group), &|step| remedy::describe(model, self, step));
         page
     }
 }
@@ -93,8 +77,8 @@ impl Screen for ActivityState {
         draw_lines(frame, panes.table.inner(Margin::new(1, 0)), 0, &page.lines[top..]);
     }
 
-    fn keys(&self, _: &Model, _: &Selection<'_>) -> Vec<Action> {
-        vec![Action::Logs, Action::Rollback, Action::History]
+    fn keys(&self, model: &Model, selection: &Selection<'_>) -> Vec<Action> {
+        [remedy::actions(model, self, selection), vec![Action::Logs, Action::Rollback, Action::History]].concat()
     }
 
     fn charted(&self, _: &Model) -> Option<(ClusterId, GroupKey)> {

@@ -35,7 +35,7 @@ use crate::widgets::step_table::{StepPlace, StepTable};
 use crate::widgets::styled_text::styled;
 use crate::widgets::table::Table;
 use crate::widgets::{frame, hint};
-use crate::wrap::wrapped;
+use pinnace_pages::wrap::wrapped;
 
 pub(super) fn view(frame: &mut Frame<'_>, model: &Model, screen: &ChangeScreenState) {
     let Some(seen) = shown(model, screen) else {

@@ -23,6 +23,7 @@ use pinnace_core::text::sanitize::clean;
 use pinnace_core::text::sentence::{instruction, statement};
 use pinnace_core::time::age;
 use pinnace_core::timeline::RunVerdict;
+use pinnace_pages::{Column, Fit};
 use ratatui::Frame;
 use ratatui::layout::Margin;
 use ratatui::text::Line;
@@ -41,7 +42,7 @@ use crate::widgets::line_builder::{LineBuilder, draw, select};
 use crate::widgets::line_input::put_typed;
 use crate::widgets::pane::{Pane, Title};
 use crate::widgets::styled_text::{dotted, styled};
-use crate::widgets::table::{Column, Fit, Row, Table};
+use crate::widgets::table::{Row, Table};
 
 const STATUS: usize = "* likely ran, rollback target".len();
 

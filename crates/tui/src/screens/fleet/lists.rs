@@ -4,6 +4,8 @@
 use pinnace_core::report::summary::Condition;
 use pinnace_core::swarm::{Node, NodeState};
 use pinnace_core::text::sanitize::clean;
+use pinnace_pages::signs;
+use pinnace_pages::wrap::width;
 use ratatui::Frame;
 use ratatui::layout::{Margin, Rect};
 use ratatui::text::Line;
@@ -16,11 +18,10 @@ use crate::layout::{Area as _, Panes, scrolled, to_cells};
 use crate::model::Model;
 use crate::model::clusters::ClusterId;
 use crate::widgets::counts::ClusterSign;
+use crate::widgets::frame;
 use crate::widgets::line_builder::{LineBuilder, draw, select};
 use crate::widgets::pane::Title;
 use crate::widgets::styled_text::{dotted, styled, text_width};
-use crate::widgets::{frame, symbols};
-use crate::wrap::width;
 
 /// One line of the sidebar.
 #[derive(Clone, Copy)]
@@ -139,7 +140,8 @@ fn line(model: &Model, fleet: &FleetState, item: Item<'_>, room: usize) -> Line<
             (None, vec![digit(model, model.clusters.place(id)), name], vec![sign.text(), sign.brief(), bare])
         }
         Item::Node(node) => {
-            let (sign, word, role) = symbols::node(model.world(), node);
+            let (sign, word, tone) = signs::node(model.world(), node);
+            let role = StyleRole::from(tone);
             let label = model.cluster().widest.node_label(&node.hostname);
             let (word_role, word) =
                 if word.is_empty() && node.leader { (StyleRole::Dim, "leader") } else { (role, word) };

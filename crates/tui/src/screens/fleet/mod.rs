@@ -398,10 +398,7 @@ impl Screen for FleetState {
                 service_keys::of(model, self, selection),
                 &[A::Open, A::Outdated, A::Filter, A::Redeploy, A::SetReplicas],
             ),
-            _ => (
-                service_keys::urgent(model, self, selection),
-                &[A::Rollback, A::PickImage, A::Pins, A::Logs, A::Why, A::Outdated, A::Filter, A::Open, A::NextPane],
-            ),
+            _ => (service_keys::of(model, self, selection), &[A::Outdated, A::Filter, A::Open, A::NextPane]),
         };
         keys.extend(is_narrowed.then_some(A::ClearFilter));
         keys.extend(others);

@@ -1,16 +1,15 @@
 //! Handles the cursor and the keys in the fleet screen's node list.
 
 use pinnace_core::diagnosis::spread::UnevenSpread;
+use pinnace_pages::{Doc, Tone};
 
 use crate::action::{Action, KeyContext};
-use crate::config::StyleRole;
 use crate::model::Model;
 use crate::model::nodes::WatchedNode;
 use crate::motion::{moved, next_marked};
 use crate::screens::ActionOutcome;
 use crate::screens::fleet::order::is_well;
 use crate::screens::fleet::{FleetState, FocusedPane, nodes, set_filter};
-use crate::widgets::pane::LabelledText;
 
 /// Returns one flag per node, in display order, which is true if the node has a problem or accepts no tasks.
 pub(super) fn problem_flags(model: &Model, fleet: &FleetState) -> Vec<bool> {
@@ -64,14 +63,16 @@ pub(crate) fn follow_spread(model: &Model, fleet: &mut FleetState) {
     }
 }
 
-/// Returns a note that tasks are unevenly spread. While the node list has the focus, the note also names the key that
+/// Returns a note if tasks are unevenly spread. While the node list has the focus, the note also names the key that
 /// rebalances them.
-pub(super) fn spread_note(model: &Model, fleet: &FleetState) -> Option<LabelledText> {
-    let uneven = fleet.uneven.as_ref()?;
+pub(super) fn spread_note(model: &Model, fleet: &FleetState) -> Doc {
     let key =
         model.config.keymap.keys_for(KeyContext::Fleet, Action::Redeploy).filter(|_| fleet.pane == FocusedPane::Nodes);
-    let offer = key.map_or_default(|key| format!("; press {key} to restart {}", uneven.counted()));
-    Some(LabelledText::new("spread", StyleRole::Waiting, uneven.describe() + &offer))
+    let offer =
+        |uneven: &UnevenSpread| key.map_or_default(|key| format!("; press {key} to restart {}", uneven.counted()));
+    let mut doc = Doc::default();
+    doc.fact("spread", fleet.uneven.iter().map(|uneven| Tone::Warning.of(uneven.describe() + &offer(uneven))));
+    doc
 }
 
 /// Updates the details of the node under the cursor, or drops them if they are not visible. `knowledge` is true if new

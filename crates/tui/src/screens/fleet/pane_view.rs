@@ -2,6 +2,7 @@
 
 use std::cmp::Reverse;
 
+use pinnace_core::diagnosis::NextStep;
 use pinnace_core::history::history_entries;
 use pinnace_core::pins::{self, MANIFEST, PinScope};
 use pinnace_core::plan::Scope;
@@ -13,6 +14,8 @@ use pinnace_core::text::name_list::counted;
 use pinnace_core::text::sanitize::clean;
 use pinnace_core::text::sentence::instruction;
 use pinnace_core::world::ConnectionState;
+use pinnace_pages::chart;
+use pinnace_pages::wrap::left;
 
 use super::node_pane::spread_note;
 use super::rows::{FleetRow, ServiceRow};
@@ -21,13 +24,12 @@ use crate::config::StyleRole;
 use crate::model::banner::problem;
 use crate::model::clusters::ClusterId;
 use crate::model::{Model, ago_in_words};
-use crate::screens::service_pane;
+use crate::screens::{remedy, service_pane};
 use crate::widgets::counts::counts;
+use crate::widgets::node_page;
 use crate::widgets::pane::{LabelledText, Pane, TIME, Title};
-use crate::widgets::styled_text::{dotted, styled};
+use crate::widgets::styled_text::{dotted, styled, themed};
 use crate::widgets::timeline_table::add_entries;
-use crate::widgets::{chart, node_summary};
-use crate::wrap::left;
 
 pub(super) fn pane<'a>(model: &'a Model, fleet: &FleetState, lines: usize) -> Pane<'a> {
     match (fleet.pane, fleet.row()) {
@@ -36,7 +38,7 @@ pub(super) fn pane<'a>(model: &'a Model, fleet: &FleetState, lines: usize) -> Pa
         (FocusedPane::Clusters, _) => cluster(model, fleet.cluster),
         (_, Some(FleetRow::Service(row))) => service(model, fleet, row, lines),
         (_, row) => match row.and_then(FleetRow::group) {
-            Some(key) => group(model, key, lines),
+            Some(key) => group(model, fleet, key, lines),
             None => cluster(model, model.active),
         },
     }
@@ -66,7 +68,7 @@ fn service<'a>(model: &'a Model, fleet: &FleetState, row: &ServiceRow, lines: us
     pane
 }
 
-fn group<'a>(model: &'a Model, group: &GroupKey, lines: usize) -> Pane<'a> {
+fn group<'a>(model: &'a Model, fleet: &FleetState, group: &GroupKey, lines: usize) -> Pane<'a> {
     let world = model.world();
     let note = format!("{} of {}", group.kind.as_str(), counted(world.member_ids(group).len(), "service"));
     let mut pane = Pane::new(model, Title::new(clean(&group.name)).with_note(styled(StyleRole::Dim, note)));
@@ -79,11 +81,16 @@ fn group<'a>(model: &'a Model, group: &GroupKey, lines: usize) -> Pane<'a> {
         let pins: Vec<String> = doc.pins.iter().map(pin).collect();
         pane.line(&[(StyleRole::Dim, left("pins", TIME)), (StyleRole::Text, pins.join(", "))]);
     }
+    let share = lines.saturating_sub(pane.lines.len()).div_ceil(2);
+    let keys = |step: &NextStep| remedy::describe(model, fleet, step);
+    pane.fitted(remedy::group_page(model, model.active, group), &keys, share, share);
     if group.kind == GroupKind::Stack && !world.member_ids(group).is_empty() {
         let chart = Chart::of(world, group, model.now);
-        pane.title.note = chart::headline(model, &chart);
+        pane.title.note = themed(&chart::headline(&chart, model.offset));
         let left = lines.saturating_sub(pane.lines.len());
-        chart::add_brief(&mut pane, model, &chart, left, 0);
+        if left > 1 {
+            pane.doc(&chart::brief(&chart, model.offset, pane.for_chart(left), 0));
+        }
         // The chart's events already include the recent changes.
         if !chart.events.is_empty() || pane.lines.len() >= lines {
             return pane;
@@ -117,7 +124,7 @@ fn add_changes(pane: &mut Pane<'_>, model: &Model, group: &GroupKey, scope: &Sco
 fn node<'a>(model: &'a Model, fleet: &FleetState) -> Pane<'a> {
     let Some(watched) = &fleet.node_details else { return Pane::new(model, Title::default()) };
     let mut pane = Pane::new(model, Title::new(clean(&watched.name)));
-    pane.facts(&spread_note(model, fleet).into_iter().chain(node_summary::lines(model, watched)).collect::<Vec<_>>());
+    pane.page(&node_page::doc(model, watched, spread_note(model, fleet)), &|step| remedy::describe(model, fleet, step));
     pane
 }
 

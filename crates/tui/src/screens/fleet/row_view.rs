@@ -11,6 +11,9 @@ use pinnace_core::swarm::{GroupKind, HealthState};
 use pinnace_core::text::name_list::{counted, plural};
 use pinnace_core::text::sanitize::clean;
 use pinnace_core::world::World;
+use pinnace_pages::badges::Badge;
+use pinnace_pages::wrap::{cut_error, end, width};
+use pinnace_pages::{Column, Fit};
 
 use super::cluster_lists::{self, PlacedRow, is_undecided, rows_on, totals_from};
 use super::order::FleetOrder;
@@ -18,15 +21,11 @@ use super::rows::{FleetRow, GroupRow, RowNote, ServiceRow};
 use super::{FleetState, cluster_heading, marks};
 use crate::config::StyleRole;
 use crate::layout::Panes;
-use crate::model::badges::Badge;
 use crate::model::widest::{WidestTexts, image_label};
 use crate::model::{Model, ago_in_words};
-use crate::screens::service_pane;
-use crate::widgets::styled_text::{StyledText, dotted, styled, text_width};
+use crate::widgets::styled_text::{StyledText, dotted, styled, text_width, themed};
 use crate::widgets::symbols::{self, ShownStatus};
-use crate::widgets::table::{Column, Fit, Row, Table};
-use crate::widgets::usage;
-use crate::wrap::{cut_error, end, width};
+use crate::widgets::table::{Row, Table};
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum ServiceColumn {
@@ -321,8 +320,8 @@ impl RowView<'_> {
             return Default::default();
         };
         [
-            styled(usage::role(&used.cpu(service.cpu_limit)), used.cpu(None).text),
-            styled(usage::role(&used.memory(service.memory_limit)), used.memory(None).text),
+            styled(pinnace_pages::usage::tone(&used.cpu(service.cpu_limit)), used.cpu(None).text),
+            styled(pinnace_pages::usage::tone(&used.memory(service.memory_limit)), used.memory(None).text),
         ]
     }
 
@@ -343,7 +342,9 @@ impl RowView<'_> {
             Some(RowNote::Gone(summary)) => {
                 return dotted([(StyleRole::Failing, GONE.to_owned()), (StyleRole::Dim, summary.clone())]);
             }
-            Some(RowNote::Role(member)) if !row.is_explained() => return service_pane::membership(member, self.model),
+            Some(RowNote::Role(member)) if !row.is_explained() => {
+                return themed(&pinnace_pages::service::membership(&self.model.input(self.model.active), member));
+            }
             Some(RowNote::Role(_) | RowNote::Running(_)) | None => {}
         }
 

@@ -24,9 +24,9 @@ use pinnace_core::world::{Membership, World};
 
 use self::group::{Density, GroupMember, ListedGroup, RowCache, Urgency, gather};
 use crate::filter::FleetFilter;
-use crate::model::badges::Badge;
 use crate::model::clusters::ClusterId;
 use crate::screens::fleet::order::{FleetOrder, ServiceLoss, SortValue};
+use pinnace_pages::badges::Badge;
 
 /// Identifies a row within its cluster's list. The id stays the same while rows are added, removed and moved.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]

@@ -8,6 +8,7 @@ use pinnace_core::swarm::{Node, NodeState};
 use pinnace_core::text::command::Command;
 use pinnace_core::text::sanitize::clean;
 use pinnace_core::world::ConnectionState;
+use pinnace_pages::{Column, Fit, signs};
 use ratatui::Frame;
 
 use super::cluster_lists::{self, count_undecided, rows_on, totals_from};
@@ -21,24 +22,19 @@ use crate::model::clusters::{ClusterState, unchecked};
 use crate::model::nodes::tasks_on;
 use crate::model::{Model, ago};
 use crate::motion::ListState;
+use crate::screens::remedy;
 use crate::widgets::counts::{ClusterSign, counts};
-use crate::widgets::pane::{LabelledText, Title};
+use crate::widgets::pane::Title;
 use crate::widgets::styled_text::{dotted, styled};
-use crate::widgets::table::{Column, Fit, Row, Table};
+use crate::widgets::table::{Row, Table};
 use crate::widgets::{frame, node_page, symbols};
 
 pub(super) fn view(frame: &mut Frame<'_>, model: &Model, fleet: &FleetState) {
     let has_lists = model.has_lists();
     if let Some(watched) = fleet.node_details.as_ref().filter(|_| has_lists && fleet.pane == FocusedPane::Nodes) {
-        let marked =
-            marks::count_of_nodes(model, fleet).map(|count| LabelledText::new("nodes", StyleRole::Accent, count));
-        return node_page::view(
-            frame,
-            model,
-            watched,
-            None,
-            marked.into_iter().chain(spread_note(model, fleet)).collect(),
-        );
+        let mut lead = spread_note(model, fleet);
+        lead.fact("nodes", marks::count_of_nodes(model, fleet));
+        return node_page::view(frame, model, watched, None, lead, &|step| remedy::describe(model, fleet, step));
     }
     let panes = panes(model, fleet);
     let (title, mut table) = match fleet.pane {
@@ -141,7 +137,8 @@ fn nodes_table(model: &Model, fleet: &FleetState, panes: &Panes) -> Table {
 }
 
 fn node_row(model: &Model, node: &Node) -> Row {
-    let (sign, word, role) = symbols::node(model.world(), node);
+    let (sign, word, tone) = signs::node(model.world(), node);
+    let role = StyleRole::from(tone);
     let word = if word.is_empty() { node.availability.as_str() } else { word };
     // Nobody knows what still runs on a node that does not respond.
     let tasks = match node.state {

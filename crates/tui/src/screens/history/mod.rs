@@ -13,7 +13,7 @@ use pinnace_core::swarm::GroupKey;
 use pinnace_core::swarm::id::ChangeId;
 use pinnace_core::text::sanitize::clean;
 use pinnace_core::wire::without_spec_hashes;
-use pinnace_core::world::World;
+use pinnace_pages::Text;
 use ratatui::Frame;
 
 use crate::action::{Action, KeyContext};
@@ -45,19 +45,18 @@ pub struct HistoryRow<'a> {
     pub summary: String,
     /// True if the row is a related event of an unfolded entry above.
     pub is_part: bool,
+    /// The lines below an unfolded change.
+    pub details: Vec<Text>,
 }
 
 impl<'a> HistoryRow<'a> {
     /// Creates a folded row without related events.
     pub(crate) fn plain(entry: HistoryEntry<'a>) -> Self {
-        Self { entry, open: false, summary: String::new(), is_part: false }
+        Self { entry, open: false, summary: String::new(), is_part: false, details: Vec::new() }
     }
 
-    /// Returns the row's height in lines, including the steps of an unfolded change.
     pub fn lines(&self) -> usize {
-        let Some(change) = self.entry.change().filter(|_| self.open) else { return 1 };
-        let steps = change.record.as_ref().map_or(1, |record| record.plan.steps.len().max(1));
-        1 + steps + change.ticket.labels.orders().len()
+        1 + self.details.len()
     }
 
     pub(crate) fn id(&self) -> HistoryRowId {
@@ -121,8 +120,8 @@ pub struct HistoryState {
 
 impl HistoryState {
     /// Lists the changes and events in the screen's scope that match the filter.
-    pub(crate) fn items<'a>(&self, world: &'a World) -> Vec<HistoryRow<'a>> {
-        let entries = entries(world, &self.span).into_iter();
+    pub(crate) fn items<'a>(&self, model: &'a Model) -> Vec<HistoryRow<'a>> {
+        let entries = entries(&model.clusters[self.cluster].world, &self.span).into_iter();
         let passing = entries.filter(|entry| self.filter.passes_by_words(|word| mentions(entry, word)));
         let passing: Vec<_> = passing.collect();
         let alone = |entry: &HistoryEntry<'a>| Episode { entry: *entry, parts: Vec::new() };
@@ -132,7 +131,12 @@ impl HistoryState {
         for episode in all {
             let row = HistoryRow { summary: episode.summary(), ..HistoryRow::plain(episode.entry) };
             let open = self.open.iter().any(|id| row.is(id));
-            rows.push(HistoryRow { open, ..row });
+            let details = row
+                .entry
+                .change()
+                .filter(|_| open)
+                .map_or_default(|change| view::unfolded(&model.input(self.cluster), change));
+            rows.push(HistoryRow { open, details, ..row });
             let parts = episode.parts.into_iter().filter(|_| open);
             rows.extend(parts.map(|entry| HistoryRow { is_part: true, ..HistoryRow::plain(entry) }));
         }
@@ -509,7 +513,7 @@ fn changed_services(entry: &ChangeEntry, plan: &Plan) -> Vec<String> {
 /// Lists the history entries that match the filter, newest first. Changes are ordered by the leader's clock, or by
 /// their numbers within a single group.
 pub fn items<'a>(model: &'a Model, screen: &'a HistoryState) -> Vec<HistoryRow<'a>> {
-    screen.items(&model.clusters[screen.cluster].world)
+    screen.items(model)
 }
 
 /// Returns the change or event under the cursor.

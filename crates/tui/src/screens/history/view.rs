@@ -2,10 +2,9 @@
 
 use pinnace_core::history::HistoryEntry;
 use pinnace_core::journal::ChangeEntry;
-use pinnace_core::plan::{Step, Values};
-use pinnace_core::reference::{apart, short};
 use pinnace_core::text::name_list::plural;
 use pinnace_core::text::sanitize::clean;
+use pinnace_pages::{Input, Text, Tone, history};
 use ratatui::Frame;
 
 use crate::config::StyleRole;
@@ -13,7 +12,7 @@ use crate::model::timeline::HistoryScope;
 use crate::model::{Model, ago_in_words};
 use crate::screens::history::{HistoryRow, HistoryState, items, panes};
 use crate::widgets::pane::{Pane, Title, labelled};
-use crate::widgets::styled_text::{StyledText, dotted, styled};
+use crate::widgets::styled_text::{dotted, styled, themed};
 use crate::widgets::table::{Row, Table};
 use crate::widgets::{frame, symbols, timeline_table};
 
@@ -37,8 +36,7 @@ pub(super) fn view(frame: &mut Frame<'_>, model: &Model, screen: &HistoryState) 
     let total = list.iter().map(HistoryRow::lines).sum();
     let panes = panes(model);
     let scroll = screen.scroll(&list, panes.page());
-    let widest = &model.clusters[screen.cluster].widest;
-    let columns = timeline_table::columns(model, list.last().map(|item| &item.entry), widest.group).to_vec();
+    let columns = timeline_table::columns(model, screen.cluster, list.last().map(|item| &item.entry)).to_vec();
     let mut table = Table { columns, top: scroll.top, total, ..Table::default() };
     let mut line = 0;
     // A history can have thousands of entries, so only the visible ones are laid out.
@@ -46,7 +44,7 @@ pub(super) fn view(frame: &mut Frame<'_>, model: &Model, screen: &HistoryState) 
         if line + item.lines() > scroll.top && line < scroll.top + panes.page() {
             table.cut_lines += scroll.top.saturating_sub(line);
             table.selected = table.selected.or((at == scroll.at).then_some(table.rows.len()));
-            table.rows.push(row(model, item));
+            table.rows.push(row(&model.input(screen.cluster), item));
         }
         line += item.lines();
     }
@@ -78,31 +76,28 @@ fn title(screen: &HistoryState, list: &[HistoryRow<'_>]) -> Title {
     title.with_note(styled(StyleRole::Dim, if list.is_empty() { String::new() } else { count(list, &screen.span) }))
 }
 
-fn row(model: &Model, item: &HistoryRow<'_>) -> Row {
-    let sign = match (item.is_part, item.summary.is_empty()) {
-        (true, _) => "↳",
-        (false, false) => symbols::fold(item.open),
-        (false, true) => "",
-    };
-    let mut row = timeline_table::row(model, &item.entry, true, sign, &item.summary);
-    if let Some(change) = item.entry.change().filter(|_| item.open) {
-        row.below =
-            unfolded(model, change).into_iter().map(|text| [styled(StyleRole::Text, "    "), text].concat()).collect();
+fn row(input: &Input<'_>, item: &HistoryRow<'_>) -> Row {
+    let mut row = Row::of_page(&history::row(input, &item.entry, &item.summary));
+    let sign = if item.is_part { Some("↳") } else { (!item.summary.is_empty()).then(|| symbols::fold(item.open)) };
+    if let Some((sign, what)) = sign.zip(row.cells.last_mut()) {
+        what.insert(0, (StyleRole::Accent, format!("{sign} ")));
     }
+    row.below = item.details.iter().map(|line| themed(&(Text::blank(4) + line.clone()))).collect();
     row
 }
 
-/// Lists the lines below an unfolded change: its steps, and the commands that operators gave it.
-fn unfolded(model: &Model, change: &ChangeEntry) -> Vec<StyledText> {
-    let mut lines = match &change.record {
-        Some(record) if record.plan.steps.is_empty() => vec![styled(StyleRole::Dim, "no services in this change")],
-        Some(record) => record.plan.steps.iter().enumerate().map(|(at, step)| step_line(change, at, step)).collect(),
-        None => vec![styled(StyleRole::Dim, unread(change, model))],
+/// Lists the lines below an unfolded change, or explains why its steps are unknown.
+pub(super) fn unfolded(input: &Input<'_>, entry: &ChangeEntry) -> Vec<Text> {
+    let mut lines = history::details(input, &history::change(entry), None, true);
+    let unread = input.world.histories().find_map(|history| history.unreadable(entry));
+    let missing = match (&entry.record, unread) {
+        (Some(record), _) => record.plan.steps.is_empty().then(|| "no services in this change".to_owned()),
+        (None, Some(record)) => {
+            Some(format!("cannot read the change's record: config {} ({})", record.config, record.why))
+        }
+        (None, None) => Some("the change's record is still loading, or was deleted".to_owned()),
     };
-    for order in change.ticket.labels.orders() {
-        let text = format!("{} {} by {}", &order.at.clock(model.offset)[..5], order.order, order.by);
-        lines.push(styled(StyleRole::Dim, clean(&text)));
-    }
+    lines.extend(missing.map(|text| Tone::Quiet.of(text)));
     lines
 }
 
@@ -119,35 +114,4 @@ fn pane<'a>(model: &'a Model, entry: &HistoryEntry<'_>) -> Pane<'a> {
         &[labelled("reason", StyleRole::Text, reason), labelled("cause", StyleRole::Text, labels.cause())].concat(),
     );
     pane
-}
-
-/// Explains why a change's record, and so its list of steps, is unavailable.
-fn unread(entry: &ChangeEntry, model: &Model) -> String {
-    let mut histories = model.clusters.iter().flat_map(|(_, cluster)| cluster.world.histories());
-    match histories.find_map(|history| history.unreadable(entry)) {
-        Some(record) => {
-            format!("cannot read the change's record: config {} ({})", clean(&record.config), clean(&record.why))
-        }
-        None => "the change's record is still loading, or was deleted".to_owned(),
-    }
-}
-
-fn step_line(entry: &ChangeEntry, at: usize, step: &Step) -> StyledText {
-    let state = entry.step_state(at);
-    let (sign, role) = symbols::unit(state);
-    let what = match step.image() {
-        None => {
-            let Values { from, to } = step.values(short);
-            format!("{from} → {to}")
-        }
-        Some(image) if image.rewrite.is_some() => step.change_lines().join(" · "),
-        Some(_) if let Some(parts) = step.parts_alone() => format!("the earlier {parts}"),
-        Some(image) if image.keeps_image() => format!("restart {}", short(&image.to.image)),
-        Some(image) => {
-            let (from, to) = apart(&image.from.image, &image.to.image);
-            format!("{from} → {to}")
-        }
-    };
-    let word = state.word(entry.ticket.labels.is_refused(at));
-    vec![(role, format!("{sign} {word:<13}")), (StyleRole::Text, clean(&format!("{}  {what}", step.short_name())))]
 }

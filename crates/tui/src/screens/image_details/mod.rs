@@ -12,8 +12,10 @@ use pinnace_core::image::registry::{
 };
 use pinnace_core::pins::PinOptions;
 use pinnace_core::reference::{Digest, ImageRef};
-use pinnace_core::report::inspect::{InspectionInput, LabelledLine, LineTone, Section};
+use pinnace_core::report::inspect::{InspectionInput, LabelledLine, Section};
 use pinnace_core::text::problem::Problem;
+use pinnace_pages::Tone;
+use pinnace_pages::wrap::{width, wrapped};
 use ratatui::Frame;
 
 use crate::action::{Action, KeyContext};
@@ -27,7 +29,6 @@ use crate::motion;
 use crate::msg::{Effect, Msg};
 use crate::screens::{ActionOutcome, Closed, Resolution, Screen, ScreenNews, local_if, resolve_common};
 use crate::widgets::hint;
-use crate::wrap::{width, wrapped};
 
 #[derive(Clone, Debug)]
 pub struct ImageState {
@@ -72,7 +73,7 @@ pub enum ImageDetailRow<'a> {
         /// The width of this section's label column, in cells.
         keys: usize,
         text: String,
-        tone: LineTone,
+        tone: Tone,
     },
 }
 
@@ -98,7 +99,7 @@ impl ImageState {
         let mut sections = self.view(&model.clusters[self.cluster]).sections(model.now, model.offset);
         if let Some(ContractLookup::Missing { name, why, hint }) = &self.contract {
             let line = |tone, key: &str, text: &str| LabelledLine { key: key.to_owned(), text: text.into(), tone };
-            let lines = vec![line(LineTone::Bad, "error", why), line(LineTone::Quiet, "next", hint)];
+            let lines = vec![line(Tone::Bad, "error", why), line(Tone::Quiet, "next", hint)];
             sections.insert(1.min(sections.len()), Section { title: format!("contract {name}"), lines });
         }
         for line in sections.iter_mut().flat_map(|section| &mut section.lines) {

@@ -8,12 +8,11 @@ use crate::config::StyleRole;
 use crate::layout::Panes;
 use crate::model::Model;
 use crate::screens::image_details::{ImageDetailRow, ImageState};
-use crate::widgets::chart::role;
 use crate::widgets::frame;
 use crate::widgets::line_builder::{LineBuilder, draw};
 use crate::widgets::pane::Title;
 use crate::widgets::styled_text::styled;
-use crate::wrap::{left_middle, middle};
+use pinnace_pages::wrap::{left_middle, middle};
 
 pub(super) fn view(frame: &mut Frame<'_>, model: &Model, screen: &ImageState) {
     let panes = Panes::without_pane(model.body());
@@ -38,7 +37,7 @@ pub(super) fn view(frame: &mut Frame<'_>, model: &Model, screen: &ImageState) {
                 if *keys > 0 {
                     pen.put(StyleRole::Dim, &left_middle(key, *keys)).gap(2);
                 }
-                pen.put(role(*tone), text);
+                pen.put((*tone).into(), text);
             }
             (None, Some(found)) => {
                 let line = file(found);

@@ -37,7 +37,7 @@ use crate::prompts::FooterInputPurpose;
 use crate::screens::{
     ActionOutcome, Click, Closed, LogSubject, Resolution, Screen, ScreenNews, commands, resolve_common,
 };
-use crate::wrap::width;
+use pinnace_pages::wrap::width;
 
 /// The number of cells that one key press scrolls sideways.
 const SIDEWAYS: usize = 20;

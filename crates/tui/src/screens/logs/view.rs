@@ -22,7 +22,7 @@ use crate::widgets::frame;
 use crate::widgets::line_builder::{LineBuilder, draw, draw_lines, plain_line, select};
 use crate::widgets::pane::Title;
 use crate::widgets::styled_text::{dotted, styled};
-use crate::wrap::{front, middle};
+use pinnace_pages::wrap::{front, middle};
 
 /// The maximum number of bytes assumed for one terminal cell, which holds a character and its accents.
 const CELL_BYTES: usize = 20;

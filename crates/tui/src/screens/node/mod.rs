@@ -8,6 +8,7 @@ use pinnace_core::plan::Scope;
 use pinnace_core::report::node_report::node_report_queries;
 use pinnace_core::swarm::GroupKey;
 use pinnace_core::text::sanitize::clean;
+use pinnace_pages::Doc;
 use ratatui::Frame;
 
 use crate::action::{Action, KeyContext};
@@ -22,11 +23,11 @@ use crate::motion::{self, ListState, to_next};
 use crate::msg::Effect;
 use crate::prompts::TextDialog;
 use crate::screens::{
-    ActionOutcome, Click, Closed, Intent, Resolution, Screen, ScreenNews, commands, local_if, resolve_common,
+    ActionOutcome, Click, Closed, Intent, Resolution, Screen, ScreenNews, commands, local_if, remedy, resolve_common,
     service_keys,
 };
+use crate::widgets::node_page;
 use crate::widgets::task_table::task_dialog;
-use crate::widgets::{node_page, node_summary};
 
 /// The node that the screen shows, and the cursor in its task list.
 #[derive(Clone, Debug)]
@@ -87,8 +88,8 @@ impl Screen for NodeScreenState {
         let listed = nodes::watched_tasks(world, &self.watched);
         match action {
             Action::Details => {
-                let mut details =
-                    TextDialog::of_facts(clean(&self.watched.name), node_summary::lines(model, &self.watched));
+                let (name, doc) = (clean(&self.watched.name), node_page::doc(model, &self.watched, Doc::default()));
+                let mut details = TextDialog::of_page(name, &doc, &|step| remedy::describe(model, self, step));
                 if let Some(task) = listed.get(self.scroll.at) {
                     let of_task = task_dialog(model, self.watched.cluster, task, world.service_name(task));
                     details.lines.extend([String::new(), of_task.title].into_iter().chain(of_task.lines));
@@ -106,7 +107,9 @@ impl Screen for NodeScreenState {
     }
 
     fn draw(&self, frame: &mut Frame<'_>, model: &Model) {
-        node_page::view(frame, model, &self.watched, Some(self.scroll), Vec::new());
+        node_page::view(frame, model, &self.watched, Some(self.scroll), Doc::default(), &|step| {
+            remedy::describe(model, self, step)
+        });
     }
 
     fn keys(&self, model: &Model, _: &Selection<'_>) -> Vec<Action> {

@@ -24,7 +24,7 @@ use crate::screens::pins::text::EditedPins;
 use crate::screens::pins::{PinsMode, PinsState};
 use crate::widgets::line_builder::{LineBuilder, draw_lines, window};
 use crate::widgets::{hint, symbols};
-use crate::wrap::{width, wrapped};
+use pinnace_pages::wrap::{width, wrapped};
 
 /// The width of the margin with the severity sign and the line number, in cells.
 const GUTTER: usize = 7;

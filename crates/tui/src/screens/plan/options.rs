@@ -12,7 +12,7 @@ use crate::model::Model;
 use crate::model::changes::PauseMode;
 use crate::model::unavailable::Unavailable;
 use crate::widgets::pane::{Pane, Title};
-use crate::wrap::{left, width};
+use pinnace_pages::wrap::{left, width};
 
 /// The actions that turn an option on or off, in the order of the checklist.
 pub(super) const OPTIONS: &[Action] = &[

@@ -12,7 +12,7 @@ use crate::model::Model;
 use crate::widgets::pane::Title;
 use crate::widgets::step_table;
 use crate::widgets::styled_text::{StyledText, dotted, styled, text_width};
-use crate::wrap::width;
+use pinnace_pages::wrap::width;
 
 pub(super) fn of_screen(model: &Model, screen: &PlanState) -> Title {
     let plans: Vec<&Plan> = screen.each().map(|plan| &plan.shown.plan).collect();

@@ -4,6 +4,7 @@ use pinnace_core::journal::ReleaseLoss;
 use pinnace_core::text::command::Command;
 use pinnace_core::text::sanitize::clean;
 use pinnace_core::time::age;
+use pinnace_pages::{Column, Fit};
 use ratatui::Frame;
 
 use super::ReleasesState;
@@ -12,7 +13,7 @@ use crate::model::Model;
 use crate::widgets::frame;
 use crate::widgets::pane::{Pane, Title};
 use crate::widgets::styled_text::styled;
-use crate::widgets::table::{Column, Fit, Row, Table};
+use crate::widgets::table::{Row, Table};
 
 pub(super) fn view(frame: &mut Frame<'_>, model: &Model, screen: &ReleasesState) {
     let rows = screen.rows(model);

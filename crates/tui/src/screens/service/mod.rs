@@ -40,7 +40,7 @@ use crate::screens::{
     service_keys, service_pane,
 };
 use crate::widgets::task_table::task_dialog;
-use crate::wrap::width;
+use pinnace_pages::wrap::width;
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum ServiceTab {

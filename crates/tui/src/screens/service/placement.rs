@@ -13,10 +13,10 @@ use crate::model::Model;
 use crate::screens::service::{ServiceState, ServiceTab};
 use crate::screens::{Screen as _, commands};
 use crate::widgets::hint;
-use crate::wrap::wrapped;
 use pinnace_core::diagnosis::NextStep;
 use pinnace_core::plan::NodeLabels;
 use pinnace_core::world::selector;
+use pinnace_pages::wrap::wrapped;
 
 /// The minimum number of nodes that are listed, however many notes and remedies follow.
 const LEAST_NODES: usize = 4;

@@ -2,6 +2,7 @@
 
 use pinnace_core::text::sanitize::clean;
 use pinnace_core::world::World;
+use pinnace_pages::{Column, Fit};
 use ratatui::Frame;
 
 use super::{ServiceState, ServiceTab, panes, placement_view};
@@ -13,7 +14,7 @@ use crate::model::{Model, tasks};
 use crate::screens::service_pane;
 use crate::widgets::pane::{Pane, Title};
 use crate::widgets::styled_text::{StyledText, styled};
-use crate::widgets::table::{Column, Fit, Row, Table};
+use crate::widgets::table::{Row, Table};
 use crate::widgets::{frame, task_table, timeline_table};
 
 pub(super) fn view(frame: &mut Frame<'_>, model: &Model, screen: &ServiceState) {
@@ -88,7 +89,11 @@ fn changes_table(model: &Model, world: &World, screen: &ServiceState, panes: &Pa
         let (role, why) = timeline_table::why_empty(world, &span);
         return Table::empty(role, why);
     }
-    Table::paged(timeline_table::columns(model, entries.last(), 0), panes, screen.scroll, entries.len(), |at| {
-        timeline_table::row(model, &entries[at], false, "", "")
-    })
+    Table::paged(
+        timeline_table::columns(model, screen.cluster, entries.last()),
+        panes,
+        screen.scroll,
+        entries.len(),
+        |at| Row::of_page(&pinnace_pages::history::row(&model.input(screen.cluster), &entries[at], "")),
+    )
 }

@@ -1,7 +1,7 @@
 //! Draws the usage screen, with the services above the nodes.
 
-use pinnace_core::report::usage::UsageOrder;
-use pinnace_core::swarm::usage::Gauge;
+use pinnace_core::report::usage::{NodeRow, UsageOrder};
+use pinnace_pages::{Text, Tone, usage};
 use ratatui::Frame;
 
 use super::UsageState;
@@ -9,10 +9,10 @@ use crate::config::StyleRole;
 use crate::layout::Panes;
 use crate::model::{Model, ago_in_words};
 use crate::motion::ListState;
+use crate::widgets::frame;
 use crate::widgets::pane::{Pane, Title};
-use crate::widgets::styled_text::{StyledText, styled};
-use crate::widgets::table::{Column, Fit, Row, Table};
-use crate::widgets::{frame, usage};
+use crate::widgets::styled_text::styled;
+use crate::widgets::table::{Row, Table};
 
 // The column widths for an amount alone, and for an amount with its limit.
 const AMOUNT: usize = "no counter".len();
@@ -25,46 +25,25 @@ pub(super) fn view(frame: &mut Frame<'_>, model: &Model, screen: &UsageState) {
     let services = || model.clusters[screen.cluster].world.services.values();
     let cpu = if services().any(|service| service.cpu_limit.is_some()) { LIMITED_CPU } else { AMOUNT };
     let memory = if services().any(|service| service.memory_limit.is_some()) { LIMITED_BYTES } else { AMOUNT };
-    let of_services = [
-        Column::new("SERVICE", Fit::Name).sized(widest.name),
-        Column::new("CPUS", Fit::Whole).sized(cpu),
-        Column::new("MEMORY", Fit::Whole).sized(memory),
-        Column::new("MEASURED", Fit::Optional).at_least(1),
-    ];
-    let services = Table::paged(of_services, &panes, screen.scroll, list.services.len(), |at| {
+    let [of_name, of_cpu, of_memory, measured] = usage::service_columns();
+    let columns = [of_name.sized(widest.name), of_cpu.sized(cpu), of_memory.sized(memory), measured.at_least(1)];
+    let services = Table::paged(columns, &panes, screen.scroll, list.services.len(), |at| {
         let row = &list.services[at];
-        let name = styled(StyleRole::Text, &row.name);
-        let Some(usage) = row.usage else {
-            let why = row.tasks.iter().find_map(|task| task.not_measured.as_deref());
-            return Row::new([
-                name,
-                styled(StyleRole::Dim, why.map_or("-".to_owned(), |why| format!("not measured: {why}"))),
-            ]);
-        };
-        let [cpu, memory] = row.gauges(usage).map(cell);
-        Row::new([name, cpu, memory, styled(StyleRole::Dim, row.measured())])
+        match row.tasks.iter().find_map(|task| task.not_measured.as_deref()).filter(|_| row.usage.is_none()) {
+            Some(why) => Row::of_page(&[Text::from(&row.name), Tone::Quiet.of(format!("not measured: {why}"))]),
+            None => Row::of_page(&usage::service_row(row)),
+        }
     });
 
     let below = Panes { table: panes.pane, ..panes };
-    let nodes = Table::paged(
-        [
-            Column::new("NODE", Fit::Name).sized(widest.node),
-            Column::new("CPU", Fit::Whole).at_least(AMOUNT),
-            Column::new("MEMORY", Fit::Whole).sized(LIMITED_BYTES),
-            Column::new("DISK", Fit::Whole).sized(LIMITED_BYTES),
-            Column::new("", Fit::Rest),
-        ],
-        &below,
-        ListState::default(),
-        list.nodes.len(),
-        |at| {
-            let node = &list.nodes[at];
-            let name = styled(StyleRole::Text, widest.node_label(&node.hostname));
-            let Some(gauges) = node.gauges() else { return Row::new([name, styled(StyleRole::Dim, node.note())]) };
-            let [cpu, memory, disk] = gauges.map(cell);
-            Row::new([name, cpu, memory, disk, styled(StyleRole::Failing, node.note())])
-        },
-    );
+    let [name, cpu, memory, disk, note] = usage::node_columns();
+    let [memory, disk] = [memory, disk].map(|column| column.sized(LIMITED_BYTES));
+    let columns = [name.sized(widest.node), cpu.at_least(AMOUNT), memory, disk, note];
+    let nodes = Table::paged(columns, &below, ListState::default(), list.nodes.len(), |at| {
+        let node = &NodeRow { hostname: widest.node_label(&list.nodes[at].hostname), ..list.nodes[at].clone() };
+        let unmeasured = || vec![Text::from(&node.hostname), Tone::Quiet.of(node.note())];
+        Row::of_page(&if node.usage.is_some() { usage::node_row(node) } else { unmeasured() })
+    });
     let (shown, all) = (nodes.rows.len(), list.nodes.len());
     let count = if shown < all { format!("{shown} of {all}") } else { String::new() };
 
@@ -83,8 +62,4 @@ fn summary(model: &Model, screen: &UsageState) -> String {
         UsageOrder::Name => "name",
     };
     format!("by {order} · a service shows its busiest task · {}", ago_in_words(model, at))
-}
-
-fn cell(gauge: Gauge) -> StyledText {
-    styled(usage::role(&gauge), gauge.text)
 }

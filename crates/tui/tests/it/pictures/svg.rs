@@ -125,7 +125,7 @@ fn runs(buffer: &Buffer, y: u16, terminal: &TerminalColors) -> Vec<TextRun> {
         }
         let cell = &buffer[(x, y)];
         let (symbol, look) = (cell.symbol(), terminal.look(cell));
-        let cells = pinnace_tui::wrap::width(symbol).max(1);
+        let cells = pinnace_pages::wrap::width(symbol).max(1);
         covered = cells - 1;
         match runs.last_mut() {
             Some(last) if last.look == look && last.text.is_ascii() && symbol.is_ascii() => {

@@ -3,10 +3,10 @@
 
 use std::collections::BTreeSet;
 
-use pinnace_core::change::{ChangeState, NewsKind, Question};
+use pinnace_core::change::{ChangeState, Question};
 use pinnace_core::finding::{Code, Finding, Severity};
 use pinnace_core::plan::{NodeAction, Plan, Step, StepService, StepState};
-use pinnace_core::report::outcome::{EndedChange, Outcome, Verdict, effect_lines, running};
+use pinnace_core::report::outcome::{EndedChange, Outcome, Verdict, running};
 use pinnace_core::rollout::contradiction_note;
 use pinnace_core::swarm::id::{NodeId, ServiceId};
 use pinnace_core::swarm::{HealthState, Naming, Service, ServiceMode, Task, TaskState};
@@ -14,16 +14,16 @@ use pinnace_core::text::name_list::join_names;
 use pinnace_core::text::sanitize::clean;
 use pinnace_core::text::sentence::instruction;
 use pinnace_core::world::World;
+use pinnace_pages::{Doc, outcome, signs};
 use ratatui::text::Line;
 
 use crate::action::{Action, KeyContext};
 use crate::config::StyleRole;
 use crate::screens::change::view::ChangeView;
 use crate::widgets::hint;
-use crate::widgets::pane::Pane;
+use crate::widgets::pane::{Pane, Title};
 use crate::widgets::plan_summary::fits;
 use crate::widgets::styled_text::styled;
-use crate::widgets::symbols;
 
 impl<'a> ChangeView<'a> {
     /// Adds the suggested next steps, except for a rollback, which the summary already offers.
@@ -59,7 +59,10 @@ impl<'a> ChangeView<'a> {
             Some(Verdict::NeedsAttention) => ("!", StyleRole::Warning),
             Some(Verdict::TooEarly) => ("?", StyleRole::Waiting),
             _ if *state == ChangeState::Done => ("✓", StyleRole::Title),
-            _ => symbols::change(*state),
+            _ => {
+                let (sign, tone) = signs::change(*state);
+                (sign, tone.into())
+            }
         };
         let headline = outcome.as_ref().map_or(summary, |outcome| &outcome.headline);
         Some((role, format!("{sign} {}", instruction(&clean(headline)))))
@@ -77,14 +80,10 @@ impl<'a> ChangeView<'a> {
         if let Some((role, text)) = self.headline().filter(|headline| is_news && !is_in_summary(headline)) {
             self.say(role, &text, lines);
         }
-        for (kind, text) in effect_lines(&progress.effects, str::to_owned) {
-            let role = match kind {
-                NewsKind::Good => StyleRole::Text,
-                NewsKind::Doubtful => StyleRole::Warning,
-                NewsKind::Bad => StyleRole::Failing,
-            };
-            self.say(role, &text, lines);
-        }
+        let (mut pane, mut effects) = (Pane::new(self.model, Title::default()), Doc::default());
+        outcome::add_effects(&mut effects, &progress.effects, str::to_owned);
+        pane.doc(&effects);
+        lines.append(&mut pane.lines);
         if state != ChangeState::Done
             && let Some(plan) = self.seen.plan
             && let Some(running) =

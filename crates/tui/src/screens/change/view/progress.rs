@@ -5,6 +5,7 @@ use pinnace_core::finding::Severity;
 use pinnace_core::plan::{Impact, Plan, Step, StepAction, StepState, TaskImpact};
 use pinnace_core::text::sanitize::clean;
 use pinnace_core::time::age;
+use pinnace_pages::signs;
 
 use super::ChangeView;
 use crate::config::StyleRole;
@@ -74,7 +75,7 @@ impl ChangeView<'_> {
             (Some((ChangeState::Done, _)), _) if self.seen.progress.is_too_early() => {
                 styled(StyleRole::Waiting, "too early to tell")
             }
-            (Some((state, _)), _) => styled(symbols::change(*state).1, state.label()),
+            (Some((state, _)), _) => styled(signs::change(*state).1, state.label()),
             (None, Some(ChangeStage::Refused { .. })) => styled(StyleRole::Failing, "not started"),
             (None, _) if self.seen.is_left_open() => styled(StyleRole::Waiting, "unfinished"),
             (None, _) if self.seen.progress.asking.is_some() => styled(StyleRole::Waiting, "needs your answer"),

@@ -21,7 +21,7 @@ use crate::model::changes::FailedTaskLog;
 use crate::screens::change::view::ChangeView;
 use crate::widgets::hint;
 use crate::widgets::line_builder::plain_line;
-use crate::wrap::{middle, right};
+use pinnace_pages::wrap::{middle, right};
 
 /// The maximum number of log lines shown for a task that was still running when its step failed.
 const QUOTED_LINES: usize = 4;
@@ -97,7 +97,11 @@ impl ChangeView<'_> {
             && let Some(found) = ServiceReport::of(&cluster_state.world, &cluster_state.facts, service).diagnosis
         {
             if let Some(words) = &found.last_words {
-                self.say(StyleRole::Failing, &format!("{}: {words}", found.log_label()), lines);
+                self.say(
+                    StyleRole::Failing,
+                    &format!("{}: {words}", if found.quotes_error { "error" } else { "last output" }),
+                    lines,
+                );
             }
             if let Some(first) = found.suspects.first() {
                 self.say(StyleRole::Text, &first.headline(), lines);

@@ -12,10 +12,10 @@ use pinnace_core::text::sanitize::clean;
 use pinnace_core::world::{ConnectionState, World};
 
 use super::RowNote;
-use crate::model::badges::{Badge, badges};
 use crate::model::changes;
 use crate::screens::fleet::order::ServiceLoss;
 use crate::screens::fleet::rows::{FleetRowsInput, ServiceRow};
+use pinnace_pages::badges::{Badge, badges};
 
 pub(super) fn row(
     view: &FleetRowsInput<'_>,

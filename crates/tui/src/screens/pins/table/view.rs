@@ -20,6 +20,8 @@ use pinnace_core::swarm::{HealthState, Service};
 use pinnace_core::text::name_list::counted;
 use pinnace_core::text::sanitize::clean;
 use pinnace_core::world::World;
+use pinnace_pages::wrap::width;
+use pinnace_pages::{Column, Fit};
 use ratatui::Frame;
 
 use super::PinTable;
@@ -35,9 +37,8 @@ use crate::widgets::image_checks::{CHECK, CheckedImage, ImageCheckItem};
 use crate::widgets::pane::{LabelledText, Pane, Title};
 use crate::widgets::styled_text::{StyledText, styled};
 use crate::widgets::symbols::{self, ShownStatus};
-use crate::widgets::table::{Column, Fit, Row, Table};
+use crate::widgets::table::{Row, Table};
 use crate::widgets::{finding, frame, hint};
-use crate::wrap::width;
 
 const IN_SPEC: &str = " (spec)";
 
@@ -284,7 +285,7 @@ fn pane<'a>(model: &'a Model, table: &PinTable) -> Pane<'a> {
 /// Builds the details dialog for the selected row, with the pane's facts and each finding's hint.
 pub(crate) fn details(model: &Model, table: &PinTable) -> Option<TextDialog> {
     let row = table.row()?;
-    let mut dialog = TextDialog::of_facts(row.name.clone(), about(model, table, row));
+    let mut dialog = TextDialog::of_facts(row.name.clone(), &about(model, table, row));
     let world = &model.clusters[table.cluster].world;
     let passed =
         checks(model, table, row).into_iter().filter(|check| check.role == StyleRole::Ok).map(|check| check.plain());

@@ -1,5 +1,5 @@
-//! Prints a plan: first the differences, then the risks, then the remaining notes. `Plan::document` in
-//! `pinnace_core::plan` (`document.rs`) decides the content.
+//! The page of a plan: first the differences, then the risks, then the remaining notes. `Plan::document` selects the
+//! content for each level of detail.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -11,25 +11,24 @@ use pinnace_core::plan::{
 };
 use pinnace_core::swarm::Naming;
 use pinnace_core::text::grouped_as_met;
+use pinnace_core::text::invocation::Invocation;
 use pinnace_core::text::name_list::join_names;
 use pinnace_core::text::sanitize::quoted;
 
-use crate::cli::connect::session::Session;
-use crate::out::{self, Document, Stream, Text, TextTable, Tone};
+use crate::{Doc, Table, Text, Tone, signs};
 
 /// The indentation of the rows under a section's heading.
 const BELOW: usize = 6;
 /// The maximum number of service names in a section's heading on a terminal.
 const NAMED: usize = 12;
 
-/// Prints a plan. The estimated duration includes `settle` for each step whose tasks must stay up.
-pub fn print(session: &Session, stream: Stream, plan: &Plan, settle: Duration) {
-    let view = PlanView { session, plan, detail: session.detail(), naming: session.out.naming() };
-    session.out.print_to(stream, &view.lay_out(settle));
+/// Builds the page. The estimated duration includes `settle` for each step whose tasks must stay up.
+pub fn build(plan: &Plan, settle: Duration, detail: Detail, naming: Naming, invocation: &Invocation) -> Doc {
+    PlanView { invocation, plan, detail, naming }.lay_out(settle)
 }
 
 struct PlanView<'a> {
-    session: &'a Session,
+    invocation: &'a Invocation,
     plan: &'a Plan,
     detail: Detail,
     naming: Naming,
@@ -60,39 +59,39 @@ struct StepSection {
 }
 
 impl PlanView<'_> {
-    fn lay_out(&self, settle: Duration) -> Document {
+    fn lay_out(&self, settle: Duration) -> Doc {
         let plan = self.plan;
         let content = plan.document(self.detail, self.naming);
-        let mut document = Document::default();
+        let mut doc = Doc::default();
         let time = plan.describe_duration(settle).map_or_default(|time| format!(" · {time}"));
-        document.paragraph("", Tone::Strong.of(plan.title()) + Tone::Quiet.of(time));
+        doc.paragraph("", Tone::Strong.of(plan.title()) + Tone::Quiet.of(time));
         if self.detail == Detail::Full {
-            document.paragraph("", Tone::Quiet.of(format!("plan {} · {} · {}", plan.id, plan.group, plan.headline())));
+            doc.paragraph("", Tone::Quiet.of(format!("plan {} · {} · {}", plan.id, plan.group, plan.headline())));
         }
 
-        document.gap();
+        doc.gap();
         for finding in content.findings.iter().filter(|finding| finding.leads()) {
-            self.add_finding(finding, &mut document);
+            self.add_finding(finding, &mut doc);
         }
 
-        document.gap();
+        doc.gap();
         for line in &content.opening {
-            document.paragraph("  ", line);
+            doc.paragraph("  ", line);
         }
-        document.table(self.steps(&content));
+        doc.table(self.steps(&content));
 
-        document.gap();
+        doc.gap();
         for finding in content.findings.iter().filter(|finding| finding.severity != Severity::Info && !finding.leads())
         {
-            self.add_finding(finding, &mut document);
+            self.add_finding(finding, &mut doc);
         }
-        self.add_notes(&content, &mut document);
-        document
+        self.add_notes(&content, &mut doc);
+        doc
     }
 
-    fn add_notes(&self, content: &PlanDocument<'_>, document: &mut Document) {
+    fn add_notes(&self, content: &PlanDocument<'_>, doc: &mut Doc) {
         for note in &content.notes {
-            add_note(document, note.rank == Rank::Risk, &note.text);
+            add_note(doc, note.rank == Rank::Risk, &note.text);
         }
         for text in self
             .plan
@@ -100,11 +99,11 @@ impl PlanView<'_> {
             .into_iter()
             .chain(self.plan.describe_clients(self.naming))
         {
-            add_note(document, false, &text);
+            add_note(doc, false, &text);
         }
         let infos = content.findings.iter().filter(|finding| finding.severity == Severity::Info && !finding.leads());
         if self.detail == Detail::Full {
-            return infos.for_each(|info| self.add_finding(info, document));
+            return infos.for_each(|info| self.add_finding(info, doc));
         }
         let infos = infos.map(|info| {
             let hint = if info.hint.is_empty() { String::new() } else { format!("; {}", self.hint(info)) };
@@ -114,27 +113,24 @@ impl PlanView<'_> {
             let named = infos.into_iter().filter(|info| !self.plan.implies_subject(info));
             let subjects: Vec<String> = named.map(|info| self.subject(info)).collect();
             let text = if subjects.is_empty() { text } else { format!("{}: {text}", subjects.join(", ")) };
-            add_note(document, is_risk, &text);
+            add_note(doc, is_risk, &text);
         }
     }
 
-    fn add_finding(&self, finding: &Finding, document: &mut Document) {
-        document.finding(
-            2,
-            &Finding { subject: self.subject(finding), hint: self.hint(finding).into(), ..finding.clone() },
-        );
+    fn add_finding(&self, finding: &Finding, doc: &mut Doc) {
+        doc.finding(2, &Finding { subject: self.subject(finding), hint: self.hint(finding).into(), ..finding.clone() });
     }
 
     fn hint(&self, finding: &Finding) -> String {
-        self.session.out.invocation.place_flags(&finding.hint)
+        self.invocation.place_flags(&finding.hint)
     }
 
     fn subject(&self, finding: &Finding) -> String {
         self.plan.subject_of(finding, self.detail, self.naming)
     }
 
-    fn steps(&self, content: &PlanDocument<'_>) -> TextTable {
-        let mut table = TextTable::labelled(BELOW);
+    fn steps(&self, content: &PlanDocument<'_>) -> Table {
+        let mut table = Table::labelled(BELOW);
         let mut named = BTreeSet::new();
         for section in self.sections(content) {
             let steps: Vec<&Step> = section.steps.iter().map(|at| &self.plan.steps[*at]).collect();
@@ -242,7 +238,7 @@ impl PlanView<'_> {
     fn difference(&self, step: &Step, difference: &Difference) -> Text {
         let (name, from, to) = match step.image() {
             Some(image) if self.detail == Detail::Full => {
-                (String::new(), out::short(&image.from.image), out::short(&image.to.image))
+                (String::new(), signs::with_short_digest(&image.from.image), signs::with_short_digest(&image.to.image))
             }
             _ => (difference.name.clone(), difference.from.clone(), difference.to.clone()),
         };
@@ -251,11 +247,11 @@ impl PlanView<'_> {
     }
 }
 
-pub(super) fn add_note(document: &mut Document, is_risk: bool, text: &str) {
+pub fn add_note(doc: &mut Doc, is_risk: bool, text: &str) {
     if is_risk {
-        document.paragraph(Tone::Warning.of("  ! "), Tone::Warning.prose(text));
+        doc.paragraph(Tone::Warning.of("  ! "), Tone::Warning.prose(text));
     } else {
-        document.paragraph(Tone::Quiet.of("  · "), Tone::Plain.prose(text));
+        doc.paragraph(Tone::Quiet.of("  · "), Tone::Plain.prose(text));
     }
 }
 

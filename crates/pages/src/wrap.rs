@@ -9,7 +9,7 @@ pub fn width(text: &str) -> usize {
 }
 
 /// Wraps a text into lines of at most `cells` cells. Breaks at a space where possible, and otherwise after a slash.
-pub(crate) fn wrapped(text: &str, cells: usize) -> Vec<String> {
+pub fn wrapped(text: &str, cells: usize) -> Vec<String> {
     let mut lines = Vec::new();
     let mut rest = text;
     loop {
@@ -32,7 +32,7 @@ pub(crate) fn wrapped(text: &str, cells: usize) -> Vec<String> {
 
 /// Wraps a line with a hanging indent. If the line starts with an indent, or with a label and two spaces, the
 /// continuation lines are aligned with the text after that prefix.
-pub(crate) fn hanging(line: &str, cells: usize) -> Vec<String> {
+pub fn hanging(line: &str, cells: usize) -> Vec<String> {
     let text = line.split_once("  ").map_or(line, |(_, text)| text.trim_start());
     let lead = &line[..line.len() - text.len()];
     if width(lead) > cells / 3 {
@@ -45,7 +45,7 @@ pub(crate) fn hanging(line: &str, cells: usize) -> Vec<String> {
 }
 
 /// Returns the longest prefix of the text that fits into `most` cells.
-pub(crate) fn front(text: &str, most: usize) -> String {
+pub fn front(text: &str, most: usize) -> String {
     let mut left = most;
     text.chars()
         .take_while(|c| {
@@ -109,13 +109,13 @@ pub fn right(text: &str, cells: usize) -> String {
 }
 
 /// Pads a text to `cells` cells, left-aligned. A longer text is cut in the middle.
-pub(crate) fn left_middle(text: &str, cells: usize) -> String {
+pub fn left_middle(text: &str, cells: usize) -> String {
     left(&middle(text, cells), cells)
 }
 
 /// Truncates an error to at most `most` cells. Prefixes such as `class: operation: ` are dropped first, because the
 /// actual message comes last.
-pub(crate) fn cut_error(text: &str, most: usize) -> String {
+pub fn cut_error(text: &str, most: usize) -> String {
     let mut rest = text;
     while width(rest) > most
         && let Some((_, message)) = rest.split_once(": ")

@@ -37,7 +37,7 @@ pub enum Badge {
 
 impl Badge {
     /// All badges, the most notable first.
-    pub(crate) const ALL: [Self; 11] = [
+    pub const ALL: [Self; 11] = [
         Self::Paused,
         Self::Returned,
         Self::Drifted,
@@ -69,7 +69,7 @@ impl Badge {
 
     /// Returns the badge's text for the detail line below a service's row. Returns `None` for a badge that needs no
     /// immediate action. Such a badge is shown in a column instead.
-    pub(crate) fn news(self) -> Option<&'static str> {
+    pub fn news(self) -> Option<&'static str> {
         match self {
             Self::Paused => Some("update paused"),
             Self::Returned => Some("a rolled-back version was deployed again"),
@@ -99,7 +99,7 @@ impl Badge {
 }
 
 /// Returns a service's badges, the most notable first.
-pub(crate) fn badges((world, facts): (&World, &Facts), service: &Service, has_drifted: bool) -> Vec<Badge> {
+pub fn badges((world, facts): (&World, &Facts), service: &Service, has_drifted: bool) -> Vec<Badge> {
     let mut marks = image_badges(service.image(), facts);
     if has_drifted {
         marks.push(Badge::Drifted);
@@ -125,7 +125,7 @@ pub(crate) fn badges((world, facts): (&World, &Facts), service: &Service, has_dr
 }
 
 /// Adds badges that are not shown but that a filter should match: a recovered service has also restarted.
-pub(crate) fn with_implied(mut badges: Vec<Badge>) -> Vec<Badge> {
+pub fn with_implied(mut badges: Vec<Badge>) -> Vec<Badge> {
     if badges.contains(&Badge::Recovered) {
         badges.push(Badge::Restarted);
     }
@@ -133,7 +133,7 @@ pub(crate) fn with_implied(mut badges: Vec<Badge>) -> Vec<Badge> {
 }
 
 /// Returns the badges that apply to an image, based on its reference and the registry's answers.
-pub(crate) fn image_badges(image: &str, facts: &Facts) -> Vec<Badge> {
+pub fn image_badges(image: &str, facts: &Facts) -> Vec<Badge> {
     let mut marks = Vec::new();
     let bare = image.split('@').next().unwrap_or_default();
     match (digest_of(image), facts.image(bare)) {
